@@ -10,9 +10,9 @@
 #include "client/client_plane.hpp"
 #include "observe/log.hpp"
 #include "shardbus/options.hpp"
+#include "transport/context.hpp"
 #include "transport/dealers.hpp"
 #include "transport/reactor.hpp"
-#include "transport/zmq.hpp"
 
 namespace shardbus::client {
 

@@ -1,6 +1,5 @@
 #include "transport/dealers.hpp"
 
-#include <zmq.h>
 #include <algorithm>
 #include <cstring>
 #include <utility>
@@ -20,6 +19,10 @@ constexpr Duration kBackoffMax = std::chrono::seconds(5);
 // a frame over the limit, it never does and says nothing.
 constexpr Duration kSilentLoss = std::chrono::seconds(3);
 
+void stop_monitor(Socket& socket) {
+  zmq_socket_monitor(socket.handle(), nullptr, 0);
+}
+
 }  // namespace
 
 Dealers::~Dealers() {
@@ -33,9 +36,9 @@ void Dealers::close_all() {
 
 Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
   close(peer);
-  Result<Socket> socket = Socket::open(context_, SocketKind::dealer, IoThread::data, frame_limit_);
+  Result<Socket> socket = open_socket(context_, SocketKind::dealer, IoThread::data, frame_limit_);
   if (!socket) return socket.error();
-  Result<Socket> events = Socket::open(context_, SocketKind::pair, IoThread::data, frame_limit_);
+  Result<Socket> events = open_socket(context_, SocketKind::pair, IoThread::data, frame_limit_);
   if (!events) return events.error();
   Dealer dealer;
   dealer.peer = peer;
@@ -43,15 +46,16 @@ Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
   dealer.socket = std::move(*socket);
   dealer.events = std::move(*events);
   const std::string monitor = "inproc://monitor-" + std::to_string(++monitors_);
-  dealer.socket.monitor(monitor, kEvents);
-  (void)dealer.events.connect(monitor);
+  // zmq::monitor_t keeps its socket private, so it cannot be polled with the others.
+  zmq_socket_monitor(dealer.socket.handle(), monitor.c_str(), kEvents);
+  (void)try_connect(dealer.events, monitor);
   Status connected = connect(dealer);
   if (!connected) {
-    dealer.socket.stop_monitor();
+    stop_monitor(dealer.socket);
     return connected;
   }
-  dealer.descriptor = dealer.socket.descriptor();
-  dealer.events_descriptor = dealer.events.descriptor();
+  dealer.descriptor = descriptor_of(dealer.socket);
+  dealer.events_descriptor = descriptor_of(dealer.events);
   descriptors_.watch(dealer.descriptor);
   descriptors_.watch(dealer.events_descriptor);
   any_touched_ = true;  // both may have something already: descriptors speak only on a change
@@ -62,7 +66,7 @@ Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
 void Dealers::release(Dealer& dealer) {
   descriptors_.unwatch(dealer.descriptor);
   descriptors_.unwatch(dealer.events_descriptor);
-  dealer.socket.stop_monitor();  // before the pair is closed, or the I/O thread blocks
+  stop_monitor(dealer.socket);  // before the pair is closed, or the I/O thread blocks
   dealer.events.close();
   dealer.socket.close();
 }
@@ -79,7 +83,7 @@ bool Dealers::send(std::uint64_t peer, std::string_view frame) {
   if (found == dealers_.end()) return false;
   found->second.touched = true;
   any_touched_ = true;
-  return found->second.socket.send(frame) == Socket::Sent::yes;
+  return try_send(found->second.socket, frame) == Sent::yes;
 }
 
 ReadOutcome Dealers::drain(DealerHandler& handler, const Ready& ready, std::size_t budget) {
@@ -112,15 +116,15 @@ ReadOutcome Dealers::drain_frames(Dealer& dealer, DealerHandler& handler, std::s
   const std::uint64_t peer = dealer.peer;
   for (std::size_t i = 0; i < budget; ++i) {
     Frame frame;
-    if (!dealer.socket.receive(frame)) {
+    if (!try_receive(dealer.socket, frame)) {
       dealer.touched = false;
       return {.any = i > 0};
     }
     if (frame.more()) {
-      dealer.socket.drop_rest();
+      drop_rest(dealer.socket);
       continue;
     }
-    handler.on_dealer_frame(peer, frame.bytes());
+    handler.on_dealer_frame(peer, frame.to_string_view());
     if (!dealers_.contains(peer)) return {.any = true};
   }
   any_touched_ = true;
@@ -132,11 +136,11 @@ bool Dealers::drain_events(Dealer& dealer, DealerHandler& handler) {
   const std::uint64_t peer = dealer.peer;
   for (bool any = false;; any = true) {
     Frame event;
-    dealer.events_touched = dealer.events.receive(event);
+    dealer.events_touched = try_receive(dealer.events, event);
     if (!dealer.events_touched) return any;
     std::uint16_t kind = 0;
-    if (event.bytes().size() >= sizeof kind) std::memcpy(&kind, event.bytes().data(), sizeof kind);
-    if (event.more()) dealer.events.drop_rest();
+    if (event.size() >= sizeof kind) std::memcpy(&kind, event.data(), sizeof kind);
+    if (event.more()) drop_rest(dealer.events);
     const bool by_tcp = dealer.way == dealer.endpoint;
     if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
       if (by_tcp && nearest(dealer.endpoint) != dealer.way) {  // a new process at a known address
@@ -167,7 +171,7 @@ bool Dealers::input_left() {
   if (!any_touched_) return false;
   any_touched_ = false;
   for (auto& [peer, dealer] : dealers_) {
-    dealer.touched = dealer.touched && dealer.socket.readable();
+    dealer.touched = dealer.touched && has_input(dealer.socket);
     any_touched_ = any_touched_ || dealer.touched || dealer.events_touched;
   }
   return any_touched_;
@@ -185,15 +189,16 @@ void Dealers::tick(Time now) {
 
 void Dealers::connect_again(Dealer& dealer) {
   dealer.touched = any_touched_ = true;
-  dealer.socket.disconnect(dealer.way);
+  try_disconnect(dealer.socket, dealer.way);
   (void)connect(dealer);
 }
 
 // By itself ZeroMQ comes back only to a port: another user may have got the name of a Unix socket.
 Status Dealers::connect(Dealer& dealer) {
   dealer.way = nearest(dealer.endpoint);
-  dealer.socket.set_int(ZMQ_RECONNECT_IVL, dealer.way == dealer.endpoint ? kReconnectMs : kDayMs);
-  return dealer.socket.connect(dealer.way);
+  dealer.socket.set(zmq::sockopt::reconnect_ivl,
+                    dealer.way == dealer.endpoint ? kReconnectMs : kDayMs);
+  return try_connect(dealer.socket, dealer.way);
 }
 
 Time Dealers::next_deadline() const {

@@ -11,7 +11,7 @@
 
 #include "base/time.hpp"
 #include "transport/poll_set.hpp"
-#include "transport/zmq.hpp"
+#include "transport/socket.hpp"
 
 namespace shardbus::transport {
 

@@ -11,23 +11,23 @@ constexpr std::size_t kGossipFrameMax = 1U << 20;
 }  // namespace
 
 Result<GossipSockets> GossipSockets::bind(ZmqContext& context, const std::string& endpoint) {
-  Result<Socket> pub = Socket::open(context, SocketKind::pub, IoThread::control, kGossipFrameMax);
+  Result<Socket> pub = open_socket(context, SocketKind::pub, IoThread::control, kGossipFrameMax);
   if (!pub) return pub.error();
-  Result<Socket> sub = Socket::open(context, SocketKind::sub, IoThread::control, kGossipFrameMax);
+  Result<Socket> sub = open_socket(context, SocketKind::sub, IoThread::control, kGossipFrameMax);
   if (!sub) return sub.error();
-  const Status bound = pub->bind(endpoint);
+  const Status bound = try_bind(*pub, endpoint);
   if (!bound) return bound;
   GossipSockets sockets;
   sockets.pub_ = std::move(*pub);
   sockets.sub_ = std::move(*sub);
-  sockets.sub_.subscribe_all();
-  sockets.endpoint_ = sockets.pub_.last_endpoint();
+  sockets.sub_.set(zmq::sockopt::subscribe, "");
+  sockets.endpoint_ = sockets.pub_.get(zmq::sockopt::last_endpoint);
   return sockets;
 }
 
 void GossipSockets::connect(NodeKey node, const std::string& endpoint) {
   const auto [place, fresh] = connected_.try_emplace(node, Connected{endpoint, {}});
-  if (fresh) (void)sub_.connect(endpoint);
+  if (fresh) (void)try_connect(sub_, endpoint);
 }
 
 void GossipSockets::disconnect(NodeKey node) {
@@ -39,7 +39,7 @@ void GossipSockets::disconnect(NodeKey node) {
   for (const auto& [other, used] : connected_) {
     if (used.endpoint == endpoint) return;
   }
-  sub_.disconnect(endpoint);
+  try_disconnect(sub_, endpoint);
 }
 
 void GossipSockets::heard(NodeKey node, Time now) {
@@ -60,16 +60,16 @@ void GossipSockets::revive(Time now, Duration silence) {
              now - other.second.alive < silence;
     });
     if (lives) continue;
-    sub_.disconnect(peer.endpoint);
-    (void)sub_.connect(peer.endpoint);
+    try_disconnect(sub_, peer.endpoint);
+    (void)try_connect(sub_, peer.endpoint);
   }
 }
 
 bool GossipSockets::receive(Frame& frame) {
   for (;;) {
-    if (!sub_.receive(frame)) return false;
+    if (!try_receive(sub_, frame)) return false;
     if (!frame.more()) return true;
-    sub_.drop_rest();
+    drop_rest(sub_);
   }
 }
 

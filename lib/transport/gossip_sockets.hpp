@@ -7,7 +7,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "transport/zmq.hpp"
+#include "transport/socket.hpp"
 
 namespace shardbus::transport {
 
@@ -22,18 +22,18 @@ class GossipSockets {
   void heard(NodeKey node, Time now);
   // Connects anew to nodes that were silent for long: after a failed handshake nothing else does.
   void revive(Time now, Duration silence);
-  void publish(std::string_view frame) { (void)pub_.send(frame); }
+  void publish(std::string_view frame) { (void)try_send(pub_, frame); }
   // False: nothing there. Messages of several frames are dropped.
   bool receive(Frame& frame);
   // Lets the PUB take in new subscribers; they are seen only inside calls of its owner.
-  void service() { (void)pub_.readable(); }
+  void service() { (void)has_input(pub_); }
   void close() {
     pub_.close();
     sub_.close();
   }
   [[nodiscard]] std::string endpoint() const { return endpoint_; }
-  [[nodiscard]] int descriptor() const { return sub_.descriptor(); }
-  [[nodiscard]] bool readable() const { return sub_.readable(); }
+  [[nodiscard]] int descriptor() const { return descriptor_of(sub_); }
+  [[nodiscard]] bool readable() const { return has_input(sub_); }
 
  private:
   Socket pub_;

@@ -30,20 +30,20 @@ std::uint64_t inode_of(int descriptor) {
 
 Result<Router> Router::bind(ZmqContext& context, const std::string& endpoint,
                             std::size_t frame_limit, std::string identity_refusal) {
-  Result<Socket> socket = Socket::open(context, SocketKind::router, IoThread::data, frame_limit);
+  Result<Socket> socket = open_socket(context, SocketKind::router, IoThread::data, frame_limit);
   if (!socket) return socket.error();
-  Status bound = socket->bind(endpoint);
+  Status bound = try_bind(*socket, endpoint);
   if (!bound) return bound;
   Router router;
   router.socket_ = std::move(*socket);
-  router.endpoint_ = router.socket_.last_endpoint();
-  router.descriptor_ = router.socket_.descriptor();
+  router.endpoint_ = router.socket_.get(zmq::sockopt::last_endpoint);
+  router.descriptor_ = descriptor_of(router.socket_);
   router.identity_refusal_ = std::move(identity_refusal);
   return router;
 }
 
 void Router::open_unix_socket() {
-  (void)socket_.bind(unix_socket_of(endpoint_));
+  (void)try_bind(socket_, unix_socket_of(endpoint_));
 }
 
 std::size_t Router::drain(RouterHandler& handler, const Ready& ready, std::size_t budget) {
@@ -58,38 +58,38 @@ std::size_t Router::drain(RouterHandler& handler, const Ready& ready, std::size_
 }
 
 bool Router::input_left() {
-  touched_ = touched_ && socket_.readable();
+  touched_ = touched_ && has_input(socket_);
   return touched_;
 }
 
 bool Router::receive_message(RouterHandler& handler) {
   Frame id;
-  if (!socket_.receive(id)) return false;
+  if (!try_receive(socket_, id)) return false;
   Frame frame;
-  const std::string_view peer = id.bytes();
+  const std::string_view peer = id.to_string_view();
   const bool own_identity = peer.size() != kRoutingIdBytes || peer[0] != 0;
-  if (!id.more() || !socket_.receive(frame)) return true;
+  if (!id.more() || !try_receive(socket_, frame)) return true;
   if (own_identity) {
-    if (frame.more()) socket_.drop_rest();
-    if (socket_.send(peer, true) == Socket::Sent::yes) (void)socket_.send(identity_refusal_);
+    if (frame.more()) drop_rest(socket_);
+    if (try_send(socket_, peer, true) == Sent::yes) (void)try_send(socket_, identity_refusal_);
     return true;
   }
   std::uint32_t connection = 0;
   std::memcpy(&connection, peer.data() + 1, sizeof connection);
   if (connection != last_noted_) note_source(connection, frame);
   if (!frame.more()) {
-    handler.on_frame(connection, false, frame.bytes());
+    handler.on_frame(connection, false, frame.to_string_view());
     return true;
   }
-  const bool delimiter = frame.bytes().empty();
+  const bool delimiter = frame.empty();
   Frame second;
-  if (!socket_.receive(second)) return true;
+  if (!try_receive(socket_, second)) return true;
   if (second.more()) {
-    handler.on_bad_frame(connection, 2 + socket_.drop_rest());
+    handler.on_bad_frame(connection, 2 + drop_rest(socket_));
   } else if (!delimiter) {
     handler.on_bad_frame(connection, 2);
   } else {
-    handler.on_frame(connection, true, second.bytes());
+    handler.on_frame(connection, true, second.to_string_view());
   }
   return true;
 }
@@ -98,9 +98,9 @@ bool Router::send(std::uint32_t connection, bool delimited, std::string_view fra
   const auto id = routing_id(connection);
   touched_ = true;
   // MANDATORY is checked on the id frame: after that the rest is taken or dropped whole.
-  if (socket_.send({id.data(), id.size()}, true) != Socket::Sent::yes) return false;
-  if (delimited) (void)socket_.send({}, true);
-  (void)socket_.send(frame);
+  if (try_send(socket_, {id.data(), id.size()}, true) != Sent::yes) return false;
+  if (delimited) (void)try_send(socket_, {}, true);
+  (void)try_send(socket_, frame);
   return true;
 }
 
@@ -108,7 +108,7 @@ void Router::note_source(std::uint32_t connection, const Frame& frame) {
   last_noted_ = connection;
   const auto [place, fresh] = sources_.try_emplace(connection);
   if (!fresh) return;
-  const int descriptor = frame.source_descriptor();
+  const int descriptor = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
   place->second = {descriptor, descriptor < 0 ? 0 : inode_of(descriptor)};
   if (sources_.size() > kSourcesMax) prune_sources();
 }

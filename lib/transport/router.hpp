@@ -10,7 +10,7 @@
 #include <unordered_map>
 
 #include "transport/poll_set.hpp"
-#include "transport/zmq.hpp"
+#include "transport/socket.hpp"
 
 namespace shardbus::transport {
 

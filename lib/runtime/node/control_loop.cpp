@@ -272,7 +272,7 @@ void ControlLoop::read_gossip() {
   transport::Frame frame;
   while (gossip_.receive(frame)) {
     if (plane_ == nullptr) continue;
-    std::string_view rest = frame.bytes();
+    std::string_view rest = frame.to_string_view();
     wire::Envelope envelope;
     ControlMessage message;
     if (wire::next_envelope(rest, envelope) != Errc::ok ||

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "runtime/data/data_plane.hpp"
+#include "transport/context.hpp"
 #include "transport/dealers.hpp"
 #include "transport/reactor.hpp"
 #include "transport/router.hpp"
-#include "transport/zmq.hpp"
 
 namespace shardbus::runtime {
 

@@ -15,7 +15,7 @@
 #include "runtime/node/readiness.hpp"
 #include "shardbus/entity.hpp"
 #include "shardbus/options.hpp"
-#include "transport/zmq.hpp"
+#include "transport/context.hpp"
 
 namespace shardbus::runtime {
 

@@ -46,10 +46,10 @@ void Seeds::open_seed(const std::string& address, const std::string& source, Tim
   const bool known = std::any_of(seeds_.begin(), seeds_.end(),
                                  [&](const Seed& seed) { return seed.address == address; });
   if (known) return;
-  auto socket = transport::Socket::open(context_, transport::SocketKind::dealer,
-                                        transport::IoThread::control, wire::kFrameBytesMax);
+  auto socket = transport::open_socket(context_, transport::SocketKind::dealer,
+                                       transport::IoThread::control, wire::kFrameBytesMax);
   if (!socket) return tell_(LogLevel::error, "join.no_socket", socket.error().message());
-  const Status connected = socket->connect(address);
+  const Status connected = transport::try_connect(*socket, address);
   if (!connected) return tell_(LogLevel::error, "join.bad_seed", connected.message());
   seeds_.push_back({address, source, std::move(*socket), {}, false, now, now, {}, {}, {}});
 }
@@ -128,10 +128,10 @@ void Seeds::ask_one(Seed& seed, std::string_view who, Time now) {
     seed.answered = false;
     seed.trouble.clear();  // and looked at again
     seed.port.reset();
-    seed.socket.disconnect(seed.address);
-    (void)seed.socket.connect(seed.address);
+    transport::try_disconnect(seed.socket, seed.address);
+    (void)transport::try_connect(seed.socket, seed.address);
   }
-  (void)seed.socket.send(who);
+  (void)transport::try_send(seed.socket, who);
 }
 
 // Only to tell a closed port from a machine that does not answer.
@@ -153,8 +153,8 @@ std::vector<Seeds::Answer> Seeds::read(Time now) {
   std::vector<Answer> answers;
   for (Seed& seed : seeds_) {
     transport::Frame frame;
-    while (seed.socket.receive(frame)) {
-      std::string_view rest = frame.bytes();
+    while (transport::try_receive(seed.socket, frame)) {
+      std::string_view rest = frame.to_string_view();
       wire::Envelope envelope;
       wire::Here here;
       if (wire::next_envelope(rest, envelope) != Errc::ok || envelope.kind != wire::Kind::here ||
@@ -229,12 +229,12 @@ bool Seeds::list_is_plain() const {
 
 bool Seeds::readable() const {
   return std::any_of(seeds_.begin(), seeds_.end(),
-                     [](const Seed& seed) { return seed.socket.readable(); });
+                     [](const Seed& seed) { return transport::has_input(seed.socket); });
 }
 
 std::vector<int> Seeds::descriptors() const {
   std::vector<int> all;
-  for (const Seed& seed : seeds_) all.push_back(seed.socket.descriptor());
+  for (const Seed& seed : seeds_) all.push_back(transport::descriptor_of(seed.socket));
   return all;
 }
 

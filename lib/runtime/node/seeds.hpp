@@ -13,7 +13,7 @@
 #include "runtime/node/seed_lookup.hpp"
 #include "shardbus/options.hpp"
 #include "transport/probe.hpp"
-#include "transport/zmq.hpp"
+#include "transport/socket.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {

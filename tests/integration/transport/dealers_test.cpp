@@ -61,7 +61,8 @@ class DealersTest : public testing::Test {
 };
 
 TEST_F(DealersTest, AFrameOverTheLimitCostsTheConnectionButNotTheNode) {
-  void* router = zmq_socket(context_.get(), ZMQ_ROUTER);
+  Socket socket = context_.make_socket(SocketKind::router);
+  void* router = socket.handle();
   const int linger = 0;
   zmq_setsockopt(router, ZMQ_LINGER, &linger, sizeof linger);
   ASSERT_EQ(zmq_bind(router, "tcp://127.0.0.1:*"), 0);
@@ -84,7 +85,6 @@ TEST_F(DealersTest, AFrameOverTheLimitCostsTheConnectionButNotTheNode) {
   now_ += 3s;
   EXPECT_TRUE(until([&] { return seen_.connected == 2; }));
   EXPECT_EQ(dealers_.next_deadline(), kNever);
-  zmq_close(router);
 }
 
 // A ROUTER in the place of a node, and the family of the connection that its last message came by.
@@ -95,29 +95,29 @@ class Node final {
     do {  // the one before it lets go of its port and its name a little later
       if (std::chrono::steady_clock::now() > deadline)
         throw std::runtime_error("the port is taken");
-      auto socket = Socket::open(context, SocketKind::router, IoThread::data, kFrameLimit);
-      if (socket->bind(endpoint) && (!unix_socket || bind_name(*socket)))
+      auto socket = open_socket(context, SocketKind::router, IoThread::data, kFrameLimit);
+      if (try_bind(*socket, endpoint) && (!unix_socket || bind_name(*socket)))
         socket_ = std::move(*socket);
     } while (!socket_);
   }
   [[nodiscard]] std::string address() const {
-    const std::string last = socket_.last_endpoint();
+    const std::string last = socket_.get(zmq::sockopt::last_endpoint);
     return address_.empty() ? last : address_;
   }
   [[nodiscard]] int family() {
     Frame frame;
     int family = 0;
     socklen_t size = sizeof family;
-    if (socket_.receive(frame)) {
-      getsockopt(frame.source_descriptor(), SOL_SOCKET, SO_DOMAIN, &family, &size);
+    if (try_receive(socket_, frame)) {
+      getsockopt(zmq_msg_get(frame.handle(), ZMQ_SRCFD), SOL_SOCKET, SO_DOMAIN, &family, &size);
     }
     return family;
   }
 
  private:
   bool bind_name(Socket& socket) {
-    address_ = socket.last_endpoint();
-    return socket.bind(unix_socket_of(address_)).ok();
+    address_ = socket.get(zmq::sockopt::last_endpoint);
+    return try_bind(socket, unix_socket_of(address_)).ok();
   }
   Socket socket_;
   std::string address_;

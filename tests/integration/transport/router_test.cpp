@@ -24,9 +24,9 @@ class RouterTest : public testing::TestWithParam<bool> {
   RouterTest() {
     router_->open_unix_socket();
     const std::string& bound = router_->endpoint();
-    EXPECT_TRUE(dealer_->connect(GetParam() ? unix_socket_of(bound) : bound).ok());
+    EXPECT_TRUE(try_connect(*dealer_, GetParam() ? unix_socket_of(bound) : bound).ok());
     EXPECT_TRUE(until([this] {
-      (void)dealer_->send("here I am");
+      (void)try_send(*dealer_, "here I am");
       return read() != 0;
     }));
   }
@@ -47,7 +47,7 @@ class RouterTest : public testing::TestWithParam<bool> {
 
   ZmqContext context_;
   Result<Router> router_ = Router::bind(context_, "tcp://127.0.0.1:*", 1000, "");
-  Result<Socket> dealer_ = Socket::open(context_, SocketKind::dealer, IoThread::data, 1000);
+  Result<Socket> dealer_ = open_socket(context_, SocketKind::dealer, IoThread::data, 1000);
   Seen seen_;
 };
 
@@ -62,7 +62,7 @@ TEST_P(RouterTest, CutsAPeerWhichComesBackAsAnother) {
   const std::uint32_t connection = read();
   router_->kick(connection);
   EXPECT_TRUE(until([&] {
-    (void)dealer_->send("here I am again");
+    (void)try_send(*dealer_, "here I am again");
     return read() != connection;
   }));
 }

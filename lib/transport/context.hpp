@@ -1,0 +1,25 @@
+// The ZeroMQ context of one node or client.
+#pragma once
+
+#include <optional>
+#include <zmq.hpp>
+
+namespace shardbus::transport {
+
+// A ZeroMQ context with one I/O thread for data and one for control. Closing it waits for its
+// sockets, which must be closed before.
+class ZmqContext {
+ public:
+  // Does not throw when the process has no descriptor left: open_socket then reports `exhausted`.
+  ZmqContext();
+  // Throws zmq::error_t.
+  [[nodiscard]] zmq::socket_t make_socket(zmq::socket_type type);
+  // Thread id of the I/O thread that serves data sockets; 0 where it cannot be told.
+  [[nodiscard]] int data_thread();
+
+ private:
+  std::optional<zmq::context_t> context_;
+  int number_ = 0;  // in the names of its threads
+};
+
+}  // namespace shardbus::transport

@@ -1,0 +1,118 @@
+#include "transport/socket.hpp"
+
+#include <cerrno>
+
+namespace shardbus::transport {
+namespace {
+
+// Runs a cppzmq call, again after EINTR. Returns its errno, or 0.
+template <class Call>
+int error_of(const Call& call) {
+  for (;;) {
+    try {
+      call();
+      return 0;
+    } catch (const zmq::error_t& error) {
+      if (error.num() != EINTR) return error.num();
+    }
+  }
+}
+
+void set_network_options(Socket& socket, SocketKind kind) {
+  namespace option = zmq::sockopt;
+  socket.set(option::handshake_ivl, 5000);
+  socket.set(option::backlog, 1024);
+  socket.set(option::tcp_keepalive, 1);
+  socket.set(option::tcp_keepalive_idle, 30);
+  socket.set(option::tcp_keepalive_intvl, 10);
+  socket.set(option::tcp_keepalive_cnt, 3);
+  socket.set(option::tcp_maxrt, 30000);
+  socket.set(option::reconnect_ivl, 100);
+  socket.set(option::reconnect_ivl_max, 2000);
+  socket.set(option::connect_timeout, 5000);
+  if (kind == SocketKind::router) {
+    socket.set(option::router_mandatory, true);
+    socket.set(option::router_handover, false);
+    socket.set(option::rcvhwm, 0);  // a finite one re-opens an abort; credit bounds instead
+    socket.set(option::sndhwm, 1000);
+  } else if (kind == SocketKind::dealer) {
+    socket.set(option::immediate, true);
+    socket.set(option::rcvhwm, 0);
+    socket.set(option::sndhwm, 256);
+  }
+}
+
+}  // namespace
+
+Result<Socket> open_socket(ZmqContext& context, SocketKind kind, IoThread thread,
+                           std::size_t frame_limit) {
+  try {
+    Socket socket = context.make_socket(kind);
+    socket.set(zmq::sockopt::linger, 0);
+    socket.set(zmq::sockopt::maxmsgsize, static_cast<std::int64_t>(frame_limit));
+    socket.set(zmq::sockopt::affinity, std::uint64_t{thread == IoThread::data ? 1U : 2U});
+    if (kind != SocketKind::pair) set_network_options(socket, kind);
+    return socket;
+  } catch (const zmq::error_t& error) {
+    return Status(Errc::exhausted, std::string("cannot open a socket: ") + error.what());
+  }
+}
+
+Status try_bind(Socket& socket, const std::string& endpoint) {
+  const int error = error_of([&] { socket.bind(endpoint); });
+  if (error == 0) return {};
+  if (error == EADDRINUSE) return {Errc::address_in_use, endpoint};
+  if (error == ENODEV) {
+    return {Errc::bad_address, endpoint +
+                                   ": to listen takes an address or an interface of this "
+                                   "machine, such as 127.0.0.1, and no host name"};
+  }
+  return {Errc::bad_address, endpoint + ": " + zmq_strerror(error)};
+}
+
+Status try_connect(Socket& socket, const std::string& endpoint) {
+  const int error = error_of([&] { socket.connect(endpoint); });
+  if (error == 0) return {};
+  return {Errc::bad_address, endpoint + ": " + zmq_strerror(error)};
+}
+
+bool try_disconnect(Socket& socket, const std::string& endpoint) {
+  return error_of([&] { socket.disconnect(endpoint); }) == 0;
+}
+
+Sent try_send(Socket& socket, std::string_view bytes, bool more) {
+  const auto flags =
+      zmq::send_flags::dontwait | (more ? zmq::send_flags::sndmore : zmq::send_flags::none);
+  bool taken = false;
+  const int error = error_of([&] { taken = socket.send(zmq::buffer(bytes), flags).has_value(); });
+  if (error != 0) return Sent::gone;
+  return taken ? Sent::yes : Sent::full;
+}
+
+bool try_receive(Socket& socket, Frame& frame) {
+  bool received = false;
+  error_of([&] { received = socket.recv(frame, zmq::recv_flags::dontwait).has_value(); });
+  return received;
+}
+
+std::size_t drop_rest(Socket& socket) {
+  std::size_t dropped = 0;
+  Frame frame;
+  do {
+    if (!try_receive(socket, frame)) return dropped;
+    ++dropped;
+  } while (frame.more());
+  return dropped;
+}
+
+bool has_input(const Socket& socket) {
+  int events = 0;
+  error_of([&] { events = socket.get(zmq::sockopt::events); });
+  return (events & ZMQ_POLLIN) != 0;
+}
+
+int descriptor_of(const Socket& socket) {
+  return socket ? socket.get(zmq::sockopt::fd) : -1;
+}
+
+}  // namespace shardbus::transport
