@@ -38,6 +38,7 @@ std::string nearest(std::string_view word, const std::vector<std::string>& candi
   std::string best;
   std::size_t best_distance = std::max<std::size_t>(2, word.size() / 3) + 1;
   for (const std::string& candidate : candidates) {
+    if (word.size() >= candidate.size() + best_distance) continue;  // cheap for a huge word
     const std::size_t slips = distance(plain(word), plain(candidate));
     if (slips < best_distance) {
       best = candidate;

@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <regex>
 
 #include "ctl/commands.hpp"
 #include "ctl/coordinator.hpp"
@@ -402,6 +401,12 @@ void add_plan(CLI::App& app, const Globals& globals) {
   });
 }
 
+// Three numbers joined by dashes.
+bool is_plan_id(const std::string& text) {
+  return text.find_first_not_of("0123456789-") == std::string::npos &&
+         std::ranges::count(text, '-') == 2 && ("-" + text + "-").find("--") == std::string::npos;
+}
+
 void add_apply(CLI::App& app, const Globals& globals) {
   auto arguments = std::make_shared<OperateArguments>();
   CLI::App& command = add_command(app, "apply", "Make the moves of a plan, if it still is one.");
@@ -409,8 +414,7 @@ void add_apply(CLI::App& app, const Globals& globals) {
   add_duration(command, "--deadline", arguments->deadline, "How long to wait for them");
   add_actor(command, *arguments);
   command.callback([&globals, arguments] {
-    static const std::regex kPlanId("[0-9]+-[0-9]+-[0-9]+");
-    if (!std::regex_match(arguments->plan, kPlanId))
+    if (!is_plan_id(arguments->plan))
       fail(Exit::usage, "'" + arguments->plan +
                             "' is no plan id, such as 3-17-5214391; `shardbusctl plan` prints it");
     Session session(globals);

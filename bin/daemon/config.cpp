@@ -26,6 +26,18 @@ std::string unknown_variable(const std::string& name) {
                       : "no such option; did you mean " + near + "?";
 }
 
+// Problems quote the value, which may be huge. The start names the key and the end the remedy.
+std::string shortened(const std::string& problem) {
+  constexpr std::size_t kKept = 200;
+  if (problem.size() <= 3 * kKept) return problem;
+  const auto character_at = [&](std::size_t at) {
+    while (at > 0 && (static_cast<unsigned char>(problem[at]) & 0xc0U) == 0x80U) --at;
+    return at;
+  };
+  return problem.substr(0, character_at(kKept)) + " ... " +
+         problem.substr(character_at(problem.size() - kKept));
+}
+
 // Sources come from the weakest to the strongest, so that a later setting replaces an earlier one.
 // A value that is overridden is checked all the same: it would bite when the flag goes away.
 void apply_source(const Source& source, Config& config) {
@@ -37,7 +49,7 @@ void apply_source(const Source& source, Config& config) {
       if (!problem.empty()) problem.insert(0, std::string(option.key) + ": ");
       config.origins[setting.option] = setting.where;
     }
-    if (!problem.empty()) config.problems.push_back(setting.where + ": " + problem);
+    if (!problem.empty()) config.problems.push_back(setting.where + ": " + shortened(problem));
   }
 }
 

@@ -1,12 +1,12 @@
 // Reads the TOML file. toml++ stays in this file: it is large.
 #include <toml++/toml.h>
 #include <algorithm>
+#include <array>
+#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <iterator>
 #include <optional>
-#include <regex>
 #include <sstream>
 
 #include "common/nearest.hpp"
@@ -14,6 +14,50 @@
 
 namespace shardbusd {
 namespace {
+
+constexpr std::size_t kFileBytesMax = 16U << 20;
+
+// Whether the line starts like `key =`. By hand, because std::regex recurses once per character.
+bool is_assignment(std::string_view line) {
+  const auto in_key = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("_.-\"'").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  const auto blank = [](unsigned char c) { return std::isspace(c) != 0; };
+  const auto* key = std::find_if_not(line.begin(), line.end(), blank);
+  const auto* key_end = std::find_if_not(key, line.end(), in_key);
+  const auto* sign = std::find_if_not(key_end, line.end(), blank);
+  return key != key_end && sign != line.end() && *sign == '=';
+}
+
+// The position of the last character of the TOML string that starts at `at`.
+std::size_t end_of_string(std::string_view text, std::size_t at) {
+  const char quote = text[at];
+  const std::string delimiter(text.substr(at, 3) == std::string(3, quote) ? 3 : 1, quote);
+  for (at += delimiter.size(); at < text.size(); ++at) {
+    if (text.substr(at).starts_with(delimiter))
+      return std::min(text.find_first_not_of(quote, at), text.size()) - 1;
+    if (text[at] == '\n' && delimiter.size() == 1) return at;
+    if (text[at] == '\\' && quote == '"') ++at;
+  }
+  return text.size();
+}
+
+// toml++ recurses once per part of a dotted key and has no limit for that. 0: the text is safe.
+std::uint32_t line_nested_too_deeply(std::string_view text) {
+  constexpr int kDotsMax = 500;
+  int dots = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '#') {
+      at = std::min(text.find('\n', at), text.size());
+    } else if (text[at] == '"' || text[at] == '\'') {
+      at = end_of_string(text, at);
+    } else if (text[at] == '.' && ++dots > kDotsMax) {
+      return 1 + static_cast<std::uint32_t>(std::ranges::count(text.substr(0, at), '\n'));
+    }
+  }
+  return 0;
+}
 
 // Reads one file into settings; `file` is how messages name it.
 class FileReader {
@@ -23,13 +67,16 @@ class FileReader {
   void read(std::string text) {
     // The parser stops at its first error. Blank that line and go on, so that one pass finds all;
     // but only where the line is a whole statement: half of one would bring false errors.
-    static const std::regex kStatement(R"(\s*[A-Za-z0-9_.\-"']+\s*=.*)");
     for (int tries = 0; tries < kMaxSyntaxErrors; ++tries) {
+      if (const std::uint32_t line = line_nested_too_deeply(text); line != 0) {
+        return problem({{line, 1}, {line, 1}, {}},
+                       "too many dotted keys; an option has at most two parts, as in log.level");
+      }
       try {
         return read_table(toml::parse(text), "");
       } catch (const toml::parse_error& error) {
         problem(error.source(), "not valid TOML: " + std::string(error.description()));
-        if (!blank_line(text, error.source().begin.line, kStatement)) return;
+        if (!blank_line(text, error.source().begin.line)) return;
       }
     }
   }
@@ -37,7 +84,7 @@ class FileReader {
  private:
   static constexpr int kMaxSyntaxErrors = 50;
 
-  static bool blank_line(std::string& text, std::size_t line, const std::regex& only) {
+  static bool blank_line(std::string& text, std::size_t line) {
     std::size_t begin = 0;
     for (std::size_t i = 1; i < line && begin != std::string::npos; ++i) {
       begin = text.find('\n', begin);
@@ -45,7 +92,7 @@ class FileReader {
     }
     if (begin == std::string::npos) return false;
     const std::size_t end = std::min(text.find('\n', begin), text.size());
-    if (!std::regex_match(text.substr(begin, end - begin), only)) return false;
+    if (!is_assignment(std::string_view(text).substr(begin, end - begin))) return false;
     text.erase(begin, end - begin);
     return true;
   }
@@ -167,7 +214,16 @@ Source read_file(const std::filesystem::path& file) {
     source.push_back({file.string(), 0, {}, "cannot be read: " + why});
     return source;
   }
-  const std::string text{std::istreambuf_iterator<char>(stream), {}};
+  std::string text;
+  for (std::array<char, 4096> block{}; stream && text.size() <= kFileBytesMax;) {
+    stream.read(block.data(), block.size());
+    text.append(block.data(), static_cast<std::size_t>(stream.gcount()));
+  }
+  if (stream.bad() || text.size() > kFileBytesMax) {
+    const std::string why = stream.bad() ? std::strerror(errno) : "it is larger than 16 MiB";
+    source.push_back({file.string(), 0, {}, "cannot be read: " + why + "; check the path"});
+    return source;
+  }
   FileReader(file.string(), source).read(text);
   // Syntax errors were found before, and toml++ sorts by key; messages come in the file's order.
   std::ranges::stable_sort(source, {}, &Setting::line);
