@@ -8,12 +8,15 @@
 #pragma once
 
 #include <exception>
+#include <memory>
 #include <msgpack.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <typeinfo>
 
+#include "shardbus/borrowing.hpp"
 #include "shardbus/export.hpp"
 #include "shardbus/status.hpp"
 
@@ -78,16 +81,18 @@ inline std::string_view pack_nothing() {
   return std::string_view("\xc0", 1);
 }
 
-// Unpacks one value. Errors: decode_failed with what did not fit.
+namespace detail {
+
+// Views in the value point into `zone`, which is made only if there is something to decode.
 template <class T>
-Result<T> unpack(std::string_view payload) {
+Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view payload) {
   T value{};
   if (payload.empty() || payload == pack_nothing()) return value;
   try {
     const msgpack::unpack_limit limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
-    msgpack::zone zone(detail::kUnpackZone);
+    zone.emplace(kUnpackZone);
     const msgpack::object object =
-        msgpack::unpack(zone, payload.data(), payload.size(), nullptr, nullptr, limit);
+        msgpack::unpack(*zone, payload.data(), payload.size(), nullptr, nullptr, limit);
     if constexpr (detail::FieldlessMessage<T>) {
       if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     } else {
@@ -100,6 +105,24 @@ Result<T> unpack(std::string_view payload) {
   } catch (const std::exception& error) {
     return Status(Errc::decode_failed, error.what());
   }
+}
+
+}  // namespace detail
+
+// Unpacks one value; `payload` is read during the call only. Views in the value point into memory
+// that the Result owns. Errors: decode_failed with what did not fit.
+template <class T>
+Result<T> unpack(std::string_view payload) {
+  if constexpr (detail::kCanHoldViews<T>) {
+    if (const auto borrows = detail::borrows<T>(); borrows != detail::Borrows::no) {
+      auto shared = std::make_shared<std::optional<msgpack::zone>>();
+      Result<T> result = detail::unpack_into<T>(*shared, payload);
+      if (!result) return result;
+      return {std::move(*result), {std::move(shared), borrows == detail::Borrows::yes}};
+    }
+  }
+  std::optional<msgpack::zone> zone;
+  return detail::unpack_into<T>(zone, payload);
 }
 
 }  // namespace shardbus

@@ -156,7 +156,8 @@ struct Dispatch {
 
 template <class T, class M>
 void decode_and_call(T& entity, Delivery& delivery) {
-  const Result<M> message = unpack<M>(delivery.payload);
+  std::optional<msgpack::zone> zone;  // views in the message are valid until the handler returns
+  const Result<M> message = unpack_into<M>(zone, delivery.payload);
   if (!message) {
     (void)delivery.port.fail(Errc::decode_failed, message.error().text());
     return;

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -83,7 +85,34 @@ inline void Status::check() const {
   if (!ok()) throw ResultError(*this);
 }
 
+namespace detail {
+
+// The memory that views in a decoded value point into.
+struct ViewStorage {
+  std::shared_ptr<const void> memory;
+  bool has_views = false;  // false: it only may have some
+
+  void check_detachable() const {
+    if (!has_views) return;
+    throw std::logic_error(
+        "the value has views (such as std::string_view) into a temporary Result; keep the Result "
+        "in a variable, or use owning types such as std::string");
+  }
+};
+struct NoViewStorage {
+  void check_detachable() const {}
+};
+
+template <class T>
+inline constexpr bool kCanHoldViews =
+    std::is_class_v<T>&& std::is_default_constructible_v<T> && !std::is_same_v<T, std::string>;
+
+}  // namespace detail
+
 // A value or the Status that says why there is none.
+//
+// Ownership: views in a decoded value (std::string_view, msgpack::object) are valid as long as this
+// Result or a copy of it. Taking such a value out of a temporary Result throws std::logic_error.
 template <class T>
 class [[nodiscard]] Result {
  public:
@@ -91,6 +120,8 @@ class [[nodiscard]] Result {
   using error_type = Status;
 
   Result(T value) : data_(std::in_place_index<0>, std::move(value)) {}
+  Result(T value, detail::ViewStorage storage)
+      : data_(std::in_place_index<0>, std::move(value)), storage_(std::move(storage)) {}
   // Throws std::logic_error if `status` is no error: there would be neither a value nor a reason.
   Result(Status status) : data_(std::in_place_index<1>, std::move(status)) {
     if (error().ok()) throw std::logic_error("a Result without a value was made from an ok Status");
@@ -102,17 +133,29 @@ class [[nodiscard]] Result {
   // Throws ResultError where there is no value.
   T& value() & { return checked(*this); }
   const T& value() const& { return checked(*this); }
-  T&& value() && { return std::move(checked(*this)); }
+  T&& value() && {
+    storage_.check_detachable();
+    return std::move(checked(*this));
+  }
 
   // As in std::expected, undefined where there is no value; and `error()` where there is one.
   T& operator*() & noexcept { return *std::get_if<0>(&data_); }
   const T& operator*() const& noexcept { return *std::get_if<0>(&data_); }
+  const T& operator*() const&& {
+    storage_.check_detachable();
+    return **this;
+  }
   T* operator->() noexcept { return std::get_if<0>(&data_); }
   const T* operator->() const noexcept { return std::get_if<0>(&data_); }
   [[nodiscard]] const Status& error() const noexcept { return *std::get_if<1>(&data_); }
   template <class U>
   [[nodiscard]] T value_or(U&& other) const& {
     return has_value() ? **this : static_cast<T>(std::forward<U>(other));
+  }
+  template <class U>
+  [[nodiscard]] T value_or(U&& other) const&& {
+    storage_.check_detachable();
+    return value_or(std::forward<U>(other));
   }
 
  private:
@@ -122,7 +165,11 @@ class [[nodiscard]] Result {
     return *std::get_if<0>(&self.data_);
   }
 
+  using Storage =
+      std::conditional_t<detail::kCanHoldViews<T>, detail::ViewStorage, detail::NoViewStorage>;
+
   std::variant<T, Status> data_;
+  [[no_unique_address]] Storage storage_;
 };
 
 template <>
