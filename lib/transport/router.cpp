@@ -1,9 +1,12 @@
 #include "transport/router.hpp"
 
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 #include <array>
+#include <cstddef>
 #include <cstring>
 #include <utility>
 
@@ -24,6 +27,22 @@ std::array<char, kRoutingIdBytes> routing_id(std::uint32_t connection) {
 std::uint64_t inode_of(int descriptor) {
   struct stat status {};
   return fstat(descriptor, &status) == 0 ? status.st_ino : 0;
+}
+
+// Whether the descriptor is a socket at the port of `endpoint`, or at the Unix socket beside it.
+bool is_at(int descriptor, const std::string& endpoint) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  if (getsockname(descriptor, reinterpret_cast<sockaddr*>(&address), &size) != 0) return false;
+  if (address.ss_family == AF_UNIX) {
+    constexpr std::size_t kName = offsetof(sockaddr_un, sun_path) + 1;  // after the leading 0
+    if (size <= kName) return false;
+    const std::string name(reinterpret_cast<const char*>(&address) + kName, size - kName);
+    return "ipc://@" + name == unix_socket_of(endpoint);
+  }
+  sockaddr_in internet{};  // IPv6 has its port at the same offset
+  std::memcpy(&internet, &address, sizeof internet);
+  return endpoint.ends_with(":" + std::to_string(ntohs(internet.sin_port)));
 }
 
 }  // namespace
@@ -94,11 +113,19 @@ bool Router::receive_message(RouterHandler& handler) {
   return true;
 }
 
-bool Router::send(std::uint32_t connection, bool delimited, std::string_view frame) {
+// MANDATORY is checked on the id frame: after that the rest is taken or dropped whole.
+Sent Router::begin_message(std::uint32_t connection) {
   const auto id = routing_id(connection);
   touched_ = true;
-  // MANDATORY is checked on the id frame: after that the rest is taken or dropped whole.
-  if (try_send(socket_, {id.data(), id.size()}, true) != Sent::yes) return false;
+  const Sent sent = try_send(socket_, {id.data(), id.size()}, true);
+  if (sent == Sent::gone) {
+    if (const auto found = sources_.find(connection); found != sources_.end()) found->second = {};
+  }
+  return sent;
+}
+
+bool Router::send(std::uint32_t connection, bool delimited, std::string_view frame) {
+  if (begin_message(connection) != Sent::yes) return false;
   if (delimited) (void)try_send(socket_, {}, true);
   (void)try_send(socket_, frame);
   return true;
@@ -109,7 +136,8 @@ void Router::note_source(std::uint32_t connection, const Frame& frame) {
   const auto [place, fresh] = sources_.try_emplace(connection);
   if (!fresh) return;
   const int descriptor = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
-  place->second = {descriptor, descriptor < 0 ? 0 : inode_of(descriptor)};
+  const std::uint64_t inode = inode_of(descriptor);
+  if (is_at(descriptor, endpoint_)) place->second = {descriptor, inode};
   if (sources_.size() > kSourcesMax) prune_sources();
 }
 
@@ -129,7 +157,14 @@ void Router::kick(std::uint32_t connection) {
   // Pinned by the duplicate, so that the check and the cut mean the same connection.
   const int pinned = dup(source.descriptor);
   if (pinned < 0) return;
-  if (inode_of(pinned) == source.inode) shutdown(pinned, SHUT_RDWR);
+  if (inode_of(pinned) == source.inode) {
+    // A peer that is still routable was connected when its descriptor was noted, so that is its
+    // own.
+    (void)has_input(socket_);  // makes ZeroMQ process the connections that have ended
+    const Sent probe = begin_message(connection);
+    if (probe != Sent::gone) shutdown(pinned, SHUT_RDWR);
+    if (probe == Sent::yes) (void)try_send(socket_, {});  // ends the message, which cannot arrive
+  }
   ::close(pinned);
 }
 
@@ -137,7 +172,7 @@ bool Router::is_gone(std::uint32_t connection) const {
   const auto found = sources_.find(connection);
   if (found == sources_.end()) return true;
   // ZeroMQ closes the descriptor of a connection that has ended.
-  return found->second.inode != 0 && inode_of(found->second.descriptor) != found->second.inode;
+  return found->second.inode == 0 || inode_of(found->second.descriptor) != found->second.inode;
 }
 
 }  // namespace shardbus::transport

@@ -47,10 +47,13 @@ class Router {
   [[nodiscard]] int descriptor() const { return descriptor_; }
 
  private:
+  // Noted when a peer's first frame is read. By then the peer may have left and another one may
+  // have its descriptor, so a Source alone never justifies a cut. Inode 0: the peer has left.
   struct Source {  // descriptors are reused: the inode tells whether it is still the same
     int descriptor = -1;
     std::uint64_t inode = 0;
   };
+  Sent begin_message(std::uint32_t connection);
   void note_source(std::uint32_t connection, const Frame& frame);
   void prune_sources();
   bool receive_message(RouterHandler& handler);
