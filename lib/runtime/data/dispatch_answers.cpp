@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::uint32_t kCallbackDepthMax = 4;
 
+[[gnu::cold]] std::string oversized_reply(std::size_t bytes) {
+  return "the handler ran, but its reply has " + std::to_string(bytes) +
+         " bytes and the limit is " + std::to_string(wire::kPayloadBytesMax) +
+         "; return the data in smaller parts";
+}
+
 }  // namespace
 
 void Dispatch::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) {
@@ -22,7 +28,7 @@ void Dispatch::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
     return;
   }
   if (reply.payload.size() > wire::kPayloadBytesMax) {
-    return answer(node, slot, {Errc::too_large, "the reply is larger than a message may be", {}});
+    return answer(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
   }
   if (reply.text.size() > wire::kTextBytesMax) {
     const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);

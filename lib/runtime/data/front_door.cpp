@@ -154,8 +154,11 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       (void)session->credit.receive(envelope.raw.size());
       (void)begin(*session);  // for its credit
       if (!reply.correlation.is_port()) return context_.count(Count::late_answers);
+      // From a worker, too_large is about the reply of a handler that has run.
+      const Errc code =
+          Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
       return context_.dispatch->answer(reply.correlation.node, reply.correlation.slot,
-                                       {static_cast<Errc>(reply.code), reply.text, reply.payload});
+                                       {code, reply.text, reply.payload});
     }
     case wire::Kind::ping: {
       (void)begin(*session);

@@ -46,6 +46,13 @@ Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
                              std::to_string(offset) + "; `" + option + "` sets another one"};
 }
 
+// Whether a handler that answers with this code would wrongly tell its caller that the message was
+// not delivered. The three exceptions are how a handler rejects a message on purpose.
+bool denies_delivery(Errc code) {
+  return code != Errc::ok && !error_info(code).may_have_happened && code != Errc::no_such_method &&
+         code != Errc::invalid_argument && code != Errc::not_authorised;
+}
+
 std::uint64_t start_time() {
   const auto since = std::chrono::system_clock::now().time_since_epoch();
   return static_cast<std::uint64_t>(
@@ -287,6 +294,10 @@ Status NodeCore::answer_by_right(const ReplyAddress& to, const ReplyView& reply)
 
 Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyView& reply) {
   if (stopped_.load()) return Status(Errc::stopped);
+  if (denies_delivery(reply.error)) {
+    const std::string text = Status(reply.error, std::string(reply.text)).message();
+    return answer_with(how, to, {Errc::handler_failed, text, {}});
+  }
   if (link_->try_run([&](DataPlane& plane) { (plane.*how)(to, reply); })) return {};
   link_->run([how, to, error = reply.error, text = std::string(reply.text),
               payload = std::string(reply.payload)](DataPlane& plane) {

@@ -364,7 +364,7 @@ TEST_F(DataPlaneTest, AReplyThatIsTooLargeIsAnError) {
   Outcome outcome;
   ask_a(outcome, "large");
   exchange();
-  EXPECT_EQ(outcome.error, Errc::too_large);
+  EXPECT_EQ(outcome.error, Errc::handler_failed);
 }
 
 // Messages of any size: no frame is longer than the other side takes.
