@@ -35,7 +35,28 @@ const char* name_of(Reach reach) {
   return reach == Reach::unreachable ? "unreachable" : "dead";
 }
 
+Duration acceptable_pause(const Config& config, bool link_lost) {
+  if (!link_lost) return config.acceptable_pause;
+  return std::max(config.acceptable_pause - config.link_lost_discount, Duration::zero());
+}
+
 }  // namespace
+
+Config config_for(Duration failure_timeout, Duration stable_after) {
+  // What the detector adds to the pause even for a regular sender (0.76 s) is more than this, so
+  // that nobody is held for unreachable earlier than `failure_timeout`.
+  constexpr Duration kUsualSilence = std::chrono::milliseconds(500);
+  // How much earlier the others may remove a node whose link was lost, with two ticks to spare.
+  constexpr Duration kMargin = std::chrono::milliseconds(1200);
+  Config config;
+  config.acceptable_pause = std::max(failure_timeout - kUsualSilence, Duration::zero());
+  // Not later than the others may remove a node that stands still: they count from its last digest,
+  // it counts from its last step, which may be one interval later.
+  const Duration removal = failure_timeout + stable_after;
+  config.pause_limit = std::clamp(config.pause_limit, removal - kMargin, removal - config.tick);
+  config.hiccup = std::min(config.hiccup, config.pause_limit);
+  return config;
+}
 
 std::string to_text(const Output& output) {
   return std::visit(
@@ -92,7 +113,7 @@ double Detector::phi(Time now, NodeKey key) const {
   const auto found = peers_.find(key);
   if (found == peers_.end()) return 0;
   const Peer& peer = found->second;
-  const Duration pause = peer.link_lost ? Duration{} : config_.acceptable_pause;
+  const Duration pause = acceptable_pause(config_, peer.link_lost);
   const Duration past = now - peer.last_heard - mean(peer) - pause;
   return phi_of(static_cast<double>(to_us(past)) / static_cast<double>(to_us(deviation(peer))));
 }
@@ -199,7 +220,7 @@ Duration Detector::deviation(const Peer& peer) const {
 }
 
 Time Detector::alarm_at(const Peer& peer) const {
-  const Duration pause = peer.link_lost ? Duration{} : config_.acceptable_pause;
+  const Duration pause = acceptable_pause(config_, peer.link_lost);
   const auto spread =
       static_cast<std::int64_t>(static_cast<double>(to_us(deviation(peer))) * alarm_deviations_);
   return peer.last_heard + mean(peer) + pause + std::chrono::microseconds(spread);

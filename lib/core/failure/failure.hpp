@@ -28,7 +28,13 @@ struct Config {
   Duration tick = std::chrono::milliseconds(200);          // the loop promises a step this often
   Duration hiccup = std::chrono::milliseconds(500);        // own lateness that resets all timers
   Duration pause_limit = std::chrono::milliseconds(1800);  // own lateness that is reported
+  // The most that a lost link takes off `acceptable_pause`. Bounded, because a paused node does not
+  // know whether its links were lost and must still know when it may have been removed.
+  Duration link_lost_discount = std::chrono::seconds(1);
 };
+
+// The limits that follow from a node's `failure_timeout` and `stable_after` options.
+Config config_for(Duration failure_timeout, Duration stable_after);
 
 enum class Reach : std::uint8_t { reachable, unreachable, dead };
 
@@ -47,7 +53,7 @@ struct Traffic {
 };  // data: alive, but no sample
 struct LinkLost {
   NodeKey peer;
-};  // a hint: no acceptable pause until it is heard again
+};  // a hint: a shorter acceptable pause until it is heard again
 struct ProofOfDeath {
   NodeKey peer;
 };  // final

@@ -22,6 +22,7 @@ constexpr Duration kGossipPatience = std::chrono::seconds(2);
 constexpr Duration kSeedLook = std::chrono::seconds(1);
 constexpr Duration kSeedReport = std::chrono::seconds(5);
 constexpr Duration kNet = std::chrono::milliseconds(50);
+constexpr Duration kLongPause = failure::Config{}.pause_limit;
 constexpr std::size_t kInputsMax = 65536;
 constexpr std::size_t kAdminMax = 1024;
 
@@ -56,14 +57,14 @@ ControlLoop::ControlLoop(transport::ZmqContext& context, transport::GossipSocket
              [this](LogLevel level, std::string_view event, const std::string& text) {
                tell(level, event, text);
              }),
-      unjudged_max_(options_.control.failure.pause_limit / 2) {}
+      unjudged_max_(std::min(options_.control.failure.pause_limit, kLongPause) / 2) {}
 
 ControlLoop::~ControlLoop() {
   stop();
 }
 
 void ControlLoop::start() {
-  judged_ = transport::now();
+  judged_ = last_round_ = transport::now();
   thread_ = transport::start_thread("sb-control", [this] { run(); });
 }
 
@@ -144,10 +145,21 @@ void ControlLoop::run() {
     }
     if (!rejoin_reason_.empty()) rejoin(std::exchange(rejoin_reason_, {}));
     readiness_.update(view());
-    judged_ = now;  // it may have stood still since, and that is for the next round to judge
+    // It may have stood still since, and that is for the next round to judge.
+    if (caught_up(now)) judged_ = now;
   }
   seeds_.close();
   gossip_.close();
+}
+
+// A pause within this node's limit may exceed that of members with shorter timeouts. So handlers
+// stay paused until it has had time to read their gossip, which says whether it was removed.
+bool ControlLoop::caught_up(Time now) {
+  const Duration gap = now - std::exchange(last_round_, now);
+  if (gap > kLongPause && options_.control.failure.pause_limit > kLongPause) {
+    catching_up_until_ = now + 2 * options_.control.digest_interval;
+  }
+  return now >= catching_up_until_;
 }
 
 void ControlLoop::wait() {

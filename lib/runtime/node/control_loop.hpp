@@ -83,6 +83,7 @@ class ControlLoop final : public DataListener {
 
   void run();
   void wait();
+  bool caught_up(Time now);
   bool post(Input input);
   void take_inputs();
   void take(FromNode& input);
@@ -125,6 +126,8 @@ class ControlLoop final : public DataListener {
 
   transport::ZmqContext& context_;
   transport::GossipSockets gossip_;
+  Time last_round_{};
+  Time catching_up_until_{};
   Link& link_;
   observe::Log& log_;
   Readiness& readiness_;
@@ -159,8 +162,8 @@ class ControlLoop final : public DataListener {
   std::vector<Input> inputs_;      // guarded by mutex_
   std::size_t admin_waiting_ = 0;  // of them; guarded by mutex_
   std::set<NodeKey> traffic_;      // guarded by mutex_
-  // Half of the pause that costs a node its place, so that no such pause is missed; many times the
-  // interval between two looks.
+  // At most half of the pause that costs a node its place, so that no such pause is missed; many
+  // times the interval between two looks.
   const Duration unjudged_max_;
   std::atomic<Time> judged_{kNever};  // the last look at the clock; never: there is no loop
   std::atomic<bool> stopping_{false};

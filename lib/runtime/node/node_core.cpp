@@ -17,9 +17,6 @@
 namespace shardbus::runtime {
 namespace {
 
-// What the detector adds to the pause even for a regular sender (0.76 s) is more than this, so that
-// nobody is held for unreachable earlier than `failure_timeout`.
-constexpr Duration kUsualSilence = std::chrono::milliseconds(500);
 // For the answers to what a leaving node has asked: the others end its links after three seconds.
 constexpr Duration kOwnAnswers = std::chrono::seconds(2);
 constexpr const char* kInboxFull = "the node's inbox is full";
@@ -127,17 +124,8 @@ Status NodeCore::open() {
   control.control.downing = {options_.downing, options_.quorum_size, options_.down_if_alone};
   control.control.min_members = options_.min_members;
   control.control.handoff_timeout = options_.handoff_timeout + std::chrono::seconds(2);
-  failure::Config& failure = control.control.failure;
   control.control.failure_timeout = options_.failure_timeout;
-  failure.acceptable_pause =
-      std::max<Duration>(options_.failure_timeout - kUsualSilence, Duration::zero());
-  // Not later than the others may remove a node that stands still: they count from its last digest,
-  // it counts from its last step, which may be one interval later.
-  const Duration stable = options_.stable_after.count() != 0 ? Duration(options_.stable_after)
-                                                             : downing::default_stable_after(1);
-  failure.pause_limit =
-      std::min<Duration>(failure.pause_limit, options_.failure_timeout + stable - failure.tick);
-  failure.hiccup = std::min(failure.hiccup, failure.pause_limit);
+  control.control.failure = failure::config_for(options_.failure_timeout, options_.stable_after);
   control.death_proof = options_.death_proof;
   control.may_bootstrap =
       options_.bootstrap || options_.seeds.empty() || options_.seeds.front() == info_.front;

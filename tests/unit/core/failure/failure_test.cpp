@@ -39,6 +39,23 @@ TEST_F(DetectorTest, NoticesAStoppedPeerWithinTwoSeconds) {
   EXPECT_GE(noticed_ - last_digest_, 1200ms);
 }
 
+TEST(PauseLimit, FollowsTheConfiguredTimeouts) {
+  EXPECT_EQ(config_for(500ms, 100ms).pause_limit, 400ms);
+  EXPECT_EQ(config_for(1500ms, 1s).pause_limit, 1800ms);
+  EXPECT_EQ(config_for(20s, 20s).pause_limit, 38800ms);
+}
+
+TEST_F(DetectorTest, ALostLinkRemovesNobodyBeforeItsPauseLimit) {
+  const Config config = config_for(20s, 1s);
+  detector_ = Detector(config);
+  detector_.step(now_, Watch{kPeer});
+  run(20s, 200ms);
+  detector_.step(now_, LinkLost{kPeer});
+  run(30s, 0ms);
+  EXPECT_GE(noticed_ - last_digest_ + 1s, config.pause_limit + 2 * config.tick);
+  EXPECT_LT(noticed_ - last_digest_, 20s);
+}
+
 TEST_F(DetectorTest, AHiccupOfOneSecondRaisesNoAlarm) {
   detector_.step(now_, Watch{kPeer});
   for (int i = 0; i < 20; ++i) {
