@@ -74,6 +74,7 @@ class InProcess final : public Cluster {
     node_options.name = "n" + std::to_string(index);
     node_options.listen = "tcp://127.0.0.1:0";
     node_options.workers = options.workers;
+    node_options.unix_sockets = options.unix_sockets;
     node_options.log = &log_errors;
     if (!nodes_.empty()) node_options.seeds = {nodes_.front().listen_address()};
     auto node = shardbus::Node::start(std::move(node_options));

@@ -32,9 +32,11 @@ std::uint64_t delivered_by(const std::vector<std::string>& addresses) {
 class Processes final : public Cluster {
  public:
   Processes(const Globals& globals, const ClusterOptions& options)
-      : daemons_(options.nodes, {"--workers=" + std::to_string(options.workers),
-                                 "--client-credit=" + std::to_string(std::clamp<std::uint32_t>(
-                                                          2 * options.credit, 4096, 1U << 20))}),
+      : daemons_(options.nodes,
+                 {"--workers=" + std::to_string(options.workers),
+                  options.unix_sockets ? "--unix-sockets=true" : "--unix-sockets=false",
+                  "--client-credit=" + std::to_string(std::clamp<std::uint32_t>(2 * options.credit,
+                                                                                4096, 1U << 20))}),
         clients_(connect(globals, daemons_.addresses(), options.clients, options.smart)) {}
 
   [[nodiscard]] std::vector<std::shared_ptr<shardbus::Messenger>> ways_in() const override {

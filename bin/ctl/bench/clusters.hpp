@@ -22,6 +22,7 @@ struct ClusterOptions {
   std::uint32_t credit = 0;    // envelopes that one sender may have in flight
   std::uint32_t clients = 1;   // of nodes in other processes
   bool smart = true;
+  bool unix_sockets = false;
 };
 
 // A running cluster and the ways into it. All entities of type() answer a Stamp by itself; those of

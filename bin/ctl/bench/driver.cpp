@@ -10,9 +10,13 @@ namespace shardbusctl::bench {
 namespace {
 
 std::unique_ptr<Cluster> make_cluster(const Globals& globals, const ThroughputOptions& options) {
-  const ClusterOptions cluster{options.nodes,   options.workers,
-                               options.shards,  options.blocking ? options.threads : options.window,
-                               options.clients, options.route == "smart"};
+  const ClusterOptions cluster{options.nodes,
+                               options.workers,
+                               options.shards,
+                               options.blocking ? options.threads : options.window,
+                               options.clients,
+                               options.route == "smart",
+                               options.transport == "unix"};
   if (options.in_process()) return start_in_process(cluster);
   if (options.layout == "processes") return start_processes(globals, cluster);
   return join_running(globals, cluster);
@@ -53,7 +57,13 @@ std::vector<std::shared_ptr<shardbus::Messenger>> Driver::ways_in() const {
 
 // Entities take each number for a sender of its own.
 SenderOptions Driver::next_sender() {
-  return {cluster_->type(), numbered_++, entities_, options_.window, options_.payload};
+  const bool counts = options_.handler == "count";
+  return {counts ? "counter" : cluster_->type(),
+          numbered_++,
+          entities_,
+          options_.window,
+          options_.payload,
+          counts};
 }
 
 void Driver::make_senders() {
@@ -78,6 +88,8 @@ void Driver::pace(Pace pace) {
 void Driver::describe(Json& json) const {
   json["layout"] = options_.layout;
   json["route"] = options_.in_process() ? "node" : options_.route;
+  if (!options_.transport.empty()) json["transport"] = options_.transport;
+  json["handler"] = options_.handler;
   json["nodes"] = cluster_->nodes();
   json["senders"] = senders_.size();
   json["entities"] = options_.entities;

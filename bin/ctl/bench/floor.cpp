@@ -23,15 +23,19 @@ std::chrono::steady_clock::time_point deadline_for(std::uint64_t asks) {
 }  // namespace
 
 Figures measure_floor(std::uint32_t servers, std::uint64_t asks, std::uint64_t window,
-                      std::size_t payload) {
+                      std::size_t payload, bool unix_sockets) {
   const std::string program = shardbus_tools::beside_this_program("shardbus-floor");
   if (::access(program.c_str(), X_OK) != 0) {
     fail(Exit::failed, program + " cannot be run: " + std::strerror(errno) +
-                           "; it is built with the benchmarks of the source tree, not installed");
+                           "; `tests/run bench` builds it in the source tree; it is not installed");
   }
-  shardbus_tools::Process process({program, "--json", "--servers", std::to_string(servers),
-                                   "--asks", std::to_string(asks), "--window",
-                                   std::to_string(window), "--payload", std::to_string(payload)});
+  std::vector<std::string> words{program,     "--json",
+                                 "--servers", std::to_string(servers),
+                                 "--asks",    std::to_string(asks),
+                                 "--window",  std::to_string(window),
+                                 "--payload", std::to_string(payload)};
+  if (unix_sockets) words.emplace_back("--unix");
+  shardbus_tools::Process process(words);
   const auto line = process.read_line(deadline_for(asks));
   if (!line) fail(Exit::failed, program + " printed nothing");
   const Json json = Json::parse(*line);

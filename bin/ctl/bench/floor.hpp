@@ -15,6 +15,6 @@ struct Figures {
 // One run of shardbus-floor, which stands beside this program: a client process and `servers`
 // others, so many asks in flight in all. Blocks until it ends. Errors end the command.
 Figures measure_floor(std::uint32_t servers, std::uint64_t asks, std::uint64_t window,
-                      std::size_t payload);
+                      std::size_t payload, bool unix_sockets);
 
 }  // namespace shardbusctl::bench

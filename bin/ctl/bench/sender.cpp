@@ -1,9 +1,22 @@
 #include "ctl/bench/sender.hpp"
 
 #include <cstring>
+#include <shardbus/codec.hpp>
 #include <utility>
 
 namespace shardbusctl::bench {
+namespace {
+
+// {"amount": 1, "_": filling}, of exactly `bytes` bytes (16 or more).
+std::string increment_of_size(std::size_t bytes) {
+  std::string payload = std::string("\x82\xa6") + "amount\x01\xa1_\xc6";
+  const std::size_t filling = bytes - payload.size() - 4;
+  for (const int shift : {24, 16, 8, 0}) payload += static_cast<char>(filling >> shift);
+  payload.resize(bytes);
+  return payload;
+}
+
+}  // namespace
 
 void Tally::add(const Tally& other) {
   asks += other.asks;
@@ -24,7 +37,8 @@ Sender::Sender(std::shared_ptr<shardbus::Messenger> via, SenderOptions options)
       sent_(options_.entities->size()),
       answered_(options_.entities->size()),
       random_(options_.sender),
-      payload_(options_.payload, '\0') {}
+      payload_(options_.counts ? increment_of_size(options_.payload)
+                               : std::string(options_.payload, '\0')) {}
 
 void Sender::start(std::uint64_t count) {
   start(count, false);
@@ -55,19 +69,21 @@ Sender::Sent Sender::next() {
   sent.ask = static_cast<std::uint32_t>(started_++);
   sent.entity = with_each_ ? sent.ask : options_.entities->pick(random_);
   sent.sequence = sent_[sent.entity]++;
+  if (options_.counts) return sent;
   const Stamp stamp{sent.ask, sent.entity, sent.sequence, options_.sender};
   std::memcpy(payload_.data(), &stamp, sizeof stamp);
   return sent;
 }
 
 shardbus::Outgoing Sender::message(const Sent& sent) const {
-  return {options_.type, options_.entities->id(sent.entity), "echo",
+  return {options_.type, options_.entities->id(sent.entity), options_.counts ? "add" : "echo",
           std::string_view(payload_).substr(0, payload_size())};
 }
 
 void Sender::check(const Sent& sent, const shardbus::ReplyView& reply) {
   if (!reply.ok())
     return note_error(shardbus::Status(reply.error, std::string(reply.text)).message());
+  if (options_.counts) return check_count(sent, reply.payload);
   if (reply.payload.size() != payload_size())
     return note_error("a reply has another size than its ask");
   Stamp stamp;
@@ -82,6 +98,13 @@ void Sender::check(const Sent& sent, const shardbus::ReplyView& reply) {
   // An ask that was refused leaves a gap behind it, and that is no disorder.
   if (!in_order && tally_.errors == 0) ++tally_.out_of_order;
   answered = stamp.sequence + 1;
+}
+
+void Sender::check_count(const Sent& sent, std::string_view payload) {
+  const auto count = shardbus::unpack<std::uint64_t>(payload);
+  if (!count) return note_error(count.error().message());
+  ++tally_.replies;
+  if (*count != sent.sequence + std::uint64_t{1} && tally_.errors == 0) ++tally_.out_of_order;
 }
 
 void Sender::note_error(const std::string& text) {

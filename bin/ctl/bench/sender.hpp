@@ -30,6 +30,7 @@ struct SenderOptions {
   std::shared_ptr<const Entities> entities;
   std::uint32_t window = 0;  // messages in flight
   std::size_t payload = 0;   // bytes, at least those of Stamp
+  bool counts = false;  // the entities are new counters that nobody else adds to, and no echoes
 };
 
 // A paced sender's thread and its callbacks write at the same time. What both touch goes back and
@@ -110,8 +111,9 @@ class Sender {
 
  private:
   void start(std::uint64_t count, bool with_each);
+  void check_count(const Sent& sent, std::string_view payload);
   [[nodiscard]] std::size_t payload_size() const {
-    return with_each_ ? sizeof(Stamp) : options_.payload;
+    return with_each_ && !options_.counts ? sizeof(Stamp) : options_.payload;
   }
 
   std::shared_ptr<shardbus::Messenger> via_;

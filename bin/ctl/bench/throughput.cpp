@@ -42,9 +42,9 @@ void run(const Globals& globals, const ThroughputOptions& options) {
   while (alone.size() < options.rounds && tally.clean()) {
     Round round;
     if (options.floor) {
-      round.floor =
-          measure_floor(options.nodes, options.asks,
-                        std::uint64_t{options.window} * driver.senders(), options.payload);
+      round.floor = measure_floor(options.nodes, options.asks,
+                                  std::uint64_t{options.window} * driver.senders(), options.payload,
+                                  options.transport == "unix");
     }
     round.ours = measure();
     alone.push_back(std::move(round));

@@ -35,22 +35,34 @@ void refuse_if_given(const CLI::App& command, std::initializer_list<const char*>
 
 void settle_layout(const CLI::App& command, ThroughputOptions& options) {
   if (names_a_node(command)) {
-    refuse_if_given(command, {"--layout", "--nodes", "--workers", "--shards", "--senders"},
+    refuse_if_given(command,
+                    {"--layout", "--nodes", "--workers", "--shards", "--senders", "--transport"},
                     "the cluster of --node runs already; leave one of the two out");
     options.layout = "running";
   }
   if (options.layout == "local") {
-    refuse_if_given(command, {"--nodes", "--senders"}, "with --layout local there is one node");
+    refuse_if_given(command, {"--nodes", "--senders", "--transport"},
+                    "with --layout local there is one node");
     options.nodes = 1;
   }
   if (options.layout == "processes") {
     refuse_if_given(command, {"--senders"}, "with --layout processes there is one client");
     refuse_if_given(command, {"--shards"}, "the built-in types of shardbusd have 256");
   }
+  if (options.transport.empty() && options.layout != "running" && options.layout != "local") {
+    options.transport = options.layout == "processes" && !options.floor ? "unix" : "tcp";
+  }
   if (std::isnan(options.skew)) fail(Exit::usage, "--skew: not a number");
   if (options.in_process())
     refuse_if_given(command, {"--clients"},
                     "with --layout " + options.layout + " the nodes send; take --layout processes");
+}
+
+// Each reply is checked against the exact count, so there is one sender and all counters are new.
+void settle_counting(const CLI::App& command, const ThroughputOptions& options) {
+  if (options.layout != "processes") fail(Exit::usage, "--handler count needs --layout processes");
+  refuse_if_given(command, {"--clients", "--threads"}, "--handler count has one sender");
+  refuse_if_given(command, {"--floor"}, "bare ZeroMQ only echoes; leave --handler count out");
 }
 
 // Bare ZeroMQ sends asks from one process to others on this machine, and that is all it does.
@@ -80,6 +92,11 @@ void add_cluster_options(CLI::App& command, ThroughputOptions& options) {
                   "Of a client: straight to the owner, or through any one node. Nodes know owners.")
       ->check(CLI::IsMember({"smart", "any"}))
       ->capture_default_str();
+  command
+      .add_option("--transport", options.transport,
+                  "Sockets between clients and nodes; --floor uses the same.")
+      ->check(CLI::IsMember({"tcp", "unix"}))
+      ->default_str("tcp, or unix with --layout processes and no --floor");
   command
       .add_option("--senders", options.senders,
                   "With --layout inprocess: a sender on one node, or on all.")
@@ -140,12 +157,19 @@ void add_throughput_options(CLI::App& command, ThroughputOptions& options) {
   command.add_option("--rounds", options.rounds, "Runs of --asks; figures are medians.")
       ->check(CLI::Range(1U, 1000U))
       ->default_str("1, or 5 with --floor");
+  command
+      .add_option(
+          "--handler", options.handler,
+          "echo: entities return the payload; count: they add 1 to a counter and return it.")
+      ->check(CLI::IsMember({"echo", "count"}))
+      ->capture_default_str();
   command.add_flag("--floor", options.floor,
                    "Before each round bare ZeroMQ does the same: figures also as ratios to it.");
 }
 
 void settle(const CLI::App& command, ThroughputOptions& options) {
   settle_layout(command, options);
+  if (options.handler == "count") settle_counting(command, options);
   if (!given(command, "--window")) {
     if (options.tells) options.window = kTellsInFlight;
     options.window = static_cast<std::uint32_t>(

@@ -19,6 +19,8 @@ struct ThroughputOptions {
   // inprocess, processes or local; running: the cluster of --node.
   std::string layout = "inprocess";
   std::string route = "smart";
+  std::string transport;  // tcp or unix; settle() fills it in for a cluster that is started here
+  std::string handler = "echo";
   std::string senders = "all";
   std::uint32_t clients = 1;
   std::size_t payload = 40;

@@ -210,11 +210,13 @@ REDIS = Peer("redis", ("c++", "redis-server", "hiredis/hiredis.h"),
 DATUM = Peer("datum", ("cargo",), "install Rust 1.85 or newer", ("cargo build --release",),
              lambda: version_in(pinned("datum/Cargo.toml"), "datum-cluster"), start_datum)
 
+# The same work as the peers do, which all use TCP.
+COUNTERS = "shardbusctl bench throughput --layout processes --handler count"
+
 SYSTEMS = (
-    Own("shardbus", "processes", "shardbusctl bench throughput --layout processes",
-        "knows the owners"),
-    Own("shardbus-any", "processes", "shardbusctl bench throughput --layout processes --route any",
-        "through one node"),
+    Own("shardbus", "processes", f"{COUNTERS} --transport tcp", "knows the owners"),
+    Own("shardbus-any", "processes", f"{COUNTERS} --transport tcp --route any", "through one node"),
+    Own("shardbus-unix", "processes", f"{COUNTERS} --transport unix", "Unix sockets"),
     Own("floor", "processes", "shardbus-floor", "bare ZeroMQ"),
     DATUM,
     Peer("nats", ("c++", "nats-server", "nats/nats.h"),
