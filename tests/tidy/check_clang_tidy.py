@@ -1,26 +1,25 @@
-"""Runs clang-tidy over lib and bin. A result is kept until something that it depends on changes.
+"""Runs clang-tidy on changed and new C++. A result is kept until one of its inputs changes.
 
 The key of a result is a hash of the file, of every project header that it includes directly or
-not, of its compile command, of .clang-tidy and of clang-tidy itself; results lie below build/.
+not, of its compile command, of .clang-tidy and of clang-tidy itself; see scope.CACHE.
 """
 
+import argparse
 import functools
 import hashlib
 import json
 import re
+import shlex
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+import scope
 from common import BUILD, ROOT, finish, name_of
 
-CACHE = ROOT / "build" / "tidy-cache"
+CACHE = scope.CACHE / "clang-tidy"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
-# The database was written for GCC: its -Werror and its newer flags are not clang's business.
-# lib/wire asks for C++23 where the compiler has it; this tool may not know the name of that.
-EXTRA = ["--extra-arg=-std=c++20", "--extra-arg=-Wno-error",
-         "--extra-arg=-Wno-unknown-warning-option", "--quiet",
-         f"--header-filter=^{re.escape(str(ROOT))}/(lib|include|bin)/"]
+EXTRA = ["-std=c++20"]
 
 
 @functools.cache
@@ -31,7 +30,7 @@ def read(path):
 @functools.cache
 def resolve(header, folder):
     """Finds an include inside the project; None for what comes from outside."""
-    for base in (folder, ROOT / "include", ROOT / "lib", ROOT / "bin"):
+    for base in (folder, ROOT / "include", ROOT / "lib", ROOT / "bin", ROOT / "tests"):
         if (base / header).is_file():
             return (base / header).resolve()
     return None
@@ -58,41 +57,66 @@ def tool_key():
     return version + read(ROOT / ".clang-tidy") + repr(EXTRA).encode()
 
 
-def key_of(path, command):
+def key_of(path, flags):
+    command = " ".join(flags).replace(str(ROOT), "")
     digest = hashlib.sha256(tool_key() + command.encode())
     for file in with_headers(path):
         digest.update(name_of(file).encode() + b"\0" + read(file))
     return digest.hexdigest()
 
 
+def flags_of(command):
+    """Keeps macros and include paths: the rest was written for GCC and its precompiled headers."""
+    words = shlex.split(command)
+    return [word for before, word in zip(words, words[1:])
+            if word.startswith(("-D", "-I", "-isystem")) or before == "-isystem"]
+
+
 def compile_commands():
-    """Gives {file: command} of our translation units; generated files are not ours to judge."""
-    entries = json.loads((BUILD / "compile_commands.json").read_text())
+    """Gives {file: flags} of the sources under this check. Those of a unity file count singly."""
     commands = {}
-    for entry in entries:
-        path = (ROOT / entry["file"]).resolve()
-        inside = path.is_relative_to(ROOT / "lib") or path.is_relative_to(ROOT / "bin")
-        if inside and path.suffix == ".cpp" and path.exists():
-            commands[path] = entry["command"]
+    for entry in json.loads((BUILD / "compile_commands.json").read_text()):
+        unit = ROOT / entry["file"]
+        names = INCLUDE.findall(read(unit)) if unit.parent.name == "Unity" else [bytes(unit)]
+        for path in ((ROOT / name.decode()).resolve() for name in names):
+            if path.suffix == ".cpp" and path.exists() and not scope.predates_checks(path):
+                commands[path] = flags_of(entry["command"])
     return commands
 
 
+def covering(changed, sources):
+    """Gives the changed sources, and for each changed header one source that includes it."""
+    chosen = changed & set(sources)
+    for header in sorted(path for path in changed if path.suffix in (".hpp", ".h", ".def")):
+        users = [source for source in sorted(sources) if header in with_headers(source)]
+        if users and chosen.isdisjoint(users):
+            chosen.add(min(users, key=lambda user: (user.stem != header.stem, len(read(user)))))
+    return chosen
+
+
+def lint(path, flags):
+    headers = "|".join(re.escape(str(file)) for file in with_headers(path)
+                       if file == path or not scope.predates_checks(file))
+    run = subprocess.run(["clang-tidy", "--quiet", f"--header-filter=^({headers})$", str(path),
+                          "--", *flags, *EXTRA],
+                         cwd=ROOT, capture_output=True, text=True, check=False)
+    if run.returncode and not run.stdout.strip():
+        return f"{path}: error: clang-tidy failed:\n{run.stderr}"
+    return run.stdout
+
+
 def run_on(job):
-    path, command = job
-    stored = CACHE / key_of(path, command)
+    path, flags = job
+    stored = CACHE / key_of(path, flags)
     if stored.exists():
-        return stored.read_text()
+        return ""
     print(f"checking {name_of(path)}", flush=True)
-    run = subprocess.run(["clang-tidy", "-p", str(BUILD), *EXTRA, str(path)], cwd=ROOT,
-                         capture_output=True, text=True, check=False)
-    output = run.stdout
-    if run.returncode and not output.strip():
-        output = f"{name_of(path)}: error: clang-tidy failed:\n{run.stderr}"
+    output = lint(path, flags)
+    if output.strip():
+        return output
     CACHE.mkdir(parents=True, exist_ok=True)
-    partial = stored.with_suffix(f".{path.stem}.partial")
-    partial.write_text(output)
-    partial.replace(stored)
-    return output
+    stored.touch()
+    return ""
 
 
 def findings(output):
@@ -102,13 +126,25 @@ def findings(output):
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--all", action="store_true", help="check unchanged files, too")
+    parser.add_argument("--record", action="store_true",
+                        help="if nothing is found, write HEAD to linted_commit.txt")
+    options = parser.parse_args()
     if not (BUILD / "compile_commands.json").exists():
         print(f"no compile_commands.json in {BUILD}: configure first (cmake --preset release)")
         sys.exit(1)
+    commands = compile_commands()
+    changed = None if options.all else scope.changed_files()
+    if changed is not None and ROOT / ".clang-tidy" not in changed:
+        commands = {path: commands[path] for path in covering(changed, commands)}
+    print(f"clang-tidy: {len(commands)} files", flush=True)
     with ThreadPoolExecutor(max_workers=2) as pool:
-        outputs = list(pool.map(run_on, sorted(compile_commands().items())))
+        outputs = list(pool.map(run_on, sorted(commands.items())))
     # A finding in a header comes back from every file that includes it.
     problems = dict.fromkeys(finding for output in outputs for finding in findings(output))
+    if options.record and not problems:
+        scope.record_linted_commit()
     finish(list(problems), "Checks and naming rules: .clang-tidy. A false alarm is silenced where "
            "it stands, by // NOLINT(check-name) and the reason.")
 

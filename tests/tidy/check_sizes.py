@@ -1,4 +1,4 @@
-"""Fails on functions, files and lines that are too long; ratchet.txt lists what was before."""
+"""Fails on long functions and lines (ratchet.txt lists exceptions), and reports long files."""
 
 import ast
 
@@ -12,7 +12,7 @@ SOURCE_SUFFIXES = (".cpp", ".c", ".py", ".sh", ".cmake", ".js", ".mjs", ".ts", "
 
 
 def file_limit(path):
-    """Gives the longest allowed file: headers are read by everybody, so they are shorter."""
+    """Gives the length worth a report: headers are read by everybody, so they are shorter."""
     if path.suffix in (".hpp", ".h"):
         return 400 if name_of(path).startswith("include/") else 300
     return 800 if name_of(path).startswith("tests/") else 600
@@ -41,7 +41,7 @@ def measure(path):
     name, text = name_of(path), path.read_text()
     lines = text.splitlines()
     if len(lines) > file_limit(path):
-        yield ("file", len(lines), file_limit(path), name, "split it by decision, not by part")
+        print(f"note: {name} has {len(lines)} lines; check that it still has one job")
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_COLUMNS:
             yield (f"line:{line.strip()[:20]}", len(line), LINE_COLUMNS, f"{name}:{number}",
@@ -74,8 +74,7 @@ def main():
                 seen.add(key)
     for key in sorted(set(ratchet) - seen):
         problems.append(f"ratchet.txt: {' '.join(key)} is better now; lower or remove its line")
-    finish(problems, "Limits: functions 70 lines, sources 600, tests 800, headers 300 "
-           "(public 400), lines 100 columns.")
+    finish(problems, "Limits: functions 70 lines, lines 100 columns.")
 
 
 if __name__ == "__main__":

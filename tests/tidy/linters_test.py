@@ -1,0 +1,33 @@
+"""The linters reach the files that they should, and report what is wrong in them."""
+
+import check_clang_tidy
+import check_python
+from common import ROOT
+
+
+def test_ruff_and_mypy_report_a_bad_source(tmp_path):
+    source = tmp_path / "bad.py"
+    source.write_text("import os\n\n\ndef untyped(value):\n    return value\n")
+    from_ruff, from_mypy = check_python.check([str(source)])
+    assert "F401" in from_ruff
+    assert "no-untyped-def" in from_mypy
+
+
+def test_clang_tidy_covers_the_product_and_new_tests_only():
+    sources = set(check_clang_tidy.compile_commands())
+    assert sources >= {*ROOT.glob("lib/**/*.cpp"), *ROOT.glob("bin/**/*.cpp")}
+    assert ROOT / "tests/unit/api/views_test.cpp" in sources
+    assert ROOT / "tests/unit/api/values_test.cpp" not in sources
+
+
+def test_a_changed_header_is_checked_through_a_source():
+    sources = check_clang_tidy.compile_commands()
+    chosen = check_clang_tidy.covering({ROOT / "lib/transport/router.hpp"}, sources)
+    assert chosen == {ROOT / "lib/transport/router.cpp"}
+
+
+def test_clang_tidy_reports_a_bad_source(tmp_path):
+    (tmp_path / ".clang-tidy").symlink_to(ROOT / ".clang-tidy")
+    source = tmp_path / "bad.cpp"
+    source.write_text("int BadName() { return 0; }\n")
+    assert "readability-identifier-naming" in check_clang_tidy.lint(source, [])

@@ -1,0 +1,42 @@
+"""Which files the linters look at, and where they keep what outlives a build folder."""
+
+import functools
+import os
+import pathlib
+import subprocess
+
+from common import ROOT, name_of
+
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or "~/.cache").expanduser() / "shardbus"
+LINTED_COMMIT = ROOT / "tests/tidy/linted_commit.txt"
+
+
+@functools.cache
+def entries(path):
+    return [line for line in path.read_text().splitlines() if not line.startswith("#")]
+
+
+def predates_checks(path):
+    return name_of(path) in entries(ROOT / "tests/tidy/predates_checks.txt")
+
+
+def git(*arguments):
+    """The lines that git prints, or None if it fails."""
+    done = subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, text=True,
+                          check=False)
+    return done.stdout.splitlines() if done.returncode == 0 else None
+
+
+def changed_files():
+    """What is new or changed since the last linted commit; None if the history lacks it."""
+    changed = git("diff", "--name-only", "--diff-filter=d", entries(LINTED_COMMIT)[0], "--")
+    if changed is None:
+        return None
+    return {ROOT / name for name in changed + git("ls-files", "-o", "--exclude-standard")}
+
+
+def record_linted_commit():
+    if git("status", "--porcelain") != []:
+        raise SystemExit("--record needs a clean git checkout: commit your changes first")
+    text = LINTED_COMMIT.read_text()
+    LINTED_COMMIT.write_text(text.replace(entries(LINTED_COMMIT)[0], git("rev-parse", "HEAD")[0]))
