@@ -1,8 +1,6 @@
 # Every folder here with a CMakeLists.txt is a module (see cmake/module.cmake); which module may
 # include which is not decided here but in tests/tidy/layers.txt.
 
-include(dependencies.cmake)
-
 file(GLOB module_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/core/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/runtime/*/CMakeLists.txt)
@@ -40,6 +38,8 @@ foreach(form IN ITEMS shared static)
   target_include_directories(${target} PUBLIC
                              $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                              $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  target_include_directories(${target} SYSTEM PUBLIC
+                             $<BUILD_INTERFACE:${SHARDBUS_MSGPACK_INCLUDE_DIR}>)
   target_compile_definitions(${target} PUBLIC MSGPACK_NO_BOOST)
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_link_libraries(${target} PRIVATE PkgConfig::libzmq Threads::Threads ${module_deps}

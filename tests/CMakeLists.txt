@@ -1,7 +1,6 @@
 # Every folder here with a CMakeLists.txt is a level of tests, and its name is the ctest label.
 # `tests/run` counts single cases from the reports that the functions below ask for.
 
-find_package(GTest REQUIRED)
 set(SHARDBUS_PYTHON /usr/bin/python3 CACHE FILEPATH
     "Python of the system: the one that Debian's python3-zmq and python3-pytest belong to")
 set(SHARDBUS_TEST_REPORTS ${CMAKE_BINARY_DIR}/test-reports)
@@ -20,55 +19,91 @@ set(SHARDBUS_TEST_ENVIRONMENT
     UBSAN_OPTIONS=print_stacktrace=1
     TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${SHARDBUS_TSAN_KNOWN})
 
-function(shardbus_register_test label name timeout)
-  if(NOT timeout)
-    set(timeout 120)
+# Options of all three kinds of test:
+#   TIMEOUT s   default 120
+#   NEEDS ...   targets that tests/run builds first
+#   FULL        only with tests/run --full
+#   SLOTS n     its share of the four that tests/run has: 1 mostly waits, 2 (default) keeps a core
+#               busy, 4 runs alone because it asserts on time or uses two cores
+macro(shardbus_register_test label name)
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 120)
+  endif()
+  if(NOT arg_SLOTS OR (SHARDBUS_SANITIZER AND arg_SLOTS EQUAL 1))
+    set(arg_SLOTS 2)
   endif()
   if(SHARDBUS_SANITIZER)
-    math(EXPR timeout "${timeout} * 5")  # about what the sanitizers cost
+    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")  # about what the sanitizers cost
   endif()
-  set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout}
-                       ENVIRONMENT "${SHARDBUS_TEST_ENVIRONMENT};${ARGN}")
-endfunction()
+  set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT}
+                       PROCESSORS ${arg_SLOTS} ENVIRONMENT "${SHARDBUS_TEST_ENVIRONMENT};${ARGN}")
+  string(JOIN " " line ${label}.${name} $<IF:$<BOOL:${arg_FULL}>,full,always> ${arg_NEEDS})
+  set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_TEST_MANIFEST "${line}\n")
+endmacro()
 
-# shardbus_test(<label> <name> SOURCES ... [ARGS ...] [TIMEOUT s] [LIBS ...] [OWN_MAIN])
+# Test code is not optimised and shares one precompiled header; the library under it is optimised.
+function(shardbus_test_settings target)
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(${target} PRIVATE shardbus_flags shardbus_all_objects GTest::gmock
+                        GTest::gtest)
+endfunction()
+add_executable(shardbus_test_headers support/precompiled.cpp)
+shardbus_test_settings(shardbus_test_headers)
+target_compile_options(shardbus_test_headers PRIVATE -O0)
+target_precompile_headers(shardbus_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h>
+                          <msgpack.hpp> <algorithm> <chrono> <deque> <filesystem> <functional>
+                          <future> <map> <random> <set> <thread> <variant>)
+
+# shardbus_test(<label> <name> SOURCES ... [ARGS ...] [LIBS ...] [OWN_MAIN] [OPTIMISED])
 #
 # A GoogleTest executable <label>_<name> and one ctest entry <label>.<name> that runs all of it:
 # one process per case would cost more than the cases. OWN_MAIN: the sources bring main().
+# OPTIMISED: it runs for longer than it compiles.
 function(shardbus_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "OWN_MAIN" "TIMEOUT" "SOURCES;ARGS;LIBS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "OWN_MAIN;OPTIMISED;FULL" "TIMEOUT;SLOTS"
+                        "SOURCES;ARGS;LIBS;NEEDS")
   set(target ${label}_${name})
   add_executable(${target} ${arg_SOURCES})
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(${target} PRIVATE shardbus_flags shardbus_all_objects GTest::gmock
-                        GTest::gtest ${arg_LIBS})
+  target_link_libraries(${target} PRIVATE ${arg_LIBS})
+  shardbus_test_settings(${target})
+  if(NOT arg_OPTIMISED)
+    target_compile_options(${target} PRIVATE -O0)
+    target_precompile_headers(${target} REUSE_FROM shardbus_test_headers)
+  endif()
   if(NOT arg_OWN_MAIN)
     target_link_libraries(${target} PRIVATE GTest::gtest_main)
   endif()
   add_test(NAME ${label}.${name} COMMAND ${target} ${arg_ARGS})
-  shardbus_register_test(${label} ${name} "${arg_TIMEOUT}"
+  list(APPEND arg_NEEDS ${target})
+  shardbus_register_test(${label} ${name}
                          GTEST_OUTPUT=xml:${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml)
 endfunction()
 
-# shardbus_python_test(<label> <name> SCRIPT f.py [ARGS ...] [TIMEOUT s])
+# shardbus_python_test(<label> <name> SCRIPT f.py [ARGS ...])
 #
 # Runs a pytest file, which finds programs in SHARDBUS_BIN_DIR and files in SHARDBUS_SOURCE_DIR.
+# It also needs the targets in SHARDBUS_SCRIPT_NEEDS, which a folder sets for all its scripts.
 function(shardbus_python_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "SCRIPT;TIMEOUT" "ARGS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "SCRIPT;TIMEOUT;SLOTS" "ARGS;NEEDS")
   add_test(NAME ${label}.${name}
            COMMAND ${SHARDBUS_PYTHON} -m pytest -q -p no:cacheprovider
                    --junitxml=${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml ${arg_SCRIPT}
                    ${arg_ARGS}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  shardbus_register_test(${label} ${name} "${arg_TIMEOUT}")
+  list(APPEND arg_NEEDS ${SHARDBUS_SCRIPT_NEEDS})
+  shardbus_register_test(${label} ${name})
 endfunction()
 
-# shardbus_command_test(<label> <name> COMMAND ... [TIMEOUT s]): any program; exit code 0 passes.
+# shardbus_command_test(<label> <name> COMMAND ...): any program or target; exit code 0 passes.
 function(shardbus_command_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "COMMAND")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "TIMEOUT;SLOTS" "COMMAND;NEEDS")
   add_test(NAME ${label}.${name} COMMAND ${arg_COMMAND}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  shardbus_register_test(${label} ${name} "${arg_TIMEOUT}")
+  list(GET arg_COMMAND 0 program)
+  if(TARGET ${program})
+    list(APPEND arg_NEEDS ${program})
+  endif()
+  shardbus_register_test(${label} ${name})
 endfunction()
 
 file(GLOB levels CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
@@ -76,3 +111,6 @@ foreach(level IN LISTS levels)
   cmake_path(GET level PARENT_PATH folder)
   add_subdirectory(${folder})
 endforeach()
+
+get_property(manifest GLOBAL PROPERTY SHARDBUS_TEST_MANIFEST)
+file(GENERATE OUTPUT manifest.txt CONTENT "${manifest}")

@@ -1,10 +1,12 @@
 #include "ctl/commands.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <iterator>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "common/duration.hpp"

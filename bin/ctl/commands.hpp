@@ -1,8 +1,7 @@
 // The commands of shardbusctl that look at a cluster or call an entity.
 #pragma once
 
-#include <CLI/CLI.hpp>
-
+#include "ctl/cli_fwd.hpp"
 #include "ctl/session.hpp"
 
 namespace shardbusctl {

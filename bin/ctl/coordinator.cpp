@@ -1,5 +1,6 @@
 #include "ctl/coordinator.hpp"
 
+#include <nlohmann/json.hpp>
 #include <thread>
 #include <utility>
 

@@ -1,9 +1,11 @@
 #include "ctl/operate.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <charconv>
 #include <map>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "ctl/commands.hpp"

@@ -2,8 +2,7 @@
 // drain, rebalance, moves, history.
 #pragma once
 
-#include <CLI/CLI.hpp>
-
+#include "ctl/cli_fwd.hpp"
 #include "ctl/session.hpp"
 
 namespace shardbusctl {

@@ -8,7 +8,7 @@
 #pragma once
 
 #include <msgpack.hpp>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <shardbus/status.hpp>
 #include <string>
 #include <string_view>

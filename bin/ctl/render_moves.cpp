@@ -1,6 +1,7 @@
 #include "ctl/render_moves.hpp"
 
 #include <cstdio>
+#include <nlohmann/json.hpp>
 
 #include "ctl/render.hpp"
 

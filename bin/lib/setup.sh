@@ -1,18 +1,45 @@
-# Sourced by tests/run and bin/quickstart: what a fresh Debian 12 needs, and how to build.
-# The package list stands here and nowhere else.
+# Sourced by tests/run and bin/quickstart: what each needs on the machine, and how to build.
 
-shardbus_packages=(
-  # compiler and build
-  g++ cmake ninja-build ccache pkg-config make git ca-certificates
-  # libraries of the product
-  libzmq3-dev cppzmq-dev libmsgpack-cxx-dev libcli11-dev libspdlog-dev libtomlplusplus-dev
-  nlohmann-json3-dev robin-map-dev
-  # tests
-  libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev
-  python3 python3-zmq python3-msgpack python3-pytest
-  # fuzzing and tidy
-  clang clang-format clang-tidy libclang-rt-14-dev
-)
+# Group, Debian package, and how to find the same thing on a machine without dpkg.
+shardbus_packages='
+product g++                 program:c++
+product cmake               program:cmake
+product ninja-build         program:ninja
+product ccache              optional
+product pkg-config          program:pkg-config
+product libzmq3-dev         header:zmq.h
+product cppzmq-dev          header:zmq.hpp
+product libmsgpack-cxx-dev  header:msgpack.hpp
+product robin-map-dev       header:tsl/robin_set.h
+product libcli11-dev        header:CLI/CLI.hpp
+product libtomlplusplus-dev header:toml++/toml.h
+product nlohmann-json3-dev  header:nlohmann/json.hpp
+product python3             python:sys
+product python3-zmq         python:zmq
+product python3-msgpack     python:msgpack
+tests   git                 program:git
+tests   libgtest-dev        header:gtest/gtest.h
+tests   libgmock-dev        header:gmock/gmock.h
+tests   libbenchmark-dev    header:benchmark/benchmark.h
+tests   librapidcheck-dev   header:rapidcheck.h
+tests   python3-pytest      python:pytest
+bench   valgrind            program:valgrind
+chaos   iproute2            program:ip
+tidy    clang-format        program:clang-format
+tidy    clang-tidy          program:clang-tidy
+tidy    python3-venv        python:ensurepip
+tidy    ca-certificates     optional
+full    clang               program:clang++
+full    libclang-rt-dev     optional
+'
+
+shardbus_has_dpkg() { command -v dpkg-query >/dev/null; }
+
+# Debian's Python packages belong to the system's interpreter, whichever comes first in PATH.
+shardbus_python=/usr/bin/python3
+if ! shardbus_has_dpkg && ! "$shardbus_python" -c 'import zmq, msgpack' 2>/dev/null; then
+  shardbus_python=$(command -v python3) || shardbus_python=python3
+fi
 
 shardbus_say() { printf '== %s\n' "$*"; }
 
@@ -21,14 +48,28 @@ shardbus_fail() {
   exit 1
 }
 
-shardbus_missing_packages() {
-  local package
-  for package in "${shardbus_packages[@]}"; do
-    if [[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" != installed ]]; then
-      printf '%s\n' "$package"
-    fi
+shardbus_has_header() {
+  local prefix prefixes
+  IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH:-}"
+  for prefix in "${prefixes[@]}"; do
+    [[ ! -e $prefix/include/$1 ]] || return 0
   done
+  printf '#if !__has_include(<%s>)\n#error\n#endif\n' "$1" | "${CXX:-c++}" -E -x c++ -
 }
+
+# shardbus_is_present <package> <probe>
+shardbus_is_present() {
+  if shardbus_has_dpkg; then
+    [[ $(dpkg-query -W -f '${db:Status-Status}' "$1") == installed* ]]
+    return
+  fi
+  case $2 in
+    program:c++) command -v "${CXX:-c++}" ;;
+    program:*) command -v "${2#*:}" ;;
+    header:*) shardbus_has_header "${2#*:}" ;;
+    python:*) "$shardbus_python" -c "import ${2#*:}" ;;
+  esac
+} &>/dev/null
 
 shardbus_as_root() {
   if [[ $(id -u) -eq 0 ]]; then
@@ -40,13 +81,20 @@ shardbus_as_root() {
   fi
 }
 
+# shardbus_install_packages <group> ...
+#
 # Installs what is missing. Asks the package servers nothing when everything is there, so that a
 # machine without network can still build and test.
 shardbus_install_packages() {
-  command -v dpkg-query >/dev/null || shardbus_fail "this script knows Debian 12 only (no dpkg)"
-  local missing
-  mapfile -t missing < <(shardbus_missing_packages)
+  local group package probe missing=() list=''
+  while read -r group package probe; do
+    [[ -n $group && " $* " == *" $group "* ]] || continue
+    shardbus_is_present "$package" "$probe" && continue
+    missing+=("$package")
+    list+=$'\n'"  ${probe/:/ } (Debian package: $package)"
+  done <<<"$shardbus_packages"
   [[ ${#missing[@]} -gt 0 ]] || return 0
+  shardbus_has_dpkg || shardbus_fail "install these with your package manager, then run again:$list"
   shardbus_say "installing ${missing[*]}"
   shardbus_as_root apt-get -q update || shardbus_fail "apt-get update failed"
   shardbus_as_root env DEBIAN_FRONTEND=noninteractive \
@@ -54,15 +102,14 @@ shardbus_install_packages() {
     shardbus_fail "apt-get install failed"
 }
 
-# shardbus_build <source folder> <preset> [targets ...]
+# shardbus_configure <source folder> <preset> [cmake arguments ...]
+shardbus_configure() {
+  (cd "$1" && cmake --preset "${@:2}" >/dev/null) || shardbus_fail "cmake --preset ${*:2} failed"
+}
+
+# shardbus_build <source folder> <preset> <target> ...
 shardbus_build() {
-  local source=$1 preset=$2
-  shift 2
-  (
-    cd "$source" || exit 1
-    shardbus_say "configuring preset $preset"
-    cmake --preset "$preset" >/dev/null || exit 1
-    shardbus_say "building in build/$preset"
-    cmake --build --preset "$preset" ${1:+--target "$@"}
-  ) || shardbus_fail "the build of preset $preset failed"
+  shardbus_say "building in build/$2"
+  cmake --build "$1/build/$2" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" \
+    --target "${@:3}" || shardbus_fail "the build of preset $2 failed"
 }

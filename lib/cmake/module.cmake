@@ -31,7 +31,7 @@ endfunction()
 #
 # Makes shardbus_<name>: an object library whose objects go into both forms of the library, or an
 # interface library if there are only headers. HOT: what every message passes, as
-# shardbus_<name>_hot; a release build takes longer over these (profile.cmake). STANDARD: a later
+# shardbus_<name>_hot; a release build optimises these more (profile.cmake). STANDARD: a later
 # one, where the compiler has it.
 function(shardbus_module name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "STANDARD" "HOT;SOURCES;DEPS")
@@ -58,6 +58,7 @@ function(shardbus_objects target list)
     return()
   endif()
   add_library(${target} OBJECT ${ARGN})
+  shardbus_unity(${target})
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/include
                              ${PROJECT_SOURCE_DIR}/lib)
   target_compile_definitions(${target} PRIVATE SHARDBUS_BUILDING_LIBRARY)

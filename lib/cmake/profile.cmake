@@ -1,9 +1,8 @@
 # The hot path is compiled for the way that messages take through it, which a compiler cannot see.
 #
-# A release build compiles the HOT sources of all modules twice. The first objects count how often
+# The pgo preset compiles the HOT sources of all modules twice. The first objects count how often
 # each branch is taken, while shardbus_trainer lets a client and three nodes exchange messages in
-# memory (tests/bench/path) for a moment. The second ones are compiled by these counts, which saves
-# an ask 3 to 8% of its processor time between processes and gives 3 to 11% more of them.
+# memory (tests/bench/path) for a moment. The second ones are compiled by these counts.
 #
 # Who changes a source of the library waits a second for the run, and for one more compilation if it
 # is a hot one. What others were compiled by stays as it was, until they change or the build begins
@@ -12,7 +11,7 @@
 include(CMakeDependentOption)
 get_property(several_types GLOBAL PROPERTY GENERATOR_IS_MULTI_CONFIG)
 cmake_dependent_option(SHARDBUS_PROFILE_GUIDED
-  "Compile the hot path twice: by the way that messages take through it" ${PROJECT_IS_TOP_LEVEL}
+  "Compile the hot path twice: by the way that messages take through it" OFF
   "CMAKE_BUILD_TYPE STREQUAL Release;NOT several_types;NOT SHARDBUS_SANITIZER;\
 CMAKE_CXX_COMPILER_ID STREQUAL GNU;NOT CMAKE_CROSSCOMPILING;\
 EXISTS ${PROJECT_SOURCE_DIR}/tests/bench/path/train.cpp" OFF)
@@ -28,6 +27,8 @@ function(shardbus_hot_objects module)
   # Values, of which some are addresses, would count differently each time.
   foreach(target IN ITEMS ${module}_counted ${module}_hot)
     target_compile_options(${target} PRIVATE -fno-profile-values)
+    # GCC matches counts by source path, and the two unity files would have different ones.
+    set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   endforeach()
   target_compile_options(${module}_counted PRIVATE -O3 -fprofile-generate)
   # Of a function that several objects have only one counts, and what was inlined does not count by

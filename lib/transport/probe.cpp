@@ -10,7 +10,7 @@
 namespace shardbus::transport {
 namespace {
 
-constexpr Duration kPatience = std::chrono::seconds(1);
+constexpr Duration kConnectPatience = std::chrono::seconds(1);
 
 Prober::Outcome outcome_of(int error) {
   if (error == 0) return Prober::Outcome::connected;
@@ -52,7 +52,7 @@ void Prober::start(std::uint64_t peer, const std::string& endpoint, Time now) {
   int descriptor = -1;
   const int error = parsed ? begin_connect(descriptor, *parsed) : EINVAL;
   if (error == EINPROGRESS) {
-    attempts_.push_back({peer, descriptor, now + kPatience});
+    attempts_.push_back({peer, descriptor, now + kConnectPatience});
     return;
   }
   if (descriptor >= 0) close(descriptor);

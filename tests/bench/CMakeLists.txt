@@ -1,8 +1,6 @@
 # Google Benchmark programs. As tests they run for a blink, so that they cannot rot; for numbers run
 # the program by hand from a release build.
 
-find_package(benchmark REQUIRED)
-
 # shardbus_bench(<name> SOURCES ...)
 function(shardbus_bench name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES")
@@ -16,21 +14,22 @@ endfunction()
 shardbus_bench(wire SOURCES wire_bench.cpp)
 
 # An ask's way through our own code, for callgrind.
-find_package(CLI11 REQUIRED)
-add_executable(bench_path path/cluster.cpp path/main.cpp path/node.cpp)
-target_include_directories(bench_path PRIVATE ${PROJECT_SOURCE_DIR}/tests/bench)
-target_link_libraries(bench_path PRIVATE shardbus_flags shardbus_all_objects CLI11::CLI11)
+add_library(bench_planes STATIC path/cluster.cpp path/node.cpp)
+shardbus_unity(bench_planes)
+target_include_directories(bench_planes PUBLIC ${PROJECT_SOURCE_DIR}/tests/bench)
+target_link_libraries(bench_planes PUBLIC shardbus_flags shardbus_all_objects CLI11::CLI11)
+add_executable(bench_path path/main.cpp)
+target_link_libraries(bench_path PRIVATE bench_planes)
 shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any)
-if(SHARDBUS_PROFILE_GUIDED)  # another build needs more of them
-  shardbus_command_test(bench instructions COMMAND ${SHARDBUS_PYTHON} instructions.py
-                        $<TARGET_FILE:bench_path>)
-  set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it was recorded
+  shardbus_command_test(bench instructions NEEDS bench_path
+                        COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>)
 endif()
 
 # What an idle entity takes. In a sanitizer's build every allocation is larger.
-add_executable(bench_memory memory_bench.cpp path/node.cpp)
-target_include_directories(bench_memory PRIVATE ${PROJECT_SOURCE_DIR}/tests/bench)
-target_link_libraries(bench_memory PRIVATE shardbus_flags shardbus_all_objects CLI11::CLI11)
+add_executable(bench_memory memory_bench.cpp)
+target_link_libraries(bench_memory PRIVATE bench_planes)
+shardbus_compile_quickly(bench_memory)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   shardbus_command_test(bench memory COMMAND bench_memory --entities 100000 --limit 140)
 endif()
@@ -42,7 +41,7 @@ if(TARGET shardbus_tools)
   target_include_directories(shardbus-floor PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(shardbus-floor PRIVATE shardbus_flags shardbus_tools PkgConfig::libzmq)
   shardbus_command_test(bench floor COMMAND shardbus-floor --asks 2000 --batched --follow)
-  shardbus_python_test(bench growth SCRIPT growth/growth_test.py)
+  shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
 endif()
 
 # The peers themselves are measured by hand: peers/run.

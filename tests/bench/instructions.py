@@ -23,7 +23,6 @@ CASES = [
     ("local", 1024, 20480),
 ]
 GROWTH_MAX = 0.03
-SKIPPED = 77
 
 
 def first_line(*command):
@@ -67,19 +66,17 @@ def main():
         description="Counts the instructions of our own code per ask (user space, no sockets) "
                     "and compares them with instructions.json beside this script.",
         epilog=f"Exit code: 0 nothing grew by more than {GROWTH_MAX:.0%}, 1 something did, "
-               f"{SKIPPED} nothing was compared, for a reason that is printed.")
+               "or valgrind is missing.")
     parser.add_argument("program", help="bench_path of a release build")
     parser.add_argument("--record", action="store_true", help="write instructions.json anew")
     options = parser.parse_args()
     if shutil.which("valgrind") is None:
-        print("skipped: valgrind is not installed")
-        return SKIPPED
+        sys.exit("valgrind is not installed; `tests/run bench` installs it")
     tools = toolchain()
     recorded = json.loads(RECORD.read_text(encoding="utf-8")) if RECORD.exists() else {}
     if not options.record and recorded.get("toolchain") != tools:
-        print(f"skipped: recorded with {recorded.get('toolchain')}, and this is {tools}; "
-              "--record writes it anew")
-        return SKIPPED
+        print(f"note: recorded with {recorded.get('toolchain')}, and this is {tools}; "
+              "if the counts differ for that reason, --record on an unchanged tree first")
     counted = {f"{path} {window}": count(options.program, path, window, asks)
                for path, window, asks in CASES}
     grown = compare(counted, recorded.get("instructions", {}))

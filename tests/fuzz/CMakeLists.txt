@@ -1,11 +1,7 @@
-# libFuzzer programs. They need clang, which need not be the compiler of everything else, so each is
-# built by one command of its own; without clang there are none, and cmake says so.
+# Every run replays the corpus. tests/run --full also fuzzes, with libFuzzer. That needs clang,
+# which need not be the compiler of everything else, so each is built by a command of its own.
 
-find_program(SHARDBUS_FUZZ_COMPILER NAMES clang++ clang++-14)
-if(NOT SHARDBUS_FUZZ_COMPILER)
-  message(STATUS "no clang++: the fuzz tests are left out")
-  return()
-endif()
+set(SHARDBUS_FUZZ_COMPILER clang++ CACHE STRING "A compiler that has libFuzzer")
 
 # shardbus_fuzz(<name> VECTORS <folder> SOURCES ...)
 #
@@ -23,9 +19,9 @@ function(shardbus_fuzz name)
             --include ${PROJECT_SOURCE_DIR}/include --include ${PROJECT_SOURCE_DIR}/lib
             --include ${PROJECT_SOURCE_DIR}/tests ${arg_SOURCES}
     VERBATIM)
-  add_custom_target(fuzz_${name} ALL DEPENDS ${program})
+  add_custom_target(fuzz_${name} DEPENDS ${program})
   math(EXPR timeout "${SHARDBUS_FUZZ_SECONDS} + 60")
-  shardbus_command_test(fuzz ${name} TIMEOUT ${timeout}
+  shardbus_command_test(fuzz ${name} TIMEOUT ${timeout} FULL NEEDS fuzz_${name}
                         COMMAND ${SHARDBUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/run_fuzz.py
                                 --program ${program} --vectors ${arg_VECTORS}
                                 --work ${CMAKE_CURRENT_BINARY_DIR}/${name}
@@ -35,3 +31,13 @@ endfunction()
 file(GLOB codec ${PROJECT_SOURCE_DIR}/lib/wire/*.cpp ${PROJECT_SOURCE_DIR}/lib/base/*.cpp)
 shardbus_fuzz(decode VECTORS ${PROJECT_SOURCE_DIR}/tests/vectors
               SOURCES decode_fuzz.cpp ../support/wire_recode.cpp ${codec})
+
+add_executable(replay_decode replay_main.cpp decode_fuzz.cpp ../support/wire_recode.cpp)
+shardbus_test_settings(replay_decode)
+shardbus_unity(replay_decode)
+shardbus_compile_quickly(replay_decode)
+shardbus_command_test(fuzz decode_corpus NEEDS replay_decode
+                      COMMAND ${SHARDBUS_PYTHON} run_fuzz.py --program $<TARGET_FILE:replay_decode>
+                              --vectors ${PROJECT_SOURCE_DIR}/tests/vectors
+                              --work ${CMAKE_CURRENT_BINARY_DIR}/decode)
+set_tests_properties(fuzz.decode fuzz.decode_corpus PROPERTIES RESOURCE_LOCK decode_corpus)

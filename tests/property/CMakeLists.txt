@@ -1,8 +1,6 @@
 # Properties against naive oracles, with random input (rapidcheck). A failure prints the seed;
 # RC_PARAMS="seed=..." replays it. A folder with a CMakeLists.txt is added by itself.
 
-find_package(rapidcheck REQUIRED)
-
 file(GLOB folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/core/*/CMakeLists.txt)
 foreach(file IN LISTS folders)

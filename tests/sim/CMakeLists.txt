@@ -1,20 +1,20 @@
 # The simulator: a library that other tests use too, the program shardbus-sim, and seeds as tests.
 
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
-
 add_library(shardbus_sim STATIC breaks.cpp checker.cpp faults.cpp frame_text.cpp growth.cpp
             ledger.cpp
             minimise.cpp network.cpp process.cpp runner.cpp scenario.cpp wires.cpp workload.cpp
             world.cpp world_outputs.cpp world_process.cpp)
+shardbus_unity(shardbus_sim)
 target_include_directories(shardbus_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(shardbus_sim PUBLIC shardbus_all_objects PRIVATE shardbus_flags)
 
 add_executable(shardbus-sim main.cpp)
+shardbus_compile_quickly(shardbus-sim)
 set_target_properties(shardbus-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CLI11
                       nlohmann_json::nlohmann_json)
 
-shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600)
+shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600 OPTIMISED
+              NEEDS shardbus-sim)
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
               LIBS shardbus_sim)

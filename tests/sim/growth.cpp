@@ -25,7 +25,7 @@ constexpr Duration kIdle = 1s;
 // Forming costs the cube of the nodes: each of them brings versions of the set that all tell to
 // all. Larger clusters are made at once.
 constexpr int kFormMax = 20;
-constexpr Duration kPatience = 120s;
+constexpr Duration kGrowthPatience = 120s;
 constexpr Duration kLook = 1ms;
 constexpr const char* kType = "cart";
 
@@ -153,7 +153,7 @@ class Growth {
   template <class F>
   Duration wait_for(F reached) {
     const Time begin = events_.now();
-    while (events_.now() < begin + kPatience) {
+    while (events_.now() < begin + kGrowthPatience) {
       run_for(kLook);
       if (reached()) return events_.now() - begin;
     }

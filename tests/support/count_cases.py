@@ -1,4 +1,4 @@
-"""Sums the reports of one ctest run into the line "N passed, N failed".
+"""Sums the reports of ctest runs into the line "N passed, N failed".
 
 Each ctest entry counts as the single cases of its own GoogleTest or pytest report, or as one case
 if it wrote none. An entry that failed without a failed case (a crash, a time-out, a leak found at
@@ -31,6 +31,8 @@ def count_report(path):
         if case.find("failure") is not None or case.find("error") is not None:
             count = count.plus(Count(failed=1))
         elif case.find("skipped") is not None or case.get("status") == "notrun":
+            reason = "".join(note.get("message", "") for note in case.iter("skipped"))
+            print(f"skipped: {path.stem} {case.get('name')}: {reason}", file=sys.stderr)
             count = count.plus(Count(skipped=1))
         else:
             count = count.plus(Count(passed=1))
@@ -51,7 +53,7 @@ def count_entry(entry, reports):
     return count
 
 
-def main(reports):
+def count_run(reports):
     try:
         entries = ElementTree.parse(reports / "ctest.xml").getroot().iter("testcase")
     except (OSError, ElementTree.ParseError) as problem:
@@ -60,6 +62,13 @@ def main(reports):
     total = Count()
     for entry in entries:
         total = total.plus(count_entry(entry, reports))
+    return total
+
+
+def main(*folders):
+    total = Count()
+    for reports in folders:
+        total = total.plus(count_run(reports))
     if total.skipped:
         print(f"{total.skipped} skipped")
     print(f"{total.passed} passed, {total.failed} failed")
@@ -67,4 +76,4 @@ def main(reports):
 
 
 if __name__ == "__main__":
-    sys.exit(main(pathlib.Path(sys.argv[1])))
+    sys.exit(main(*map(pathlib.Path, sys.argv[1:])))

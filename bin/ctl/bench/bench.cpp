@@ -1,7 +1,9 @@
 #include "ctl/bench/bench.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
+#include <nlohmann/json.hpp>
 
 #include "ctl/bench/frozen_clients.hpp"
 #include "ctl/render.hpp"

@@ -1,11 +1,11 @@
 // `shardbusctl bench ...`: measurements that check themselves.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <shardbus/options.hpp>
 #include <string>
 #include <string_view>
 
+#include "ctl/cli_fwd.hpp"
 #include "ctl/session.hpp"
 
 namespace shardbusctl::bench {

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "ctl/bench/clients.hpp"
 #include "ctl/bench/clusters.hpp"

@@ -7,7 +7,7 @@
 namespace shardbusctl::bench {
 
 std::string entity_id(std::uint32_t index) {
-  char text[17];
+  char text[18];
   std::snprintf(text, sizeof text, "entity-%09u", index);
   return text;
 }

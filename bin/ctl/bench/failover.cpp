@@ -1,11 +1,13 @@
 // `shardbusctl bench failover`: one of the nodes is killed, or stopped, in mid-load; how long until
 // every entity answers again, and how did the asks end that were under way?
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
 #include <csignal>
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "ctl/bench/bench.hpp"
 #include "ctl/bench/daemons.hpp"
@@ -23,7 +25,7 @@ using shardbus_demo::Report;
 using shardbus_demo::Workload;
 using std::chrono::steady_clock;
 
-struct Arguments {
+struct FailoverArguments {
   std::uint32_t runs = 20;
   std::uint32_t nodes = 3;
   std::uint32_t entities = 1000;
@@ -45,7 +47,7 @@ double ms(steady_clock::duration duration) {
   return std::round(exact * 1000) / 1000;
 }
 
-std::vector<shardbus::Client> connect(const std::vector<std::string>& addresses) {
+std::vector<shardbus::Client> connect_to(const std::vector<std::string>& addresses) {
   std::vector<shardbus::Client> clients;
   for (const std::string& address : addresses) {
     shardbus::ClientOptions options;
@@ -84,9 +86,9 @@ void note_endings(const Report& report, Run& run) {
 }
 
 // The node in the middle dies, so that neither the oldest nor the youngest is special.
-Run run_once(const Globals& globals, const Arguments& arguments) {
+Run run_once(const Globals& globals, const FailoverArguments& arguments) {
   Daemons daemons(arguments.nodes, {});
-  std::vector<shardbus::Client> clients = connect(daemons.addresses());
+  std::vector<shardbus::Client> clients = connect_to(daemons.addresses());
   std::vector<Entity> entities = make_entities(arguments.entities);
   (void)read_all(clients, entities);  // starts every entity
   const std::vector<std::string> names = owners(clients.front(), entities);
@@ -159,7 +161,7 @@ Json other_errors(const std::vector<Run>& runs) {
   return total;
 }
 
-Json to_json(const std::vector<Run>& runs, const Arguments& arguments) {
+Json to_json(const std::vector<Run>& runs, const FailoverArguments& arguments) {
   return {{"bench", "failover"},
           {"runs", runs.size()},
           {"signal", arguments.signal},
@@ -191,7 +193,7 @@ std::string first_wrong(const std::vector<Run>& runs) {
   return "";
 }
 
-void run(const Globals& globals, const Arguments& arguments) {
+void run(const Globals& globals, const FailoverArguments& arguments) {
   std::vector<Run> runs;
   while (runs.size() < arguments.runs) {
     runs.push_back(run_once(globals, arguments));
@@ -213,7 +215,7 @@ void run(const Globals& globals, const Arguments& arguments) {
 }  // namespace
 
 void add_failover(CLI::App& bench, const Globals& globals) {
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<FailoverArguments>();
   CLI::App* command = bench.add_subcommand(
       "failover", "Kills one node under load: how long until every entity answers again.");
   command->fallthrough();

@@ -1,5 +1,6 @@
 #include "ctl/bench/frozen_clients.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
 #include <cstdio>

@@ -1,12 +1,12 @@
 // Client processes of `bench handoff` that stand still: nothing of theirs may hold up a move.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "common/process.hpp"
+#include "ctl/cli_fwd.hpp"
 #include "ctl/session.hpp"
 
 namespace shardbusctl::bench {

@@ -1,6 +1,8 @@
 // `shardbusctl bench gossip`: what nodes tell each other when there is nothing new, and under load.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "common/tcp_traffic.hpp"
 #include "ctl/bench/bench.hpp"

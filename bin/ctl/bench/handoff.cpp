@@ -2,10 +2,12 @@
 // has to be handled once, in order.
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <random>
 #include <thread>
 
@@ -21,7 +23,7 @@
 namespace shardbusctl::bench {
 namespace {
 
-struct Arguments {
+struct HandoffArguments {
   std::uint64_t messages = 1'000'000;
   std::uint32_t moves = 200;
   std::uint32_t joins = 20;
@@ -35,14 +37,14 @@ struct Arguments {
   bool progress = true;
 };
 
-std::uint32_t all_entities(const Arguments& arguments) {
+std::uint32_t all_entities(const HandoffArguments& arguments) {
   return arguments.shards * arguments.entities;
 }
 
 // One on each node that stays, and a client that goes straight to owners.
 class Load {
  public:
-  Load(const HandoffCluster& cluster, const Arguments& arguments) {
+  Load(const HandoffCluster& cluster, const HandoffArguments& arguments) {
     shardbus::ClientOptions options;
     options.nodes = {cluster.nodes().front().listen_address()};
     auto client = shardbus::Client::connect(options);
@@ -67,7 +69,7 @@ class Load {
 
  private:
   void add(std::shared_ptr<shardbus::Messenger> way, const HandoffCluster& cluster,
-           const Arguments& arguments) {
+           const HandoffArguments& arguments) {
     const auto senders = static_cast<double>(cluster.nodes().size() + 1);
     flows_.push_back(std::make_unique<Flow>(
         std::move(way),
@@ -82,7 +84,7 @@ class Load {
 // What operators do: random shards to random nodes of those that stay.
 class Mover {
  public:
-  Mover(const HandoffCluster& cluster, const Arguments& arguments)
+  Mover(const HandoffCluster& cluster, const HandoffArguments& arguments)
       : globals_{{cluster.nodes().front().listen_address()}, false, milliseconds(30'000)},
         session_(globals_),
         arguments_(arguments),
@@ -121,12 +123,12 @@ class Mover {
 
   Globals globals_;
   Session session_;
-  const Arguments& arguments_;
+  const HandoffArguments& arguments_;
   std::mt19937_64 random_;
   std::vector<std::string> names_;
 };
 
-struct Measured {
+struct HandoffResult {
   Totals totals;
   std::uint64_t sent = 0, asks = 0, replies = 0, errors = 0;
   std::uint32_t moves = 0, joins = 0, leaves = 0;
@@ -167,7 +169,8 @@ class Task {
 };
 
 // The moves and the joins, each at its own pace, spread over the time that the messages take.
-void disturb(HandoffCluster& cluster, Load& load, const Arguments& arguments, Measured& measured) {
+void disturb(HandoffCluster& cluster, Load& load, const HandoffArguments& arguments,
+             HandoffResult& measured) {
   constexpr std::chrono::milliseconds kBetweenLooks{1};
   const auto wait_for_share = [&](std::uint32_t done, std::uint32_t all) {
     const std::uint64_t wanted = arguments.messages / all * done;
@@ -207,8 +210,8 @@ void disturb(HandoffCluster& cluster, Load& load, const Arguments& arguments, Me
 }
 
 // Asks every entity what it has seen, and holds it against what was sent.
-void audit(const HandoffCluster& cluster, const Load& load, const Arguments& arguments,
-           Measured& measured) {
+void audit(const HandoffCluster& cluster, const Load& load, const HandoffArguments& arguments,
+           HandoffResult& measured) {
   using State = std::tuple<std::int64_t, std::vector<Account>>;
   for (std::uint32_t i = 0; i < all_entities(arguments); ++i) {
     const std::string id = entity_id(i);
@@ -229,9 +232,9 @@ void audit(const HandoffCluster& cluster, const Load& load, const Arguments& arg
   }
 }
 
-Measured measure(const Arguments& arguments) {
+HandoffResult measure(const HandoffArguments& arguments) {
   HandoffCluster cluster(arguments.nodes, arguments.shards);
-  Measured measured;
+  HandoffResult measured;
   {
     const FrozenClients frozen(arguments.frozen_clients, cluster.nodes().front().listen_address(),
                                all_entities(arguments));
@@ -257,7 +260,7 @@ double ms(std::uint64_t ns) {
   return std::round(static_cast<double>(ns) / 1e3) / 1e3;
 }
 
-Json to_json(const Measured& measured, const Arguments& arguments) {
+Json to_json(const HandoffResult& measured, const HandoffArguments& arguments) {
   return {{"bench", "handoff"},
           {"nodes", arguments.nodes},
           {"shards", arguments.shards},
@@ -281,8 +284,8 @@ Json to_json(const Measured& measured, const Arguments& arguments) {
           {"wall_ms", std::round(static_cast<double>(measured.wall.count()) / 1e6)}};
 }
 
-void run(const Globals& globals, const Arguments& arguments) {
-  const Measured measured = measure(arguments);
+void run(const Globals& globals, const HandoffArguments& arguments) {
+  const HandoffResult measured = measure(arguments);
   print(globals, to_json(measured, arguments), &render_figures);
   if (measured.clean()) return;
   fail(Exit::not_met,
@@ -294,7 +297,7 @@ void run(const Globals& globals, const Arguments& arguments) {
 }  // namespace
 
 void add_handoff(CLI::App& bench, const Globals& globals) {
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<HandoffArguments>();
   CLI::App* command = bench.add_subcommand(
       "handoff",
       "Moves shards, and lets nodes come and go, under load; every message has to be "

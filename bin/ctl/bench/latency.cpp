@@ -1,9 +1,11 @@
 // `shardbusctl bench latency`: open loop. Asks are sent at a given rate, whatever becomes of those
 // before, and the time of each counts from when it was due: so what one slow answer holds up is
 // counted, too.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,7 +17,7 @@
 namespace shardbusctl::bench {
 namespace {
 
-struct Arguments {
+struct LatencyArguments {
   ThroughputOptions cluster;
   double rate = 0;  // 0: half of the capacity
   std::string spacing = "poisson";
@@ -60,7 +62,7 @@ std::string render(const Json& result) {
   return text;
 }
 
-Json run(Driver& driver, const Arguments& arguments, Tally& tally) {
+Json run(Driver& driver, const LatencyArguments& arguments, Tally& tally) {
   double rate = arguments.rate;
   std::optional<double> capacity;
   if (rate == 0) {
@@ -96,7 +98,7 @@ Json run(Driver& driver, const Arguments& arguments, Tally& tally) {
 }  // namespace
 
 void add_latency(CLI::App& bench, const Globals& globals) {
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<LatencyArguments>();
   CLI::App* command = bench.add_subcommand(
       "latency", "Asks at a given rate; the time of each counts from when it was due.");
   command->fallthrough();

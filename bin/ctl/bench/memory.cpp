@@ -1,9 +1,11 @@
 // `shardbusctl bench memory`: what nodes cost that have nothing to do, and what each client and
 // each entity adds.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
 #include <cmath>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <semaphore>
 #include <shardbus/client.hpp>
 #include <shardbus/codec.hpp>
@@ -19,7 +21,7 @@
 namespace shardbusctl::bench {
 namespace {
 
-struct Arguments {
+struct MemoryArguments {
   std::uint32_t nodes = 3;
   std::uint32_t entities = 1'000'000;
   std::uint32_t clients = 1000;
@@ -43,7 +45,7 @@ void require_count(const Daemons& daemons, const char* gauge, std::uint64_t expe
 }
 
 // Of the node that takes most.
-void measure_idle(const Globals& globals, const Arguments& arguments, Json& json) {
+void measure_idle(const Globals& globals, const MemoryArguments& arguments, Json& json) {
   constexpr std::chrono::seconds kSettles{1};
   Daemons daemons(arguments.nodes, {});
   std::this_thread::sleep_for(kSettles);
@@ -69,7 +71,7 @@ void measure_idle(const Globals& globals, const Arguments& arguments, Json& json
   daemons.kill();
 }
 
-void measure_clients(const Globals& globals, const Arguments& arguments, Json& json) {
+void measure_clients(const Globals& globals, const MemoryArguments& arguments, Json& json) {
   Daemons daemons(1, {"--sessions=" + std::to_string(arguments.clients + 16)});
   const pid_t node = daemons.processes().front().pid();
   const std::uint64_t node_before = shardbus_tools::resident_bytes(node);
@@ -113,7 +115,7 @@ void fill(const Globals& globals, const shardbus::Client& client, std::uint32_t 
     fail(Exit::not_met, std::to_string(window.wrong) + " entities did not answer as they should");
 }
 
-void measure_entities(const Globals& globals, const Arguments& arguments, Json& json) {
+void measure_entities(const Globals& globals, const MemoryArguments& arguments, Json& json) {
   Daemons daemons(1, {});
   const pid_t node = daemons.processes().front().pid();
   Window window;
@@ -132,7 +134,7 @@ void measure_entities(const Globals& globals, const Arguments& arguments, Json& 
 }  // namespace
 
 void add_memory(CLI::App& bench, const Globals& globals) {
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<MemoryArguments>();
   CLI::App* command = bench.add_subcommand(
       "memory", "Memory and CPU of idle nodes, and memory of each idle client and entity.");
   command->fallthrough();

@@ -1,5 +1,6 @@
 #include "ctl/bench/neighbours.hpp"
 
+#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
 #include <cstdio>

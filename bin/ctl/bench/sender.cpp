@@ -101,10 +101,8 @@ void Sender::check(const Sent& sent, const shardbus::ReplyView& reply) {
 }
 
 void Sender::check_count(const Sent& sent, std::string_view payload) {
-  const auto count = shardbus::unpack<std::uint64_t>(payload);
-  if (!count) return note_error(count.error().message());
   ++tally_.replies;
-  if (*count != sent.sequence + std::uint64_t{1} && tally_.errors == 0) ++tally_.out_of_order;
+  if (payload != shardbus::pack(sent.sequence + 1) && tally_.errors == 0) ++tally_.out_of_order;
 }
 
 void Sender::note_error(const std::string& text) {

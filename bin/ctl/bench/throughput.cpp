@@ -1,5 +1,7 @@
 // `shardbusctl bench throughput`: closed loop, a fixed number of messages in flight per sender.
+#include <CLI/CLI.hpp>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "ctl/bench/bench.hpp"

@@ -1,5 +1,6 @@
 #include "ctl/bench/throughput_options.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
 

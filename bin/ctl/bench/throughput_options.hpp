@@ -1,12 +1,12 @@
 // What `shardbusctl bench throughput` can be told.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "ctl/bench/sender.hpp"
+#include "ctl/cli_fwd.hpp"
 
 namespace shardbusctl::bench {
 

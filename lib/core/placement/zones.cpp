@@ -20,9 +20,10 @@ struct Zone {
   std::uint64_t capacity = 0;
 };
 
-class Plan {
+class ZonePlan {
  public:
-  Plan(const PlacementSnapshot& snapshot, const Planner& inner) : view_(snapshot), inner_(inner) {
+  ZonePlan(const PlacementSnapshot& snapshot, const Planner& inner)
+      : view_(snapshot), inner_(inner) {
     std::map<std::string, std::size_t> known;  // numbered by the age of their oldest node
     for (const PlacementNode& node : snapshot.nodes) {
       const auto [at, added] = known.try_emplace(node.traits.zone, zones_.size());
@@ -167,7 +168,7 @@ class Plan {
 
 Planner zones(Planner inner) {
   return [inner = std::move(inner)](const PlacementSnapshot& snapshot) {
-    return Plan(snapshot, inner).make();
+    return ZonePlan(snapshot, inner).make();
   };
 }
 

@@ -21,7 +21,7 @@ constexpr Duration kTableDelay = std::chrono::milliseconds(10);
 constexpr Duration kTableEvery = std::chrono::milliseconds(100);
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
-constexpr Duration kSweep = milliseconds(100);
+constexpr Duration kSessionSweep = milliseconds(100);
 constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 
 bool only_workers_send(wire::Kind kind) {
@@ -463,13 +463,13 @@ void FrontDoor::tick() {
     kicks_.pop_front();
   }
   if (next_sweep_ > context_.now) return;
-  next_sweep_ = context_.now + std::min<Duration>(kSweep, context_.config.ping_interval / 4);
+  next_sweep_ = context_.now + std::min<Duration>(kSessionSweep, context_.config.ping_interval / 4);
   const bool scarce = sessions_.size() > context_.config.sessions / 2;
   std::vector<FrontSession*> gone;
   for (auto& [number, session] : by_number_) {
     const Duration patience = session->implicit ? kImplicitIdle : 4 * context_.config.ping_interval;
     const bool silent = context_.now - session->heard > patience && session->in_flight == 0;
-    if (!session->dirty && context_.now - session->heard > kSweep) {
+    if (!session->dirty && context_.now - session->heard > kSessionSweep) {
       session->batch.shrink_to_fit();  // it is empty, and there may be many idle ones
     }
     const bool deaf = session->unsent_bytes > kUnsentBytesMax;

@@ -10,8 +10,8 @@
 namespace shardbus::runtime {
 namespace {
 
-constexpr std::uint64_t kCreditBytes = std::uint64_t{32} << 20;
-constexpr std::uint32_t kRetryMs = 1000;
+constexpr std::uint64_t kPeerCreditBytes = std::uint64_t{32} << 20;
+constexpr std::uint32_t kPeerRetryMs = 1000;
 constexpr Duration kStrangerCounts = std::chrono::seconds(10);
 
 }  // namespace
@@ -146,28 +146,28 @@ void PeerDoor::on_hello(std::uint32_t connection, const wire::Envelope& envelope
     return refuse(connection, Errc::version_mismatch,
                   "this node speaks protocol " + std::to_string(kProtocolMajor) + ", HELLO says " +
                       std::to_string(hello.major),
-                  kRetryMs);
+                  kPeerRetryMs);
   }
   if (hello.cluster != context_.config.cluster) {
     return refuse(connection, Errc::cluster_mismatch,
                   "this node is of cluster \"" + context_.config.cluster + "\", HELLO says \"" +
                       hello.cluster + "\"",
-                  kRetryMs);
+                  kPeerRetryMs);
   }
   if (hello.to != kNoNode && hello.to != context_.self()) {
     // The greeter's session with this incarnation must not end for it.
     context_.rare.hit(Mark::session_wrong_node);
     return refuse(connection, Errc::no_such_node, "another incarnation has this address now",
-                  kRetryMs);
+                  kPeerRetryMs);
   }
   if (std::string text = objection(hello.node); !text.empty()) {
     context_.rare.hit(Mark::session_over);
-    return refuse(connection, Errc::stale_incarnation, std::move(text), kRetryMs);
+    return refuse(connection, Errc::stale_incarnation, std::move(text), kPeerRetryMs);
   }
   if (!make_room(hello.node.key)) {
     return refuse(connection, Errc::busy,
                   "this node has " + std::to_string(kSessionsMax) + " sessions with other nodes",
-                  kRetryMs);
+                  kPeerRetryMs);
   }
   open(connection, hello.node);
 }
@@ -222,7 +222,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
   connections_[node.key] = connection;
   Session& session = sessions_[connection];
   session = {node, context_.random_number(), 1,
-             core::CreditGrant(context_.config.peer_credit, kCreditBytes)};
+             core::CreditGrant(context_.config.peer_credit, kPeerCreditBytes)};
   session.told = context_.now;
   welcome(connection, session);
   context_.listener->on_traffic(node.key);

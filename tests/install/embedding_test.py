@@ -1,0 +1,72 @@
+"""A user's CMake project embeds shardbus with the snippets of lib/docs/building.md."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+from daemons import SOURCE
+
+
+def run(*command, **options):
+    done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+@pytest.fixture(scope="module", name="url")
+def fixture_url(tmp_path_factory):
+    """A git repository with the working tree, so that uncommitted changes are tested too."""
+    folder = tmp_path_factory.mktemp("git") / "shardbus"
+    shutil.copytree(SOURCE, folder, ignore=shutil.ignore_patterns(".git", "build"))
+    run("git", "init", "-b", "main", cwd=folder)
+    run("git", "add", ".", cwd=folder)
+    run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid",
+        "-c", "commit.gpgsign=false", "commit", "-m", "Snapshot", cwd=folder)
+    return folder.as_uri()
+
+
+def project(folder, method, url):
+    """Writes the project and returns the command that configures it."""
+    blocks = re.findall(r"```cmake\n(.*?)```", (SOURCE / "lib/docs/building.md").read_text(), re.S)
+    (snippet,) = (block for block in blocks if method in block)
+    (folder / "CMakeLists.txt").write_text(
+        f"cmake_minimum_required(VERSION 3.25)\nproject(app CXX)\n{snippet}")
+    example = (SOURCE / "examples/counter/counter.cpp").read_text()
+    (folder / "main.cpp").write_text(example.replace(":7400", ":0"))
+    if method == "add_subdirectory":
+        run("git", "clone", url, "third_party/shardbus", cwd=folder)
+    unneeded = ("CLI11", "nlohmann_json", "tomlplusplus", "GTest", "benchmark", "rapidcheck")
+    return ["cmake", "-S", folder, "-B", folder / "build", "-G", "Ninja", f"-DSHARDBUS_URL={url}",
+            *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in unneeded)]
+
+
+@pytest.mark.parametrize("method", ["FetchContent", "add_subdirectory"])
+def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
+    run(*project(tmp_path, method, url))
+    commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
+    assert "-Werror" not in commands
+    objects = re.findall(r"-o (\S+\.o) ", commands)
+    assert len(objects) > 1
+    assert [name for name in objects if "/lib/" not in name] == ["CMakeFiles/app.dir/main.cpp.o"]
+
+
+def test_every_missing_dependency_is_named_at_once(url, tmp_path):
+    empty = tmp_path / "empty"
+    done = subprocess.run(
+        [*project(tmp_path, "FetchContent", url), f"-DCMAKE_FIND_ROOT_PATH={empty}",
+         "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY"],
+        env={**os.environ, "PKG_CONFIG_LIBDIR": str(empty), "PKG_CONFIG_PATH": ""},
+        capture_output=True, text=True, check=False)
+    assert done.returncode != 0
+    for package in ("libzmq3-dev", "cppzmq-dev", "libmsgpack-cxx-dev", "robin-map-dev"):
+        assert package in done.stderr
+
+
+@pytest.mark.parametrize("method, compiler",
+                         [("FetchContent", "g++"), ("add_subdirectory", "clang++")])
+def test_the_project_builds_and_runs(method, compiler, url, tmp_path):
+    run(*project(tmp_path, method, url), f"-DCMAKE_CXX_COMPILER={compiler}")
+    run("cmake", "--build", tmp_path / "build", "--parallel", "2")
+    assert run(tmp_path / "build/app", timeout=60) == "3\n"

@@ -1,0 +1,46 @@
+"""What bin/quickstart and tests/run install, and what they do on a machine without dpkg."""
+
+import os
+import pathlib
+import subprocess
+
+import pytest
+from daemons import SOURCE, environment
+
+
+def run(command, folder, without=(), fakes=None):
+    """Runs with a PATH that lacks some programs. A fake cmake ends the run after the set-up."""
+    for name, script in {"cmake": "echo cmake was reached >&2; exit 1", **(fakes or {})}.items():
+        (folder / name).write_text(f"#!/bin/sh\n{script}\n")
+        (folder / name).chmod(0o755)
+    for directory in os.get_exec_path():
+        for program in pathlib.Path(directory).glob("*"):
+            if program.name not in without and not os.path.lexists(folder / program.name):
+                (folder / program.name).symlink_to(program)
+    return subprocess.run([SOURCE / command[0], *command[1:]], env=environment(PATH=str(folder)),
+                          capture_output=True, text=True, check=False, timeout=100)
+
+
+COMMANDS = [["bin/quickstart"], ["tests/run", "unit"]]
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_without_dpkg_it_goes_on_when_everything_is_there(command, tmp_path):
+    done = run(command, tmp_path, without=("dpkg-query", "apt-get", "ccache"))
+    assert "cmake was reached" in done.stderr
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_without_dpkg_it_lists_what_is_missing(command, tmp_path):
+    done = run(command, tmp_path, without=("dpkg-query", "apt-get", "ninja", "pkg-config"))
+    assert done.returncode == 1
+    assert done.stderr.splitlines()[1:] == ["  program ninja (Debian package: ninja-build)",
+                                            "  program pkg-config (Debian package: pkg-config)"]
+
+
+def test_quickstart_installs_nothing_for_tests(tmp_path):
+    done = run(["bin/quickstart"], tmp_path,
+               fakes={"dpkg-query": "exit 1", "apt-get": 'echo "$@"', "sudo": 'exec "$@"'})
+    assert "libzmq3-dev" in done.stdout
+    for word in ("clang", "gtest", "gmock", "benchmark", "rapidcheck", "pytest", "valgrind"):
+        assert word not in done.stdout
