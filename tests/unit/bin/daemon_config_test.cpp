@@ -313,23 +313,24 @@ TEST_F(DaemonConfigTest, WhatTwoOptionsMakeWrongTogetherIsFoundWithoutAStart) {
               IsEmpty());
 }
 
-std::string operators_guide() {
-  std::ifstream stream(std::string(std::getenv("SHARDBUS_SOURCE_DIR")) + "/bin/README.md");
+std::string operators_guide(const std::string& page) {
+  std::ifstream stream(std::string(std::getenv("SHARDBUS_SOURCE_DIR")) + "/bin/docs/" + page);
   return {std::istreambuf_iterator<char>(stream), {}};
 }
 
 TEST_F(DaemonConfigTest, TheOperatorsGuideListsEveryExitCode) {
   for (const ExitRow& row : kExitTable)
-    EXPECT_THAT(operators_guide(), HasSubstr("| " + std::to_string(static_cast<int>(row.code)) +
-                                             " | " + std::string(row.meaning) + " |\n"));
+    EXPECT_THAT(operators_guide("running.md"),
+                HasSubstr("| " + std::to_string(static_cast<int>(row.code)) + " | " +
+                          std::string(row.meaning) + " |\n"));
 }
 
-// bin/README.md has one row per option, with its values, its default and its meaning.
+// The page has one row per option, with its values, its default and its meaning.
 TEST_F(DaemonConfigTest, TheOperatorsGuideListsEveryOption) {
   DaemonOptions defaults;
   for (const Option& option : option_table())
     EXPECT_THAT(
-        operators_guide(),
+        operators_guide("configuration.md"),
         HasSubstr("| `" + std::string(option.key) + "` | " + describe_values(option) + " | `" +
                   to_toml(option, defaults) + "` | " + std::string(option.help) + " |\n"))
         << option.key;
