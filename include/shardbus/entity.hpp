@@ -94,8 +94,10 @@ enum class Placement : std::uint8_t {
 
 // Settings of an entity type; the same on every node that hosts it.
 struct TypeOptions {
-  std::uint32_t shard_count = 256;        // 1..65536; fixed for the life of the cluster
-  std::uint32_t mailbox_messages = 1000;  // per entity, 1..1'000'000; above: mailbox_full
+  std::uint32_t shard_count = 256;  // 1..65536; fixed for the life of the cluster
+  // Per entity, 1..1'000'000; above: mailbox_full. Applies only with NodeOptions::workers > 0 (the
+  // default is 0), and never to entities in remote workers.
+  std::uint32_t mailbox_messages = 1000;
   Consistency consistency = Consistency::available;
   Placement placement = Placement::least_shards;
   // Only nodes with this role run it; others that host it just route. Empty: all. 0..64 bytes.
