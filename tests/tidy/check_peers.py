@@ -8,7 +8,7 @@ from common import ROOT, finish
 TESTS = ROOT / "tests"
 NUMBERS = {"MV": [(1, 25), (46, 55)],
            "P": [(1, 66), (72, 80), (97, 100), (107, 111)]}
-KIND = re.compile(r"ours|not ours|waits [1-7]")
+KIND = re.compile(r"supported|differs|no-lifecycle|no-store|no-multi-dc")
 ROW = re.compile(r"^\| (MV|P)(\d+) \|(.*)\|$", re.MULTILINE)
 CODE = re.compile(r"`([^`]*)`")
 
@@ -69,9 +69,9 @@ def check_row(number, cells):
     if not KIND.fullmatch(kind):
         yield f"{number}: '{kind}' is no kind"
     references = [code for code in CODE.findall(tests) if is_reference(code)]
-    if kind == "ours" and not references:
+    if kind == "supported" and not references:
         yield f"{number}: names no test"
-    if kind == "not ours" and not tests:
+    if kind == "differs" and not tests:
         yield f"{number}: gives no reason"
     for reference in references:
         wrong = wrong_with(reference)

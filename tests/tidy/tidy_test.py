@@ -97,23 +97,23 @@ def test_error_rows_survive_formats():
 
 
 @pytest.mark.parametrize("cells, problem", [
-    (["x", "ours", "`integration/peers_test.py::test_a_shard_moves_there_and_back`"], None),
-    (["x", "ours", "`sim/sim_test.cpp::Seeds.Hold`, `mark ack_repeated`"], None),
-    (["x", "ours", "`golden/control/pause.txt`"], None),
-    (["x", "waits 1", ""], None),
-    (["x", "not ours", "it is done by `min_members`"], None),
-    (["x", "not ours", ""], "no reason"),
-    (["x", "ours", "the tests of `min_members`"], "names no test"),
-    (["", "waits 4", ""], "says no behaviour"),
+    (["x", "supported", "`integration/peers_test.py::test_a_shard_moves_there_and_back`"], None),
+    (["x", "supported", "`sim/sim_test.cpp::Seeds.Hold`, `mark ack_repeated`"], None),
+    (["x", "supported", "`golden/control/pause.txt`"], None),
+    (["x", "no-store", ""], None),
+    (["x", "differs", "it is done by `min_members`"], None),
+    (["x", "differs", ""], "no reason"),
+    (["x", "supported", "the tests of `min_members`"], "names no test"),
+    (["", "no-lifecycle", ""], "says no behaviour"),
     (["x", "someday", ""], "is no kind"),
-    (["x", "waits 9", ""], "is no kind"),
-    (["x", "waits 1"], "3 cells"),
-    (["x", "waits 1", "`golden/control/lost.txt`"], "no such file"),
-    (["x", "ours", "`integration/peers_test.py`"], "no such test"),
-    (["x", "ours", "`integration/peers_test.py::test_a_shard`"], "no such test"),
-    (["x", "ours", "`sim/sim_test.cpp::Seeds.Hol`"], "no such test"),
-    (["x", "ours", "`golden/control/pause.txt::Seeds.Hold`"], "no such test"),
-    (["x", "ours", "`mark lost`"], "is no mark")])
+    (["x", "no-idea", ""], "is no kind"),
+    (["x", "no-store"], "3 cells"),
+    (["x", "no-store", "`golden/control/lost.txt`"], "no such file"),
+    (["x", "supported", "`integration/peers_test.py`"], "no such test"),
+    (["x", "supported", "`integration/peers_test.py::test_a_shard`"], "no such test"),
+    (["x", "supported", "`sim/sim_test.cpp::Seeds.Hol`"], "no such test"),
+    (["x", "supported", "`golden/control/pause.txt::Seeds.Hold`"], "no such test"),
+    (["x", "supported", "`mark lost`"], "is no mark")])
 def test_rows_of_peers(cells, problem):
     found = list(check_peers.check_row("P1", cells))
     assert len(found) == (problem is not None), found
@@ -121,11 +121,11 @@ def test_rows_of_peers(cells, problem):
 
 
 def test_numbers_of_peers():
-    rows = "".join(f"| {number} | x | waits 1 | |\n" for number in check_peers.wanted())
+    rows = "".join(f"| {number} | x | no-store | |\n" for number in check_peers.wanted())
     assert not list(check_peers.check(rows))
-    assert list(check_peers.check(rows + "| P1 | x | waits 1 | |\n")) == [
+    assert list(check_peers.check(rows + "| P1 | x | no-store | |\n")) == [
         "P1: has 2 rows instead of 1"]
-    assert list(check_peers.check(rows + "| P70 | x | waits 1 | |\n")) == [
+    assert list(check_peers.check(rows + "| P70 | x | no-store | |\n")) == [
         "P70: is no number of the table"]
     assert list(check_peers.check(rows.replace("| MV46 |", "| MV |"))) == [
         "MV46: has 0 rows instead of 1"]
