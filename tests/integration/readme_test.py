@@ -1,46 +1,109 @@
-"""The session in README.md can be pasted, and gives the output shown.
+"""Runs every fenced block of README.md; an unknown block or command fails.
 
-The ports are replaced by free ones, so that the test can run beside others; the rest is run as it
-stands, in one bash, as a reader would paste it.
+Addresses are replaced by free ports. Commands that would build or test the project again run with
+the extra arguments in NON_RECURSIVE.
 """
 
+import contextlib
 import os
 import re
+import shlex
+import signal
 import subprocess
+import sys
 
-from daemons import BIN, environment, free_port
+import pytest
+from daemons import BIN, SLOWER, SOURCE, Daemon, environment, free_port
 
-ROOT = os.environ.get("SHARDBUS_SOURCE_DIR", os.path.join(os.path.dirname(__file__), "../.."))
+README = (SOURCE / "README.md").read_text(encoding="utf-8")
+BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.S | re.M)
+ADDRESS = re.compile(r"tcp://127\.0\.0\.1:\d+")
+# Command: arguments to add, and text that it must print.
+NON_RECURSIVE = {
+    "bin/quickstart": (["--no-setup", "--bin", str(BIN), "--seconds", "1"], "all was right"),
+    "tests/run": (["--help"], "usage: tests/run"),
+}
+SESSION_PROGRAMS = {"export", "shardbusd", "shardbusctl", "kill"}
 
 
-def session():
-    """Commands of the README's console block, and the lines that it shows as their output."""
-    with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-        block = re.search(r"```console\n(.*?)```", file.read(), re.S).group(1)
-    commands, shown = [], []
-    for line in block.splitlines():
-        (commands if line.startswith("$ ") else shown).append(line.removeprefix("$ "))
-    return commands, shown
+def run(command, folder):
+    """Returns the output of a command that must succeed; leaves none of its processes behind."""
+    with subprocess.Popen(command, cwd=folder, env=environment(), stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          start_new_session=True) as process:
+        try:
+            output, _ = process.communicate(timeout=60 * SLOWER)
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+    assert process.returncode == 0, output
+    return output
 
 
-def test_readme_session(tmp_path):
-    commands, shown = session()
-    text = "\n".join(c for c in commands if not c.startswith("export PATH"))
-    used = sorted(set(re.findall(r"127\.0\.0\.1:(\d+)", text)))
-    for old, new in ((port, free_port()) for port in used):
-        text = text.replace(f"127.0.0.1:{old}", f"127.0.0.1:{new}")
-    first = re.search(r"--listen (tcp://[0-9.:]+)", text).group(1)
-    variables = environment(PATH=f"{BIN}:{os.environ['PATH']}", SHARDBUS_NODE=first)
-    # A job-control shell, since the session ends its brokers by `kill %1`.
-    done = subprocess.run(
-        ["bash", "-c", f"set -m\n{text}\nwait"],
-        cwd=tmp_path,
-        env=variables,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    lines = [line for line in done.stdout.splitlines() if not line.startswith("[")]
-    assert lines == shown, done.stdout
+def check_commands(text, _folder):
+    for line in text.splitlines():
+        command = " ".join(shlex.split(line, comments=True))
+        assert command in NON_RECURSIVE, f"unknown command: {line}"
+        arguments, expected = NON_RECURSIVE[command]
+        assert expected in run([*command.split(), *arguments], SOURCE)
+
+
+def check_session(text, folder):
+    """Pastes the commands into one bash: each must succeed, and the output must be as shown."""
+    free = {old: f"tcp://127.0.0.1:{free_port()}" for old in set(ADDRESS.findall(text))}
+    script, shown = [], []
+    for line in ADDRESS.sub(lambda found: free[found[0]], text).splitlines():
+        if line.startswith("$ "):
+            assert line.split()[1] in SESSION_PROGRAMS, f"unknown command: {line}"
+            script += [line.removeprefix("$ "), "[ $? = 0 ] || exit 1"]
+        else:
+            shown.append(line)
+    (folder / "build/release").mkdir(parents=True)
+    (folder / "build/release/bin").symlink_to(BIN.resolve())
+    assert run(["bash", "-c", "\n".join([*script, "wait"])], folder).splitlines() == shown
+
+
+def check_embedding(text, _folder):
+    """tests/examples runs this program, under the lock for its fixed port."""
+    assert text == (SOURCE / "examples/counter/counter.cpp").read_text(), "unknown C++ program"
+
+
+def check_raw_client(text, folder):
+    assert len(text.splitlines()) == 7 and ADDRESS.search(text), "unknown Python program"
+    with Daemon() as broker:
+        program = ADDRESS.sub(broker.ready().address, text)
+        assert run([sys.executable, "-c", program], folder) == "3\n"
+        misspelt = program.replace('"add"', '"ad"')
+        assert run([sys.executable, "-c", misspelt], folder) == "[3, 'ad']\n"
+
+
+def check_diagram(text, _folder):
+    """There is nothing to run, provided that the block holds only edges."""
+    node = r"\w+(\[[^]]+\])?"
+    edge = rf"  {node} -->(\|[^|]+\|)? {node}\n"
+    assert re.fullmatch(rf"flowchart LR\n({edge})+", text), "unknown diagram syntax"
+
+
+CHECKS = {"sh": check_commands, "console": check_session, "cpp": check_embedding,
+          "python": check_raw_client, "mermaid": check_diagram}
+
+
+def check(language, text, folder):
+    assert language in CHECKS, f"unknown kind of block: {language!r}"
+    CHECKS[language](text, folder)
+
+
+@pytest.mark.parametrize("block", list(BLOCK.finditer(README)), ids=lambda block: block[1])
+def test_block(block, tmp_path):
+    check(block[1], block[2], tmp_path)
+
+
+def test_no_block_is_missing_or_overlooked():
+    assert {language for language, _ in BLOCK.findall(README)} == set(CHECKS)
+    assert not re.search(r"```|~~~|<pre|^(    |\t)", BLOCK.sub("", README), re.M)
+
+
+@pytest.mark.parametrize("language", [*CHECKS, "toml", ""])
+def test_unknown_content_fails(language, tmp_path):
+    with pytest.raises(AssertionError, match="unknown"):
+        check(language, "$ true\n", tmp_path)
