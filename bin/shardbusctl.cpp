@@ -1,4 +1,4 @@
-// shardbusctl: looks at a cluster, calls entities, measures. bin/README.md is its manual.
+// shardbusctl: looks at a cluster, calls entities, measures. bin/docs/shardbusctl.md is its manual.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>

@@ -1,4 +1,4 @@
-// How shardbusctl ends. Scripts act on these numbers; bin/README.md explains them.
+// How shardbusctl ends. Scripts act on these numbers; bin/docs/shardbusctl.md explains them.
 #pragma once
 
 #include <array>

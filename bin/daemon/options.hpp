@@ -1,5 +1,5 @@
 // What shardbusd can be told, as one table: the TOML file, the environment, the flags, --help,
-// --print-config and the table of bin/README.md are all read off it.
+// --print-config and the table of bin/docs/configuration.md are all read off it.
 #pragma once
 
 #include <chrono>

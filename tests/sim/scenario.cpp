@@ -126,7 +126,7 @@ class Scenario {
       for (int i = 0; i < world_.machines(); ++i) {
         world_.order({coordinator::OrderKind::uncordon, world_.node(i).name, {}, {}, {}});
       }
-      // Two sides that both went on by evidence do not find each other: bin/README.md.
+      // Two sides that both went on by evidence do not find each other: bin/docs/failures.md.
       if (world_.now() - begin > kSidesAfter) {
         for (const int machine : world_.beside_the_largest()) {
           world_.crash(machine);

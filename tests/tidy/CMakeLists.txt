@@ -9,6 +9,7 @@ shardbus_command_test(tidy clang_tidy TIMEOUT 3600 SLOTS 4
 shardbus_command_test(tidy clang_tidy_all FULL TIMEOUT 3600 SLOTS 4
                       COMMAND ${SHARDBUS_PYTHON} check_clang_tidy.py --all)
 shardbus_python_test(tidy self SCRIPT tidy_test.py)
+shardbus_python_test(tidy docs SCRIPT docs_test.py)
 shardbus_python_test(tidy linters SCRIPT linters_test.py TIMEOUT 600)
 shardbus_python_test(tidy count_cases SCRIPT count_cases_test.py)
 # Whichever comes first installs ruff and mypy.
