@@ -33,7 +33,7 @@ def first_line(*command):
 def toolchain():
     """What the number of instructions depends on, besides our code."""
     flags = pathlib.Path("/proc/cpuinfo").read_text(encoding="utf-8")
-    wide = [name for name in ("avx2", "avx512vl", "erms", "fsrm") if f" {name} " in flags]
+    wide = [name for name in ("avx2",) if f" {name} " in flags]  # valgrind hides the others
     return f"{first_line('c++', '--version')}; {first_line('ldd', '--version')}; {' '.join(wide)}"
 
 
