@@ -24,6 +24,7 @@ shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it was recorded
   shardbus_command_test(bench instructions NEEDS bench_path
                         COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>)
+  set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
 # What an idle entity takes. In a sanitizer's build every allocation is larger.

@@ -4,6 +4,7 @@
 import argparse
 import json
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -23,18 +24,14 @@ CASES = [
     ("local", 1024, 20480),
 ]
 GROWTH_MAX = 0.03
+SKIPPED = 77
 
 
-def first_line(*command):
-    done = subprocess.run(command, capture_output=True, text=True, check=True)
-    return done.stdout.splitlines()[0].strip()
-
-
-def toolchain():
+def toolchain(program):
     """What the number of instructions depends on, besides our code."""
-    flags = pathlib.Path("/proc/cpuinfo").read_text(encoding="utf-8")
-    wide = [name for name in ("avx2",) if f" {name} " in flags]  # valgrind hides the others
-    return f"{first_line('c++', '--version')}; {first_line('ldd', '--version')}; {' '.join(wide)}"
+    comment = subprocess.check_output(["readelf", "-p", ".comment", program], text=True)
+    compilers = sorted(set(re.findall(r"(GCC|clang)(?:: \(.*?\)| version) (\d+)", comment)))
+    return " ".join([platform.machine(), *(" ".join(compiler) for compiler in compilers)])
 
 
 def count(program, path, window, asks):
@@ -66,17 +63,18 @@ def main():
         description="Counts the instructions of our own code per ask (user space, no sockets) "
                     "and compares them with instructions.json beside this script.",
         epilog=f"Exit code: 0 nothing grew by more than {GROWTH_MAX:.0%}, 1 something did, "
-               "or valgrind is missing.")
+               f"or valgrind is missing, {SKIPPED} another compiler or architecture is on record.")
     parser.add_argument("program", help="bench_path of a release build")
     parser.add_argument("--record", action="store_true", help="write instructions.json anew")
     options = parser.parse_args()
     if shutil.which("valgrind") is None:
         sys.exit("valgrind is not installed; `tests/run bench` installs it")
-    tools = toolchain()
+    tools = toolchain(options.program)
     recorded = json.loads(RECORD.read_text(encoding="utf-8")) if RECORD.exists() else {}
     if not options.record and recorded.get("toolchain") != tools:
-        print(f"note: recorded with {recorded.get('toolchain')}, and this is {tools}; "
-              "if the counts differ for that reason, --record on an unchanged tree first")
+        print(f"note: bench.instructions is skipped: recorded with {recorded.get('toolchain')}, "
+              f"and this is {tools}; run it with --record on an unchanged tree")
+        return SKIPPED
     counted = {f"{path} {window}": count(options.program, path, window, asks)
                for path, window, asks in CASES}
     grown = compare(counted, recorded.get("instructions", {}))
