@@ -1,97 +1,104 @@
 // Finds out whether a decoded value points into the decoder's memory. A detail of codec.hpp.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
-#include <cstdint>
+#include <functional>
+#include <iterator>
+#include <memory>
 #include <msgpack.hpp>
+#include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace shardbus::detail {
 
-// Ordered: a struct has the greatest value of its fields. `maybe`: a hand-written decoder.
-enum class Borrows : std::uint8_t { no, maybe, yes };
+// A msgpack stream that writes nothing, and notes whether it is given a part of `payload`.
+struct ViewSink {
+  std::string_view payload;
+  bool found = false;
 
-template <class T>
-inline constexpr bool kIsView =
-    std::is_same_v<T, std::string_view> || std::is_base_of_v<msgpack::v1::object, T> ||
-    std::is_same_v<T, msgpack::type::raw_ref> || std::is_same_v<T, msgpack::type::v4raw_ref> ||
-    std::is_same_v<T, msgpack::type::ext_ref>;
-template <class T, std::size_t Size>
-inline constexpr bool kIsView<std::span<T, Size>> = true;
-
-struct NullStream {
-  void write(const char* /*bytes*/, std::size_t /*size*/) {}
+  void write(const char* bytes, std::size_t size) {
+    const std::less<const void*> before;
+    found = found || (size > 0 && !before(bytes, payload.data()) &&
+                      before(bytes, payload.data() + payload.size()));
+  }
 };
 
-// C++ cannot list the fields of a struct, but MSGPACK_DEFINE* hands each one to a packer. This
-// packer looks at their types and writes nothing.
-class FieldProbe : private NullStream, public msgpack::packer<NullStream> {
+// C++ cannot list the fields of a struct, but MSGPACK_DEFINE* hands each one to a packer. This one
+// walks through them. It passes over types that it does not know: they may be impossible to pack,
+// or packing may change them (ReplyPort).
+class ViewFinder : public msgpack::packer<ViewSink> {
  public:
-  FieldProbe() : msgpack::packer<NullStream>(static_cast<NullStream&>(*this)) {}
+  explicit ViewFinder(ViewSink& sink) : msgpack::packer<ViewSink>(sink), sink_(sink) {}
 
   template <class T>
-  FieldProbe& pack(const T& /*field*/) {
-    visit<std::remove_cv_t<std::remove_all_extents_t<T>>>();
+  ViewFinder& pack(const T& value) {
+    visit(value);
     return *this;
   }
 
-  template <class T>
-  Borrows visit() {
-    static char tag = 0;  // its address names T, so that a recursive type is visited once
-    if (std::find(seen_.begin(), seen_.end(), &tag) != seen_.end()) return found_;
-    seen_.push_back(&tag);
-    if constexpr (kIsView<T>) {
-      found_ = Borrows::yes;
-    } else if constexpr (requires(msgpack::object object, msgpack::zone zone) {
-                           T{}.msgpack_object(&object, zone);
-                           T{}.msgpack_pack(*this);
-                         }) {
-      T{}.msgpack_pack(*this);
-    } else if constexpr (requires(T value, msgpack::object object) {
-                           value.msgpack_unpack(object);
-                         }) {
-      found_ = std::max(found_, Borrows::maybe);
-    } else {
-      visit_elements<T>();
-    }
-    return found_;
-  }
-
  private:
+  void visit(std::string_view view) { sink_.write(view.data(), view.size()); }
+  void visit(const msgpack::type::raw_ref& view) { sink_.write(view.ptr, view.size); }
+  void visit(const msgpack::object& object) {
+    const bool filled = (object.type == msgpack::type::ARRAY && object.via.array.size > 0) ||
+                        (object.type == msgpack::type::MAP && object.via.map.size > 0);
+    sink_.found = sink_.found || filled;  // its elements are in the zone
+    if (!filled) msgpack::packer<ViewSink>::pack(object);
+  }
+  template <class T, std::size_t Size>
+  void visit(const std::span<T, Size>& view) {
+    sink_.write(reinterpret_cast<const char*>(view.data()), view.size());
+  }
   template <class T>
-  void visit_elements() {
-    if constexpr (requires { typename T::value_type; }) {
-      visit<std::remove_cv_t<typename T::value_type>>();
-    } else if constexpr (requires { typename T::element_type; }) {
-      visit<std::remove_cv_t<typename T::element_type>>();
-    } else if constexpr (requires { std::tuple_size<T>::value; }) {
-      visit_tuple<T>(std::make_index_sequence<std::tuple_size_v<T>>());
-    } else if constexpr (!std::is_arithmetic_v<T> && !std::is_enum_v<T>) {
-      found_ = std::max(found_, Borrows::maybe);
+  void visit(const std::optional<T>& value) {
+    if (value) visit(*value);
+  }
+  template <class T>
+  void visit(const std::unique_ptr<T>& value) {
+    if (value) visit(*value);
+  }
+  template <class T>
+  void visit(const std::shared_ptr<T>& value) {
+    if (value) visit(*value);
+  }
+  template <class First, class Second>
+  void visit(const std::pair<First, Second>& pair) {
+    visit(pair.first);
+    visit(pair.second);
+  }
+  template <class... T>
+  void visit(const std::tuple<T...>& tuple) {
+    std::apply([this](const auto&... element) { (this->visit(element), ...); }, tuple);
+  }
+  template <class T>
+  void visit(const T& value) {
+    if constexpr (requires(msgpack::object object, msgpack::zone zone) {
+                    value.msgpack_object(&object, zone);
+                    value.msgpack_pack(*this);
+                  }) {
+      value.msgpack_pack(*this);
+    } else if constexpr (requires { std::begin(value) != std::end(value); }) {
+      // Some ranges, such as a JSON number or a path, yield themselves without end.
+      using Element = std::remove_cvref_t<decltype(*std::begin(value))>;
+      if constexpr (!std::is_scalar_v<Element> && !std::is_same_v<Element, T>) {
+        for (const auto& element : value) visit(element);
+      }
     }
   }
 
-  template <class T, std::size_t... Index>
-  void visit_tuple(std::index_sequence<Index...> /*indices*/) {
-    (visit<std::remove_cvref_t<std::tuple_element_t<Index, T>>>(), ...);
-  }
-
-  std::vector<const char*> seen_;
-  Borrows found_ = Borrows::no;
+  ViewSink& sink_;
 };
 
-// Computed once per type. Safe from any thread.
+// `value` is a T that was decoded in place from `payload`.
 template <class T>
-Borrows borrows() {
-  static const Borrows kFound = FieldProbe().visit<T>();
-  return kFound;
+bool has_views_into(std::string_view payload, const void* value) {
+  ViewSink sink{payload};
+  ViewFinder(sink).pack(*static_cast<const T*>(value));
+  return sink.found;
 }
 
 }  // namespace shardbus::detail

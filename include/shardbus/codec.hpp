@@ -83,16 +83,28 @@ inline std::string_view pack_nothing() {
 
 namespace detail {
 
-// Views in the value point into `zone`, which is made only if there is something to decode.
+struct DecodedMemory {
+  std::string payload;
+  std::optional<msgpack::zone> zone;
+};
+
+inline bool decode_in_place(msgpack::type::object_type /*type*/, std::size_t /*size*/,
+                            void* /*user*/) {
+  return true;
+}
+
+// Views in the value point into `zone`, which is made only if there is something to decode, and
+// with `decode_in_place` also into `payload`.
 template <class T>
-Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view payload) {
+Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view payload,
+                      msgpack::unpack_reference_func in_place = nullptr) {
   T value{};
   if (payload.empty() || payload == pack_nothing()) return value;
   try {
     const msgpack::unpack_limit limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
     zone.emplace(kUnpackZone);
     const msgpack::object object =
-        msgpack::unpack(*zone, payload.data(), payload.size(), nullptr, nullptr, limit);
+        msgpack::unpack(*zone, payload.data(), payload.size(), in_place, nullptr, limit);
     if constexpr (detail::FieldlessMessage<T>) {
       if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     } else {
@@ -114,15 +126,15 @@ Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view paylo
 template <class T>
 Result<T> unpack(std::string_view payload) {
   if constexpr (detail::kCanHoldViews<T>) {
-    if (const auto borrows = detail::borrows<T>(); borrows != detail::Borrows::no) {
-      auto shared = std::make_shared<std::optional<msgpack::zone>>();
-      Result<T> result = detail::unpack_into<T>(*shared, payload);
-      if (!result) return result;
-      return {std::move(*result), {std::move(shared), borrows == detail::Borrows::yes}};
-    }
+    auto memory = std::make_shared<detail::DecodedMemory>();
+    const std::string_view kept = memory->payload = payload;
+    Result<T> result = detail::unpack_into<T>(memory->zone, kept, detail::decode_in_place);
+    if (!result) return result;
+    return {std::move(*result), {std::move(memory), kept, &detail::has_views_into<T>}};
+  } else {
+    std::optional<msgpack::zone> zone;
+    return detail::unpack_into<T>(zone, payload);
   }
-  std::optional<msgpack::zone> zone;
-  return detail::unpack_into<T>(zone, payload);
 }
 
 }  // namespace shardbus

@@ -85,27 +85,32 @@ inline void Status::check() const {
   if (!ok()) throw ResultError(*this);
 }
 
+class Client;
+class Node;
+
 namespace detail {
 
 // The memory that views in a decoded value point into.
 struct ViewStorage {
   std::shared_ptr<const void> memory;
-  bool has_views = false;  // false: it only may have some
+  std::string_view payload;  // in `memory`
+  bool (*has_views)(std::string_view payload, const void* value) = nullptr;
 
-  void check_detachable() const {
-    if (!has_views) return;
+  void check_detachable(const void* value) const {
+    if (memory == nullptr || value == nullptr || !has_views(payload, value)) return;
     throw std::logic_error(
         "the value has views (such as std::string_view) into a temporary Result; keep the Result "
         "in a variable, or use owning types such as std::string");
   }
 };
 struct NoViewStorage {
-  void check_detachable() const {}
+  void check_detachable(const void* /*value*/) const {}
 };
 
+// The exceptions are what the compiled library returns, whose layout must not change.
 template <class T>
-inline constexpr bool kCanHoldViews =
-    std::is_class_v<T>&& std::is_default_constructible_v<T> && !std::is_same_v<T, std::string>;
+inline constexpr bool kCanHoldViews = !std::is_scalar_v<T> && !std::is_same_v<T, std::string> &&
+                                      !std::is_same_v<T, Node> && !std::is_same_v<T, Client>;
 
 }  // namespace detail
 
@@ -134,15 +139,15 @@ class [[nodiscard]] Result {
   T& value() & { return checked(*this); }
   const T& value() const& { return checked(*this); }
   T&& value() && {
-    storage_.check_detachable();
+    storage_.check_detachable(operator->());
     return std::move(checked(*this));
   }
 
   // As in std::expected, undefined where there is no value; and `error()` where there is one.
   T& operator*() & noexcept { return *std::get_if<0>(&data_); }
   const T& operator*() const& noexcept { return *std::get_if<0>(&data_); }
-  const T& operator*() const&& {
-    storage_.check_detachable();
+  const T& operator*() const&& noexcept(!detail::kCanHoldViews<T>) {
+    storage_.check_detachable(operator->());
     return **this;
   }
   T* operator->() noexcept { return std::get_if<0>(&data_); }
@@ -154,7 +159,7 @@ class [[nodiscard]] Result {
   }
   template <class U>
   [[nodiscard]] T value_or(U&& other) const&& {
-    storage_.check_detachable();
+    storage_.check_detachable(operator->());
     return value_or(std::forward<U>(other));
   }
 

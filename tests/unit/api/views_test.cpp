@@ -25,6 +25,27 @@ struct HandWritten {
   std::string_view name;
   void msgpack_unpack(const msgpack::object& object) { object.convert(name); }
 };
+// Owns its text, packs it as a view, and cannot be packed while it is empty.
+struct Boxed {
+  std::shared_ptr<std::string> text;
+  void msgpack_unpack(const msgpack::object& object) { object.convert(text); }
+  template <class Packer>
+  void msgpack_pack(Packer& packer) const {
+    packer.pack(std::string_view(*text));
+  }
+  void msgpack_object(msgpack::object* object, msgpack::zone& zone) const {
+    *object = msgpack::object(*text, zone);
+  }
+};
+// Names the Result while the default values of Inner are not yet known to the compiler.
+struct Outer {
+  struct Inner {
+    std::string_view name;
+    int number = 0;
+    MSGPACK_DEFINE_MAP(name, number)
+  };
+  std::optional<Result<Inner>> last;
+};
 
 TEST(Views, StayValidAsLongAsTheirResult) {
   const auto alice = unpack<Named>(pack(Named{"alice"}));
@@ -54,7 +75,8 @@ TEST(Views, CannotBeTakenOutOfATemporaryResult) {
   EXPECT_THROW(unpack<Named>(pack(Named{"alice"})).value(), std::logic_error);
   EXPECT_THROW(*unpack<std::string_view>(pack("alice")), std::logic_error);
   EXPECT_THROW((void)unpack<std::string_view>(pack("alice")).value_or(""), std::logic_error);
-  EXPECT_THROW(unpack<Directory>(pack(Directory{})).value(), std::logic_error);
+  EXPECT_THROW(unpack<Directory>(pack(Directory{{{1, {Named{"alice"}}}}})).value(),
+               std::logic_error);
   EXPECT_THROW(unpack<msgpack::object>(pack("alice")).value(), std::logic_error);
 }
 
@@ -62,6 +84,14 @@ TEST(Views, ValuesThatOwnTheirDataCanBeTakenOut) {
   const Tree tree = unpack<Tree>(pack(Tree{"root", {{"leaf", {}}}})).value();
   EXPECT_EQ(tree.children.at(0).label, "leaf");
   EXPECT_EQ(*unpack<std::string>(pack("alice")), "alice");
+  EXPECT_EQ(unpack<msgpack::object>(pack(3)).value().as<int>(), 3);
+  EXPECT_EQ(*unpack<Boxed>(pack("alice")).value().text, "alice");
+}
+
+TEST(Views, OfANestedTypeStayValid) {
+  const Outer outer{unpack<Outer::Inner>(pack(Named{"alice"}))};
+  EXPECT_EQ(unpack<Outer::Inner>(pack(Named{"bobby"}))->name, "bobby");
+  EXPECT_EQ((*outer.last)->name, "alice");
 }
 
 // Decodes something else before it reads its view, which would reuse memory that was freed.
