@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
 import random
 import threading
 from concurrent.futures import Future
-from typing import Any, Optional, Sequence, Union
+from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
 
 import msgpack
 
@@ -21,6 +22,21 @@ from .session import Call, Session, Settings
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
 LOG = logging.getLogger("shardbus")
+_Function = TypeVar("_Function", bound=Callable[..., Any])
+
+
+def _marks_errors(function: _Function) -> _Function:
+    """Marks the errors that `function` raises as the outcome of a call; see replies.py."""
+
+    @functools.wraps(function)
+    def marking(*arguments: Any, **named: Any) -> Any:
+        try:
+            return function(*arguments, **named)
+        except ShardbusError as error:
+            error._from_call = True
+            raise
+
+    return cast(_Function, marking)
 
 
 def unpack(payload: bytes) -> Any:
@@ -64,6 +80,7 @@ class Caller:
         return Entity(self, *self._address(type_name, entity_id))
 
     @staticmethod
+    @_marks_errors
     def _address(type_name: str, entity_id: EntityId) -> tuple:
         return checks.text("type", type_name, 1, wire.TYPE_BYTES), checks.raw_id(entity_id)
 
@@ -86,6 +103,7 @@ class Caller:
 
         self.link.call(run)
 
+    @_marks_errors
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                    operation: Optional[EntityId]) -> Future:
         result: Future = Future()
@@ -98,12 +116,14 @@ class Caller:
                     raise error
                 result.set_result(unpack(payload))
             except ShardbusError as failure:
+                failure._from_call = True
                 result.set_exception(failure)
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
         self.submit(make_call(*address, method, value, operation, deadline=deadline, done=done))
         return result
 
+    @_marks_errors
     def tell(self, address: tuple, method: str, value: Any,
              operation: Optional[EntityId]) -> None:
         self.submit(make_call(*address, method, value, operation))
@@ -120,6 +140,7 @@ class Entity:
     def __repr__(self) -> str:
         return f"Entity({self.type!r}, {self.id!r})"
 
+    @_marks_errors
     def ask(self, method: str, payload: Any = None, timeout: Optional[float] = DEFAULT_TIMEOUT,
             operation: Optional[EntityId] = None) -> Any:
         """Calls `method` and waits for its reply. Raises a ShardbusError.
@@ -197,6 +218,7 @@ class AsyncClient(Client):
         await self.aclose()
 
 
+@_marks_errors
 def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, timeout: float = 5.0,
             cluster: str = "", name: str = "", route: str = "any") -> Client:
     """Connects to a node, the first of `addresses` that answers, and waits for its welcome."""
@@ -219,7 +241,9 @@ async def connect_async(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:
     loop = asyncio.get_running_loop()
     try:
         await loop.run_in_executor(None, client.link.wait_welcome, timeout)
-    except BaseException:
+    except BaseException as error:
+        if isinstance(error, ShardbusError):
+            error._from_call = True
         await client.aclose()
         raise
     return client

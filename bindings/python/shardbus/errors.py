@@ -14,6 +14,7 @@ class ShardbusError(Exception):
     name = "unknown_error"
     retry = "no"
     may_have_happened = True
+    _from_call = False  # the outcome of an ask or tell, as opposed to an error a handler created
 
     def __init__(self, text: str = "", code: int | None = None):
         super().__init__(text)

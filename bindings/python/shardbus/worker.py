@@ -14,10 +14,10 @@ import signal
 import threading
 from typing import Any, Callable, Iterable, NamedTuple, Optional, Sequence, Union
 
-from . import checks, clock, wire
+from . import checks, clock, replies, wire
 from .client import Caller, Entity, EntityId, listed, new_sender, unpack
 from .error_table import (DecodeFailed, HandlerFailed, InvalidArgument, NoReply, NoSuchMethod,
-                          NoSuchType, StaleOwner, TooLarge)
+                          NoSuchType, StaleOwner)
 from .errors import Refusal, ShardbusError
 from .hashing import shard_of
 from .link import Link
@@ -100,18 +100,16 @@ class ReplyPort:
     def send(self, value: Any = None) -> None:
         if self._open:
             # Packing may raise, and then the port is still open for that to be told.
-            payload = wire.pack(value)
-            if len(payload) > wire.PAYLOAD_BYTES:
-                return self.fail(TooLarge(
-                    f"a reply of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}"))
-            envelope = wire.reply(self._address, payload)
+            welcome = self._worker.link.session.welcome
+            limit = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
+            envelope = replies.encode_reply(self._address, value, limit)
             self._open = False
             self._worker.answer(envelope, self._epoch)
 
     def fail(self, error: ShardbusError) -> None:
         if self._open:
             self._open = False
-            self._worker.answer(wire.error(self._address, error.code, error.text), self._epoch)
+            self._worker.answer(replies.encode_error(self._address, error), self._epoch)
 
 
 class Context:
@@ -229,7 +227,7 @@ class _Cell:
             port.fail(refusal.error)
         except Exception as error:
             LOG.exception("%s %r %s failed", message.type, message.id, message.method)
-            port.fail(HandlerFailed(f"{type(error).__name__}: {error}"))
+            port.fail(HandlerFailed(replies.describe(error)))
 
     def _call(self, message: wire.Message, port: ReplyPort) -> tuple:
         method = self._method(message.method)

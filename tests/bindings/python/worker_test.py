@@ -207,8 +207,9 @@ def test_a_reply_that_is_too_large_is_an_error_and_harms_nobody_else(bus):
     cart = bus.entity("cart", "c1")
     assert cart.ask("add", {"name": "tea"}) == 1
     for size in (1_044_480, 1_100_000, 3_000_000):
-        with pytest.raises(shardbus.TooLarge):
+        with pytest.raises(shardbus.HandlerFailed, match=f"{size + 5} bytes.*1044480") as caught:
             cart.ask("large", size)
+        assert caught.value.may_have_happened
     assert cart.ask("add", {"name": "tea"}) == 2
 
 
