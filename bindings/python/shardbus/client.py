@@ -145,7 +145,7 @@ class Entity:
             operation: Optional[EntityId] = None) -> Any:
         """Calls `method` and waits for its reply. Raises a ShardbusError.
 
-        `operation` is an id of this one effect: a repeat of the call with it does nothing twice.
+        `operation` is an id that is sent with the call. It does not deduplicate yet.
         """
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("use ask_future in callbacks")
