@@ -12,9 +12,12 @@ from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
 
 import msgpack
 
-from . import checks, clock, wire
+from . import checks, clock, convert, wire
+from .ask_limit import AskLimit
+from .blocking import AskFuture
 from .error_table import DecodeFailed, InvalidArgument, Overloaded, TooLarge, WouldDeadlock
 from .errors import ShardbusError
+from .inbox import Inbox
 from .link import Link
 from .owners import Owners
 from .session import Call, Session, Settings
@@ -49,6 +52,11 @@ def unpack(payload: bytes) -> Any:
         raise DecodeFailed(str(error)) from error
 
 
+def _decode_reply(payload: bytes, reply_type: Any) -> Any:
+    value = unpack(payload)
+    return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
+
+
 def listed(addresses: Union[str, Sequence[str]]) -> tuple:
     """Gives each address once: all of them get the same number of attempts."""
     return tuple(dict.fromkeys([addresses] if isinstance(addresses, str) else addresses))
@@ -62,7 +70,7 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], **rest: Any) -> Call:
     checks.operation(operation)
     headers = None if operation is None else {"op": operation}
-    payload = wire.pack(value)
+    payload = convert.pack(value)
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")
     return Call(type_name, entity_id, checks.text("method", method, 0, wire.METHOD_BYTES),
@@ -74,6 +82,8 @@ class Caller:
 
     def __init__(self, link: Link):
         self.link = link
+        self._inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
+        self._ask_limits: dict[asyncio.AbstractEventLoop, AskLimit] = {}
 
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
         """Gives the address of an entity; nothing is sent. An id is a str or bytes, up to 256."""
@@ -105,8 +115,10 @@ class Caller:
 
     @_marks_errors
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
-                   operation: Optional[EntityId]) -> Future:
-        result: Future = Future()
+                   operation: Optional[EntityId], reply_type: Any = None) -> Future:
+        result = AskFuture(address)
+        if reply_type is not None:
+            convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 
         def done(payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
             if not result.set_running_or_notify_cancel():
@@ -114,7 +126,7 @@ class Caller:
             try:
                 if error is not None:
                     raise error
-                result.set_result(unpack(payload))
+                result.set_result(_decode_reply(payload, reply_type))
             except ShardbusError as failure:
                 failure._from_call = True
                 result.set_exception(failure)
@@ -122,6 +134,39 @@ class Caller:
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
         self.submit(make_call(*address, method, value, operation, deadline=deadline, done=done))
         return result
+
+    async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
+                        operation: Optional[EntityId], reply_type: Any = None) -> Any:
+        loop = asyncio.get_running_loop()
+        inbox = self._inbox
+        if inbox is None or inbox.loop is not loop:
+            inbox = self._inbox = Inbox(loop)
+        limit, group = self._ask_limits.get(loop), (address[0], method)
+        outcome = loop.create_future()
+
+        def done(payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
+            if limit is not None:
+                limit.release(group)
+            if not outcome.done():
+                outcome.set_result((payload, error))
+
+        try:
+            deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
+            call = make_call(*address, method, value, operation, deadline=deadline,
+                             done=functools.partial(inbox.post, done))
+            if limit is not None:
+                await limit.acquire(group, timeout)
+            try:
+                self.submit(call)
+            except ShardbusError as refusal:
+                done(None, refusal)
+            payload, error = await outcome
+            if error is not None:
+                raise error
+            return _decode_reply(payload, reply_type)
+        except ShardbusError as failure:
+            failure._from_call = True
+            raise
 
     @_marks_errors
     def tell(self, address: tuple, method: str, value: Any,
@@ -142,20 +187,29 @@ class Entity:
 
     @_marks_errors
     def ask(self, method: str, payload: Any = None, timeout: Optional[float] = DEFAULT_TIMEOUT,
-            operation: Optional[EntityId] = None) -> Any:
+            operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Any:
         """Calls `method` and waits for its reply. Raises a ShardbusError.
 
         `operation` is an id that is sent with the call. It does not deduplicate yet.
+        `reply_type` converts the reply, for example to a dataclass or a list of them.
         """
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("use ask_future in callbacks")
-        return self.ask_future(method, payload, timeout, operation).result()
+        return self.ask_future(method, payload, timeout, operation, reply_type=reply_type).result()
+
+    async def ask_async(self, method: str, payload: Any = None,
+                        timeout: Optional[float] = DEFAULT_TIMEOUT,
+                        operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Any:
+        """The awaitable form of `ask`. Cancelling it does not recall a message that was sent."""
+        return await self._caller.ask_async((self.type, self.id), method, payload, timeout,
+                                            operation, reply_type)
 
     def ask_future(self, method: str, payload: Any = None,
                    timeout: Optional[float] = DEFAULT_TIMEOUT,
-                   operation: Optional[EntityId] = None) -> Future:
+                   operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Future:
         """Like `ask`, but gives a concurrent.futures.Future at once."""
-        return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation)
+        return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
+                                       reply_type)
 
     def tell(self, method: str, payload: Any = None,
              operation: Optional[EntityId] = None) -> None:
@@ -166,10 +220,7 @@ class Entity:
 class AsyncEntity(Entity):
     """The same for asyncio: `await entity.ask(...)`."""
 
-    async def ask(self, method: str, payload: Any = None,
-                  timeout: Optional[float] = DEFAULT_TIMEOUT,
-                  operation: Optional[EntityId] = None) -> Any:
-        return await asyncio.wrap_future(self.ask_future(method, payload, timeout, operation))
+    ask = Entity.ask_async
 
 
 ROUTES = {"any": Session, "owners": Owners}

@@ -87,6 +87,10 @@ class Link(threading.Thread):
             nobody = f"no node answers at {', '.join(self.session.settings.addresses)}"
             raise self.session.rejection or Unreachable(nobody)
 
+    def stop_waiting(self) -> None:
+        """Ends `wait_welcome` as if its timeout had passed."""
+        self._settled.set()
+
     def stop(self, timeout: float = 5.0) -> None:
         """Says goodbye and ends the thread. Repeating it does no harm."""
         if self.runs() and threading.current_thread() is not self:

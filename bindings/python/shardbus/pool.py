@@ -1,63 +1,219 @@
-"""The threads in which handlers run."""
+"""The threads that run synchronous handlers."""
 
 from __future__ import annotations
 
-import queue
+import collections
+import contextlib
 import threading
+import time
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import Future
-from typing import Any, Callable, Optional
+from typing import Any, NamedTuple
+
+MAX_EXTRA_THREADS = 1024
+STALL_SECONDS = 0.1
+SINGLE_THREAD_STALL_SECONDS = 1.0  # such programs may rely on their one thread, so wait longer
+OVERFLOW_IDLE_SECONDS = 5.0
+
+_local = threading.local()
+
+
+def current() -> Pool | None:
+    """Returns the pool that the calling thread belongs to."""
+    return getattr(_local, "pool", None)
+
+
+class _Item(NamedTuple):
+    future: Future[Any]
+    function: Callable[..., Any]
+    arguments: tuple[Any, ...]
+    key: Hashable
 
 
 class Pool:
-    """Runs functions in the order of their submission, up to `threads` side by side.
+    """Runs functions in order of submission on `threads` daemon threads.
 
-    Not a ThreadPoolExecutor, whose threads Python waits for when the process ends: a handler that
-    never does would hold the process for ever.
+    Python does not wait for daemon threads at exit, so a stuck handler cannot hold the process.
+    Temporary threads are added only to prevent a deadlock or loss of state:
+
+    - for an entity that a pool thread is waiting for;
+    - for any item, if the queue stalls while threads wait for replies (overflow), because a reply
+      may depend on this queue through another process;
+    - for urgent items that have stalled.
+
+    The worker queues at most one item per entity.
     """
 
-    def __init__(self, threads: int, name: str):
-        self._most = threads
+    def __init__(self, threads: int, name: str) -> None:
+        self._size = threads
         self._name = name
-        self._queue: queue.SimpleQueue = queue.SimpleQueue()
-        self._lock = threading.Lock()  # guards the next two
-        self._started = 0
-        self._stopped = False
+        self._changed = threading.Condition()  # guards everything below
+        self._queue: collections.OrderedDict[Future[Any], _Item] = collections.OrderedDict()
+        self._urgent: collections.OrderedDict[Future[Any], None] = collections.OrderedDict()
+        self._by_key: dict[Hashable, Future[Any]] = {}
+        self._awaited: collections.Counter[Hashable] = collections.Counter()
+        self._started = self._busy = 0  # permanent threads
+        self._extra = self._rescuers = 0  # temporary threads
+        self._blocked = 0
+        self._taken = 0
+        self._overflow = 0
+        self._overflow_until = 0.0
+        self._watching = self._stopped = False
 
-    def submit(self, function: Callable, *arguments: Any) -> Future:
-        """Raises RuntimeError once it is stopped."""
-        future: Future = Future()
-        with self._lock:
+    def submit(self, function: Callable[..., Any], *arguments: Any, key: Hashable = None,
+               urgent: bool = False) -> Future[Any]:
+        """Raises RuntimeError after `stop`."""
+        future: Future[Any] = Future()
+        with self._changed:
             if self._stopped:
                 raise RuntimeError("stopped")
-            self._queue.put((future, function, arguments))
-            if self._started < self._most:
-                name = f"{self._name}_{self._started}"
-                threading.Thread(target=self._work, name=name, daemon=True).start()
+            self._queue[future] = _Item(future, function, arguments, key)
+            self._by_key[key] = future
+            if urgent:
+                self._urgent[future] = None
+            if self._started < self._size and self._spawn(str(self._started), self._work):
                 self._started += 1
+            self._changed.notify()
+            self._add_threads()
+            if not self._watching and self._saturated():
+                self._watching = self._spawn("watch", self._watch)
         return future
 
+    def discard(self, future: Future[Any]) -> None:
+        """Removes an item from the queue, if it is still there."""
+        with self._changed:
+            if future in self._queue:
+                self._take(future).future.cancel()
+
+    @contextlib.contextmanager
+    def waiting_for(self, keys: Sequence[Hashable]) -> Iterator[None]:
+        """Declares that the calling pool thread is waiting for these entities."""
+        with self._changed:
+            self._blocked += 1
+            self._awaited.update(keys)
+            self._add_threads()
+        try:
+            yield
+        finally:
+            with self._changed:
+                self._blocked -= 1
+                for key in keys:
+                    self._awaited[key] -= 1
+                    if not self._awaited[key]:
+                        del self._awaited[key]
+
+    def rescue(self) -> None:
+        """Starts temporary threads for urgent items that have no free thread."""
+        with self._changed:
+            if self._saturated():
+                room = MAX_EXTRA_THREADS - self._rescuers
+                for _ in range(min(len(self._urgent), self._size, room)):
+                    self._rescuers += self._spawn("urgent", self._work_urgent)
+
     def stop(self) -> None:
-        """Takes nothing new; what was submitted is still done, while the process lasts."""
-        with self._lock:
+        """Accepts nothing new. Queued items still run while the process lasts."""
+        with self._changed:
             self._stopped = True
-            for _ in range(self._started):
-                self._queue.put(None)
+            self._changed.notify_all()
+
+    # --- with the lock held ---
+
+    def _spawn(self, suffix: str, target: Callable[..., None], *arguments: Any) -> bool:
+        def run() -> None:
+            _local.pool = self
+            target(*arguments)
+
+        try:
+            threading.Thread(target=run, name=f"{self._name}_{suffix}", daemon=True).start()
+        except RuntimeError:  # the system's thread limit; the item stays queued
+            return False
+        return True
+
+    def _saturated(self) -> bool:
+        return len(self._queue) > self._size - self._busy
+
+    def _take(self, future: Future[Any]) -> _Item:
+        item = self._queue.pop(future)
+        self._urgent.pop(future, None)
+        if self._by_key.get(item.key) is future:
+            del self._by_key[item.key]
+        self._taken += 1
+        return item
+
+    def _next_for_extra_thread(self) -> Future[Any] | None:
+        if self._extra >= min(self._blocked, MAX_EXTRA_THREADS) or not self._saturated():
+            return None
+        for key in self._awaited:
+            if key in self._by_key:
+                return self._by_key[key]
+        now = time.monotonic()
+        if now >= self._overflow_until:
+            self._overflow = 0
+        if self._extra >= self._overflow:
+            return None
+        self._overflow_until = now + OVERFLOW_IDLE_SECONDS
+        return next(reversed(self._queue))  # a nested ask is newer than the asks that wait for it
+
+    def _add_threads(self) -> None:
+        while (future := self._next_for_extra_thread()) is not None:
+            if not self._spawn("extra", self._work_extra, self._queue[future]):
+                return
+            self._take(future)
+            self._extra += 1
+
+    # --- thread bodies ---
 
     def _work(self) -> None:
-        while _run(self._queue.get()):
-            pass
+        while True:
+            with self._changed:
+                self._changed.wait_for(lambda: self._queue or self._stopped)
+                if not self._queue:
+                    return
+                # Urgent items go first three times out of four, so that the rest cannot starve.
+                urgent = self._urgent and self._taken % 4
+                item = self._take(next(iter(self._urgent if urgent else self._queue)))
+                self._busy += 1
+            _run(item)
+            del item
+            with self._changed:
+                self._busy -= 1
+
+    def _work_extra(self, item: _Item) -> None:
+        _run(item)
+        with self._changed:
+            self._extra -= 1
+            self._add_threads()
+
+    def _work_urgent(self) -> None:
+        while True:
+            with self._changed:
+                if not self._urgent:
+                    self._rescuers -= 1
+                    return
+                item = self._take(next(iter(self._urgent)))
+            _run(item)
+
+    def _watch(self) -> None:
+        taken, first_urgent = -1, None
+        while True:
+            with self._changed:
+                if self._stopped or not self._queue:
+                    self._watching = False
+                    return
+                if first_urgent in self._urgent:
+                    self.rescue()
+                if taken == self._taken and self._extra < self._blocked and self._size > 1:
+                    self._overflow = 2 * self._extra + self._size
+                    self._overflow_until = time.monotonic() + OVERFLOW_IDLE_SECONDS
+                    self._add_threads()
+                taken, first_urgent = self._taken, next(iter(self._urgent), None)
+            time.sleep(STALL_SECONDS if self._size > 1 else SINGLE_THREAD_STALL_SECONDS)
 
 
-def _run(item: Optional[tuple]) -> bool:
-    """Does one thing, and keeps no reference to it; False: that was the end."""
-    if item is None:
-        return False
-    future, function, arguments = item
-    if future.set_running_or_notify_cancel():
+def _run(item: _Item) -> None:
+    if item.future.set_running_or_notify_cancel():
         try:
-            future.set_result(function(*arguments))
+            item.future.set_result(item.function(*item.arguments))
         except BaseException as error:
-            future.set_exception(error)
-            # The error holds this frame, which shall not hold it.
-            del item, future
-    return True
+            item.future.set_exception(error)
+            del item  # the traceback refers to this frame

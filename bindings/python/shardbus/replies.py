@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from . import wire
+from . import convert, wire
 from .error_table import HandlerFailed
 from .errors import ShardbusError
 
@@ -19,7 +19,7 @@ def describe(error: object) -> str:
 
 def encode_reply(address: wire.Correlation, value: object, limit: int) -> bytes:
     """Returns a REPLY, or an ERROR if the value is too large. Raises if it cannot be encoded."""
-    payload = wire.pack(value)
+    payload = convert.pack(value)
     if len(payload) <= limit:
         return wire.reply(address, payload)
     return encode_error(address, HandlerFailed(

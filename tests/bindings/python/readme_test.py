@@ -30,3 +30,11 @@ def test_host():
     with FakeBroker() as broker, shardbus.Worker(broker.address, [names["Cart"]]):
         with shardbus.connect(broker.address) as bus:
             assert bus.entity("cart", "c").ask("add", {"name": "tea"}) == 1
+
+
+def test_dataclasses():
+    names = {"__name__": __name__}
+    exec(BLOCKS[2].rsplit("\nshardbus.Worker", 1)[0] + BLOCKS[3], names)
+    classes, line = [names["Cart"], names["Checkout"]], names["Line"]
+    with FakeBroker() as broker, shardbus.Worker(broker.address, classes) as worker:
+        assert worker.entity("checkout", "c").ask("buy", line("a"), reply_type=line) == line("a", 1)

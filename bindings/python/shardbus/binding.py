@@ -1,0 +1,186 @@
+"""Finds the handlers of an entity class and turns payloads into their arguments."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import inspect
+import traceback
+from collections.abc import Callable, Mapping
+from inspect import Parameter
+from typing import Any
+
+from . import convert
+from .context import ReplyPort
+from .dict_style import expects_dict
+from .error_table import DecodeFailed
+
+RESERVED = frozenset({"save", "load"})
+_VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
+# Recognised by name, because the import may exist only for type checkers.
+_PORT_NAMES = ("ReplyPort", "shardbus.ReplyPort")
+
+Arguments = tuple[list[Any], dict[str, Any]]
+
+
+def _identity(method: Any) -> Any:
+    """Returns what stays the same when a descriptor makes a new callable for each access."""
+    while not inspect.ismethod(method) and (
+            isinstance(method, functools.partial) or hasattr(method, "__wrapped__")):
+        method = method.func if isinstance(method, functools.partial) else method.__wrapped__
+    return getattr(method, "__func__", method)
+
+
+class Binding:
+    """How to call one method.
+
+    Arguments are not checked before the call, because a decorator may add, remove or rename some.
+    """
+
+    def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any]) -> None:
+        self.function = _identity(method)
+        inner = inspect.unwrap(method)
+        self._decorated = inner is not method
+        if isinstance(inner, functools.partial):
+            inner = inspect.unwrap(inner.func)
+        self._code = getattr(inner, "__code__", None)
+        self._signature = inspect.Signature()
+        with contextlib.suppress(ValueError):  # some built-in functions have none
+            self._signature = inspect.signature(method)
+        self.port: str | None = None
+        self.port_is_optional = False
+        self._parameters: dict[str, Parameter] = {}
+        self._converters: dict[str, convert.Converter] = {}
+        self._other_keywords: convert.Converter | None = None
+        self._dataclass_fields: dict[str, set[str]] = {}
+        names = {**getattr(inner, "__globals__", {}), **scope}
+        for parameter in self._signature.parameters.values():
+            self._add(inner, parameter, names)
+        self._port_is_first = bool(self.port) and self.port == list(self._signature.parameters)[0]
+
+    def _add(self, function: Any, parameter: Parameter, names: Mapping[str, Any]) -> None:
+        name, hint = parameter.name, parameter.annotation
+        members = convert.alternatives(hint, names)
+        if self.port is None and (hint in _PORT_NAMES or ReplyPort in members):
+            self.port, self.port_is_optional = name, len(members) > 1
+            return
+        converter = convert.converter(hint, names)
+        if parameter.kind is Parameter.VAR_KEYWORD:
+            self._other_keywords = converter
+        if parameter.kind in _VARIADIC:
+            return
+        self._parameters[name] = parameter
+        if converter is None or expects_dict(function, name, hint, names):
+            return
+        self._converters[name] = converter
+        for member in filter(convert.is_dataclass, members):
+            fields = getattr(member, "__origin__", member).__dataclass_fields__
+            self._dataclass_fields.setdefault(name, set()).update(fields)
+
+    def arguments(self, payload: Any, port: ReplyPort) -> Arguments:
+        """Raises DecodeFailed if a value does not fit its annotation."""
+        positional: list[Any] = []
+        named: dict[str, Any] = {}
+        if isinstance(payload, dict) and all(isinstance(key, str) for key in payload):
+            whole = self._receiver_of_whole(payload)
+            if whole is None:
+                named = {name: self._convert(name, value) for name, value in payload.items()}
+            elif self._parameters[whole].kind is Parameter.KEYWORD_ONLY or self._port_is_first:
+                named[whole] = self._convert(whole, payload)
+            else:
+                positional.append(self._convert(whole, payload))
+        elif payload is not None and self._port_is_first and self._parameters:
+            named[next(iter(self._parameters))] = self.single(payload)
+        elif payload is not None:
+            positional.append(self.single(payload))
+        if self.port is not None:
+            named[self.port] = port
+        return positional, named
+
+    def single(self, value: Any) -> Any:
+        """Converts the only positional argument."""
+        if not self._converters:
+            return value
+        if not self._decorated or len(self._parameters) == 1:
+            return self._convert(next(iter(self._parameters)), value)
+        # The decorator may supply any of the parameters, so the value's shape decides.
+        for name in self._converters:
+            with contextlib.suppress(DecodeFailed):
+                return self._convert(name, value)
+        return value
+
+    def mismatch(self, error: BaseException, arguments: Arguments) -> str | None:
+        """If `error` means that the arguments did not fit the method, says why."""
+        if not isinstance(error, TypeError):
+            return None
+        if any(frame.f_code is self._code for frame, _ in traceback.walk_tb(error.__traceback__)):
+            return None
+        if self._decorated and "argument" not in str(error):
+            return None
+        try:
+            self._signature.bind(*arguments[0], **arguments[1])
+        except TypeError as reason:
+            return str(error if self._decorated else reason)
+        return None
+
+    def _convert(self, name: str, value: Any) -> Any:
+        converter = self._converters.get(name) if name in self._parameters else self._other_keywords
+        return value if converter is None or value is None else converter(value, name)
+
+    def _receiver_of_whole(self, payload: dict[str, Any]) -> str | None:
+        """Returns the dataclass parameter whose fields the map holds, if it is not keywords."""
+        for name, fields in self._dataclass_fields.items():
+            parameter = self._parameters[name]
+            if not self._decorated and name != next(iter(self._parameters)):
+                break
+            if name in payload:
+                whole = name in fields and (not payload.keys() <= self._parameters.keys()
+                                            or not isinstance(payload[name], (dict, type(None))))
+            elif self._decorated and len(self._parameters) > 1:
+                whole = payload.keys() <= fields and not self._accepts(payload)
+            else:
+                whole = parameter.default is Parameter.empty or not self._accepts(payload)
+            if whole:
+                return name
+        return None
+
+    def _accepts(self, keywords: dict[str, Any]) -> bool:
+        try:
+            self._signature.bind_partial(**keywords)
+        except TypeError:
+            return False
+        return True
+
+
+class EntityClass:
+    """A hosted class, with what is known about its methods."""
+
+    def __init__(self, cls: type, shard_count: int) -> None:
+        self.cls = cls
+        self.shard_count = shard_count
+        self._scope = dict(getattr(cls, "__shardbus_scope__", {}))
+        for base in reversed(cls.__mro__):
+            self._scope.update(classes_in(vars(base)))
+        self._bindings: dict[str, Binding] = {}
+        self._is_async: dict[str, bool] = {}
+
+    def has_handler(self, name: str) -> bool:
+        return (name.isidentifier() and not name.startswith("_") and name not in RESERVED
+                and callable(getattr(self.cls, name, None)))
+
+    def is_async(self, name: str) -> bool:
+        """True if calling the method cannot block. A `def` wrapper around `async def` can."""
+        if name not in self._is_async:
+            self._is_async[name] = inspect.iscoroutinefunction(getattr(self.cls, name, None))
+        return self._is_async[name]
+
+    def binding(self, name: str, method: Callable[..., Any]) -> Binding:
+        known = self._bindings.get(name)
+        if known is None or known.function is not _identity(method):
+            known = self._bindings[name] = Binding(method, self._scope)
+        return known
+
+
+def classes_in(namespace: Mapping[str, Any]) -> dict[str, type]:
+    """Returns the entries of a namespace that string annotations may need."""
+    return {name: value for name, value in namespace.items() if isinstance(value, type)}

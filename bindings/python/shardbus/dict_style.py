@@ -1,0 +1,58 @@
+"""Recognises handlers that annotate a parameter with a dataclass but use it as a dict.
+
+Such handlers were written when annotations had no effect, and must keep receiving a dict.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import typing
+from collections.abc import Mapping
+from typing import Any
+
+from . import convert
+
+
+def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) -> bool:
+    """True if the function does with the parameter, or its items, what the dataclass cannot do."""
+    try:
+        source = inspect.getsource(function)
+        nodes = list(ast.walk(ast.parse("if 1:\n" + source if source[0].isspace() else source)))
+    except (OSError, TypeError, SyntaxError):
+        return False
+    for member in convert.alternatives(hint, names):
+        variables = {name}
+        if not convert.is_dataclass(member) and len(typing.get_args(member)) == 1:
+            member = convert.resolve(typing.get_args(member)[0], names)
+            variables = {ast.unparse(node.target) for node in nodes
+                         if isinstance(node, (ast.For, ast.comprehension))
+                         and ast.unparse(node.iter) == name}
+        if convert.is_dataclass(member):
+            cls = typing.get_origin(member) or member
+            if _used_as_dict(nodes, variables, {*dir(cls), *cls.__dataclass_fields__}):
+                return True
+    return False
+
+
+def _used_as_dict(nodes: list[ast.AST], variables: set[str], supported: set[str]) -> bool:
+    # After `item = asdict(item)`, uses of the name say nothing about the argument.
+    last_line = min((node.end_lineno or node.lineno for node in nodes
+                     if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) in variables),
+                    default=float("inf"))
+    return any(isinstance(value, ast.Name) and value.id in variables and value.lineno <= last_line
+               and needed not in supported
+               for node in nodes for value, needed in _dict_uses(node))
+
+
+def _dict_uses(node: ast.AST) -> list[tuple[ast.AST, str]]:
+    """Returns the operands that `node` treats as dicts, each with the method that this needs."""
+    if isinstance(node, ast.Subscript):
+        return [(node.value, "__getitem__")]
+    if isinstance(node, ast.keyword) and node.arg is None:
+        return [(node.value, "keys")]
+    if isinstance(node, ast.Dict):
+        return [(node.values[index], "keys") for index, key in enumerate(node.keys) if key is None]
+    if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
+        return [(node.func.value, node.func.attr)] if hasattr(dict, node.func.attr) else []
+    return []

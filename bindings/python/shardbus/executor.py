@@ -1,0 +1,171 @@
+"""Runs application code: coroutines on one event loop, everything else on handler threads."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+import enum
+import functools
+import inspect
+from collections.abc import Callable, Hashable
+from concurrent.futures import Future
+from typing import Any
+
+from .event_loop import HandlerLoop
+from .pool import Pool
+
+
+class Place(enum.Enum):
+    THREAD = enum.auto()
+    LOOP = enum.auto()
+    ANY = enum.auto()  # wherever the previous step ended
+
+
+# A step receives the previous step's result, awaited if that is awaitable.
+Step = tuple[Place, Callable[[Any], Any]]
+
+
+class Job:
+    """Steps that run in sequence with the same context variables, until one raises."""
+
+    __slots__ = ("key", "steps", "failed", "variables", "urgent", "value", "admit", "done")
+
+    admit: Callable[[], bool] | None
+    done: Callable[[Any], None]
+
+    def __init__(self, key: Hashable, steps: list[Step], failed: Callable[[BaseException], None],
+                 variables: contextvars.Context, urgent: bool) -> None:
+        self.key = key
+        self.steps = steps
+        self.failed = failed
+        self.variables = variables
+        self.urgent = urgent  # must run even if all handler threads are stuck
+        self.value: Any = None
+
+    def may_run(self) -> bool:
+        admit, self.admit = self.admit, None
+        return admit is None or admit()
+
+    def fail(self, error: BaseException) -> None:
+        try:
+            self.failed(error)
+        finally:
+            self.done(None)
+
+
+class _Visit:
+    """A job's consecutive steps on the loop, which share one task."""
+
+    __slots__ = ("job", "started")
+
+    def __init__(self, job: Job) -> None:
+        self.job = job
+        self.started = False
+
+
+_PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
+
+
+def _awaitable(value: object) -> bool:
+    return type(value) not in _PLAIN and inspect.isawaitable(value)
+
+
+class Executor:
+    """Knows nothing of messages or their order. All public methods are thread-safe."""
+
+    def __init__(self, pool: Pool, loop: HandlerLoop) -> None:
+        self._pool = pool
+        self._loop = loop
+        self._closed = False
+
+    def run(self, job: Job, admit: Callable[[], bool],
+            done: Callable[[Any], None]) -> Future[Any] | None:
+        """Schedules a job. Returns its entry in the thread queue, if it has one.
+
+        `admit` is called just before the first step; if it returns false, the job is dropped.
+        Otherwise `done` is called once, with the last step's result or None after a failure.
+        """
+        job.admit, job.done = admit, done
+        place = job.steps[0][0]
+        if place is Place.THREAD:
+            return self._to_thread(job)
+        if place is Place.LOOP:
+            self._to_loop(job)
+        else:
+            self._run_sync(job)
+        return None
+
+    def withdraw(self, entry: Future[Any]) -> None:
+        """Frees the queue entry of a job that will not be admitted."""
+        self._pool.discard(entry)
+
+    def close(self) -> None:
+        """Cancels running coroutines. Threads cannot be interrupted and are abandoned."""
+        self._closed = True
+        self._pool.stop()
+        self._loop.close()
+
+    def _to_loop(self, job: Job) -> None:
+        visit = _Visit(job)
+        self._loop.jobs.add(visit)
+        self._loop.post(self._spawn, visit)
+
+    def _to_thread(self, job: Job) -> Future[Any] | None:
+        with contextlib.suppress(RuntimeError):  # stopped
+            return self._pool.submit(self._run_sync, job, key=job.key, urgent=job.urgent)
+        return None
+
+    def _run_sync(self, job: Job) -> None:
+        if not job.may_run():
+            return
+        try:
+            while job.steps and job.steps[0][0] is not Place.LOOP and not _awaitable(job.value):
+                job.value = job.variables.run(job.steps.pop(0)[1], job.value)
+        except BaseException as error:
+            job.variables.run(job.fail, error)
+            return
+        if job.steps:
+            self._to_loop(job)
+        else:
+            job.done(job.value)
+
+    def _spawn(self, visit: _Visit) -> None:
+        if self._closed:
+            self._loop.jobs.discard(visit)
+            return
+        # Not through the task factory: an eager task would start inside the inbox's batch.
+        task = visit.job.variables.run(asyncio.Task, self._run_async(visit))
+        self._loop.tasks.add(task)
+        task.add_done_callback(functools.partial(self._task_ended, visit))
+
+    def _task_ended(self, visit: _Visit, task: asyncio.Task[None]) -> None:
+        self._loop.tasks.discard(task)
+        if visit.started:
+            self._loop.jobs.discard(visit)
+        else:
+            self._spawn(visit)  # the application cancelled every task, as asyncio.run does
+
+    async def _run_async(self, visit: _Visit) -> None:
+        job, visit.started = visit.job, True
+        if not job.may_run():
+            return
+        try:
+            while True:
+                if _awaitable(job.value):
+                    job.value = await job.value
+                if not job.steps or job.steps[0][0] is Place.THREAD:
+                    break
+                job.value = job.steps.pop(0)[1](job.value)
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            job.fail(error)
+            if self._loop.is_interrupt(error):
+                raise
+            return
+        if job.steps:
+            job.variables = contextvars.copy_context()
+            self._to_thread(job)
+        else:
+            job.done(job.value)

@@ -1,0 +1,44 @@
+"""Passes callbacks from other threads to an event loop, with one wake-up per batch."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextvars
+from collections.abc import Callable
+from typing import Any
+
+BATCH = 256  # callbacks per loop iteration, so that I/O and timers are not starved
+
+
+class Inbox:
+    """Holds at most one callback per running job or open ask."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._calls: collections.deque[tuple[Callable[..., None], Any]] = collections.deque()
+        self._scheduled = False
+
+    def post(self, function: Callable[..., None], *arguments: Any) -> None:
+        """Thread-safe. The callback is dropped if the loop is closed."""
+        self._calls.append((function, arguments))
+        if not self._scheduled:
+            self._schedule()
+
+    def _schedule(self) -> None:
+        self._scheduled = True
+        try:
+            self.loop.call_soon_threadsafe(self._drain, context=contextvars.Context())
+        except RuntimeError:
+            self._scheduled = False
+            self._calls.clear()
+
+    def _drain(self) -> None:
+        try:
+            for _ in range(min(len(self._calls), BATCH)):
+                function, arguments = self._calls.popleft()
+                function(*arguments)
+        finally:
+            self._scheduled = False
+            if self._calls:
+                self._schedule()
