@@ -228,7 +228,7 @@ def read_frame(frame: bytes) -> Iterator[Union[Envelope, Bad]]:
             else:
                 value = unpacker.unpack()
                 end = unpacker.tell()
-                item = _envelope(value, frame[start:end])
+                item = _common_envelope(value, end - start) or _envelope(value, frame[start:end])
         except Exception:  # msgpack raises its own, ValueError, TypeError, RecursionError ...
             item, end = Bad("malformed", None), len(frame)
         yield item
@@ -293,6 +293,45 @@ def _open_table(raw: bytes) -> msgpack.Unpacker:
     as_int(unpacker.unpack(), (1 << 32) - 1)
     as_correlation(unpacker.unpack())
     return unpacker
+
+
+_MESSAGE_KINDS = {1: Kind.TELL, 2: Kind.ASK}
+_REPLY = Kind.REPLY
+
+
+def _common_envelope(value: Any, size: int) -> Optional[Envelope]:
+    """Fast path for valid messages and replies as nodes write them; None for anything else."""
+    if type(value) is not list or len(value) not in (4, 12) or size > PAYLOAD_BYTES:
+        return None
+    kind, flags, correlation, *body = value
+    payload = body[-1]
+    if not (type(kind) is type(flags) is int and 0 <= flags <= 1 and type(payload) is bytes):
+        return None
+    if len(body) == 1:
+        if kind != 3 or type(correlation) is not int:
+            return None
+        return Envelope(_REPLY, flags, correlation, body, size, Reply(correlation, 0, "", payload))
+    name, entity_id, method, generation, sender_generation, left, hops, headers, _ = body
+    if not (kind in _MESSAGE_KINDS and sender_generation is headers is None
+            and type(name) is type(method) is str and name.isascii() and method.isascii()
+            and 0 < len(name) <= TYPE_BYTES and len(method) <= METHOD_BYTES
+            and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
+            and type(left) is type(hops) is int and 0 <= left <= TIME_LEFT_MS and 0 <= hops <= 255
+            and (correlation is None or _is_port_or_generation(correlation, 2))
+            and (generation is None or _is_port_or_generation(generation, 3))):
+        return None
+    kind = _MESSAGE_KINDS[kind]
+    return Envelope(kind, flags, correlation, body, size,
+                    Message(kind, correlation, name, entity_id, method, left, None, payload))
+
+
+def _is_port_or_generation(value: Any, length: int) -> bool:
+    if type(value) is not list or len(value) != length:
+        return False
+    for part in value:
+        if type(part) is not int or not 0 <= part <= MAX_INTEGER:
+            return False
+    return value[0] != 0
 
 
 def _envelope(value: Any, raw: bytes) -> Union[Envelope, Bad]:

@@ -200,3 +200,17 @@ def test_error_table_is_that_of_the_registry():
     done = subprocess.run([sys.executable, script, "--check"], check=False, capture_output=True,
                           text=True)
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("valid", [
+    [3, 0, 7, b"x"], [2, 0, [5, 6], "cart", b"id", "add", [1, 2, 3], None, 50, 0, None, b"x"]])
+def test_the_fast_path_agrees_with_the_full_parser(valid):
+    others = [None, True, -1, 0, 1, 2, 3, 4, 256, 1 << 60, 2.0, "", "\u20ac" * 50, "x" * 65,
+              "x" * 129, b"", bytes(257), [], [0, 1], [1, -1], [1, 2], [0, 1, 2], [1, 2, 3], {}]
+    assert wire._common_envelope(valid, 50) is not None
+    for index in range(len(valid)):
+        for other in others:
+            value = [*valid[:index], other, *valid[index + 1:]]
+            raw = wire.pack(value)
+            fast = wire._common_envelope(value, len(raw))
+            assert fast is None or fast == wire._envelope(value, raw)
