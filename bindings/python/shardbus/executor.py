@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import contextvars
 import enum
-import functools
 import inspect
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
@@ -54,16 +53,6 @@ class Job:
             self.done(None)
 
 
-class _Visit:
-    """A job's consecutive steps on the loop, which share one task."""
-
-    __slots__ = ("job", "started")
-
-    def __init__(self, job: Job) -> None:
-        self.job = job
-        self.started = False
-
-
 _PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
 
 
@@ -78,6 +67,7 @@ class Executor:
         self._pool = pool
         self._loop = loop
         self._closed = False
+        self._unstarted: dict[asyncio.Task[None], Job] = {}  # used on the loop only
 
     def run(self, job: Job, admit: Callable[[], bool],
             done: Callable[[Any], None]) -> Future[Any] | None:
@@ -107,9 +97,8 @@ class Executor:
         self._loop.close()
 
     def _to_loop(self, job: Job) -> None:
-        visit = _Visit(job)
-        self._loop.jobs.add(visit)
-        self._loop.post(self._spawn, visit)
+        self._loop.jobs.add(job)
+        self._loop.post(self._spawn, job)
 
     def _to_thread(self, job: Job) -> Future[Any] | None:
         with contextlib.suppress(RuntimeError):  # stopped
@@ -130,27 +119,29 @@ class Executor:
         else:
             job.done(job.value)
 
-    def _spawn(self, visit: _Visit) -> None:
+    def _spawn(self, job: Job) -> None:
         if self._closed:
-            self._loop.jobs.discard(visit)
+            self._loop.jobs.discard(job)
             return
         # Not through the task factory: an eager task would start inside the inbox's batch.
-        task = visit.job.variables.run(asyncio.Task, self._run_async(visit))
+        task = job.variables.run(asyncio.Task, self._run_async(job), loop=self._loop.loop)
         self._loop.tasks.add(task)
-        task.add_done_callback(functools.partial(self._task_ended, visit))
+        self._unstarted[task] = job
+        task.add_done_callback(self._respawn)
 
-    def _task_ended(self, visit: _Visit, task: asyncio.Task[None]) -> None:
+    def _respawn(self, task: asyncio.Task[None]) -> None:
+        """Replaces a task that was cancelled before it started, as asyncio.run does at its end."""
         self._loop.tasks.discard(task)
-        if visit.started:
-            self._loop.jobs.discard(visit)
-        else:
-            self._spawn(visit)  # the application cancelled every task, as asyncio.run does
+        self._spawn(self._unstarted.pop(task))
 
-    async def _run_async(self, visit: _Visit) -> None:
-        job, visit.started = visit.job, True
-        if not job.may_run():
-            return
+    async def _run_async(self, job: Job) -> None:
+        task = asyncio.current_task(self._loop.loop)
+        assert task is not None
+        task.remove_done_callback(self._respawn)
+        del self._unstarted[task]
         try:
+            if not job.may_run():
+                return
             while True:
                 if _awaitable(job.value):
                     job.value = await job.value
@@ -164,6 +155,9 @@ class Executor:
             if self._loop.is_interrupt(error):
                 raise
             return
+        finally:
+            self._loop.tasks.discard(task)
+            self._loop.jobs.discard(job)
         if job.steps:
             job.variables = contextvars.copy_context()
             self._to_thread(job)

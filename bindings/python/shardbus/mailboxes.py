@@ -1,13 +1,12 @@
 """Per-entity order: decides which job of each activation runs next.
 
 Each entity has at most one job in the executor, so busy entities take turns. Everything here runs
-on the link's thread, except `_admit`.
+on the link's thread, except the callbacks that the executor gets.
 """
 
 from __future__ import annotations
 
 import collections
-import functools
 import math
 import threading
 from collections.abc import Callable
@@ -40,12 +39,24 @@ class Events(Protocol):
 class _Turn:
     """A job in the executor. Starting it and withdrawing it compete for `claim`."""
 
-    __slots__ = ("work", "claim", "queued")
+    __slots__ = ("work", "claim", "queued", "_owner", "_box", "_result")
 
-    def __init__(self, work: Delivery | bytes | Move) -> None:
+    def __init__(self, owner: Mailboxes, box: Mailbox, work: Delivery | bytes | Move) -> None:
+        self._owner = owner
+        self._box = box
         self.work = work
         self.claim = threading.Lock()
         self.queued: Future[Any] | None = None
+
+    def admit(self) -> bool:
+        return self._owner._admit(self._box, self)
+
+    def done(self, result: Any) -> None:
+        self._result = result
+        self._owner._post(self._finish)
+
+    def _finish(self) -> None:
+        self._owner._finished(self._box, self.work, self._result)
 
 
 class Mailbox:
@@ -126,10 +137,8 @@ class Mailboxes:
             self._events.idle()
 
     def _start(self, box: Mailbox, work: Delivery | bytes | Move, job: Job) -> None:
-        turn = box.turn = _Turn(work)
-        turn.queued = self._executor.run(
-            job, functools.partial(self._admit, box, turn),
-            lambda result: self._post(lambda: self._finished(box, work, result)))
+        turn = box.turn = _Turn(self, box, work)
+        turn.queued = self._executor.run(job, turn.admit, turn.done)
 
     def _admit(self, box: Mailbox, turn: _Turn) -> bool:
         """Checks the lease and the deadline again, since the job may have waited for a thread."""
