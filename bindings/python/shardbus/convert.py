@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import dataclasses
 import enum
 import functools
@@ -47,6 +48,16 @@ def _plain(value: Any) -> Any:
                     "float, str, bytes, list, dict or a dataclass")
 
 
+class _UnionSyntax(ast.NodeTransformer):
+    """Rewrites `A | B`, which Python 3.9 cannot evaluate."""
+
+    def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
+        if not isinstance(node.op, ast.BitOr):
+            return node
+        members = ast.Tuple([self.visit(node.left), self.visit(node.right)], ast.Load())
+        return ast.Subscript(ast.Name("_shardbus_union", ast.Load()), members, ast.Load())
+
+
 def resolve(hint: Any, names: Mapping[str, Any]) -> Any:
     """Evaluates a string annotation and strips wrappers. An undefined name gives `Any`."""
     for _ in range(16):  # aliases may be circular
@@ -54,7 +65,8 @@ def resolve(hint: Any, names: Mapping[str, Any]) -> Any:
             hint = hint.__forward_arg__
         elif isinstance(hint, str):
             try:
-                hint = eval(hint, {}, names)
+                source = ast.unparse(_UnionSyntax().visit(ast.parse(hint.strip(), mode="eval")))
+                hint = eval(source, {"_shardbus_union": typing.Union}, names)
             except Exception:
                 return Any
         elif typing.get_origin(hint) in (typing.Annotated, typing.Final):
