@@ -120,6 +120,11 @@ bool Workers::pass(std::uint64_t session, const Type& type, const Waiting& waiti
   const core::Parked& parked = waiting.message;
   wire::Message message = wire::own_envelope(parked.envelope).message;
   if (parked.asker == kNoNode) return context_.front->send_to_worker(session, message);
+  if (parked.deadline <= context_.now) return true;  // the caller's node reports the timeout
+  if (parked.deadline != kNever) {  // the worker counts from when it receives the ask
+    message.time_left_ms = static_cast<std::uint32_t>(
+        std::chrono::ceil<milliseconds>(parked.deadline - context_.now).count());
+  }
   // The worker answers to a slot of ours, so that its death can end the ask.
   const Time deadline = parked.deadline == kNever
                             ? context_.now + milliseconds(wire::kTimeLeftMsMax)

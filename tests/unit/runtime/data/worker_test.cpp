@@ -98,6 +98,23 @@ TEST_F(WorkerTest, WithoutCreditMessagesWait) {
   EXPECT_EQ(received().of(wire::Kind::ask).size(), 1U);
 }
 
+TEST_F(WorkerTest, WaitingForCreditCountsAgainstTheTimeout) {
+  attach(0);
+  Outcome expired;
+  Outcome alive;
+  ask(expired, 500ms);
+  ask(alive, 1000ms);
+  later(600ms);
+  std::string bytes;
+  wire::encode(bytes, wire::Credit{2, 1U << 20});
+  frame(bytes);
+  const Envelopes got = received();
+  ASSERT_EQ(got.of(wire::Kind::ask).size(), 1U);
+  EXPECT_EQ(got.all[0].message.time_left_ms, 400U);
+  EXPECT_EQ(expired.times, 1);
+  EXPECT_EQ(expired.error, Errc::timeout);
+}
+
 TEST_F(WorkerTest, WhatWaitsForCreditIsBoundedInBytes) {
   attach(0);
   const std::string big(1000 * 1000, 'x');
