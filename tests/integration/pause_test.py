@@ -2,8 +2,13 @@
 
 import contextlib
 import signal
+import sys
 
-from daemons import Daemon, ctl, ctl_json
+import pytest
+from daemons import SOURCE, Daemon, ctl, ctl_json
+
+sys.path.insert(0, str(SOURCE / "bindings/python"))
+import shardbus  # noqa: E402
 
 PATIENT = ("--failure-timeout", "20s", "--stable-after", "20s")
 
@@ -45,3 +50,24 @@ def test_a_node_with_longer_timeouts_than_the_others_learns_of_its_removal():
         c.send(signal.SIGCONT)
         assert ctl("ask", "counter", entity, "get", node=c.address).stdout.strip() != "3"
         c.wait_for_log("down_self")
+
+
+@shardbus.host("tally", shards=4)
+class Tally:
+    def __init__(self, _ctx):
+        self.total = 0
+
+    def add(self):
+        self.total += 1
+        return self.total
+
+
+def test_a_worker_keeps_its_entities_while_its_node_is_paused():
+    with Daemon(*PATIENT, "--ping-interval", "500ms") as node:
+        with shardbus.Worker(node.ready().address, [Tally]):
+            assert ctl("ask", "tally", "x", "add", node=node.address).stdout == "1\n"
+            node.send(signal.SIGSTOP)
+            with pytest.raises(shardbus.Unreachable):
+                shardbus.connect(node.address, timeout=3.5)
+            node.send(signal.SIGCONT)
+            assert ctl("ask", "tally", "x", "add", node=node.address).stdout == "2\n"

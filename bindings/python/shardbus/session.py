@@ -449,7 +449,8 @@ class Session:
         if slept > 2 * interval:
             self._heard_at = now  # it was us who did not listen
         silence = now - self._heard_at
-        if silence >= SILENT_PINGS * interval:
+        # A node that is paused for less than the lease keeps its shards, so keep their entities.
+        if silence >= max(SILENT_PINGS * interval, self._lease):
             self._lose("the node is silent")
             self._close(now)
         elif now - self._quiet_since >= interval:
