@@ -128,6 +128,26 @@ def test_a_backlog_keeps_its_order_and_delays_no_neighbour(stack):
     assert bus.entity("left", "busy").ask("get", timeout=30) == list(range(1500))
 
 
+def test_stop_passes_on_a_backlog_that_would_outlast_the_handoff(stack):
+    @shardbus.host("left", shards=8)
+    class Slow(Left):
+        async def note(self, value):
+            await asyncio.sleep(0.001 if value < 1500 else 60)
+            self.notes.append(value)
+
+    node = stack.enter_context(Daemon("--name", "a")).ready()
+    worker = stack.enter_context(shardbus.Worker(node.address, [Slow]))
+    bus = stack.enter_context(shardbus.connect(node.address))
+    hang(bus, "{s}busy")
+    for value in range(2000):
+        bus.entity("left", "{s}busy").tell("note", value)
+    assert bus.entity("left", "{s}idle").ask("get", timeout=20) == []
+    stack.enter_context(shardbus.Worker(node.address, [Left]))
+    Left.go.set()
+    worker.stop(20)
+    assert bus.entity("left", "{s}busy").ask("get", timeout=30) == list(range(2000))
+
+
 def test_a_full_backlog_leaves_messages_with_the_node(stack):
     _, _, bus = start(stack, window=(8, 1 << 20))
     hang(bus, "busy")

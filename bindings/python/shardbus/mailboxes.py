@@ -9,7 +9,7 @@ from __future__ import annotations
 import collections
 import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from typing import Any, NamedTuple, Protocol
 
@@ -23,6 +23,7 @@ class Delivery(NamedTuple):
     message: wire.Message
     size: int
     deadline: float
+    number: int  # in order of arrival
 
 
 class Events(Protocol):
@@ -32,6 +33,9 @@ class Events(Protocol):
     def handled(self, delivery: Delivery) -> None: ...
 
     def expired(self, delivery: Delivery) -> None: ...
+
+    def moving(self, box: Mailbox) -> None:
+        """A released entity has finished a job and has more queued."""
 
     def idle(self) -> None: ...
 
@@ -70,6 +74,11 @@ class Mailbox:
         self.move: Move | None = None  # receives the state once the queue is empty
         self.report_at = math.inf  # when to log that it delays the move
         self.dropped = False
+
+    def unfinished(self) -> Iterator[Delivery]:
+        if self.turn is not None and isinstance(self.turn.work, Delivery):
+            yield self.turn.work
+        yield from (work for work in self.queue if isinstance(work, Delivery))
 
 
 class Mailboxes:
@@ -170,4 +179,6 @@ class Mailboxes:
             work.saved(box.activation.context.id_bytes, result)
         elif isinstance(work, Delivery) and not box.dropped:
             self._events.handled(work)
+        if box.move is not None and box.queue:
+            self._events.moving(box)
         self.advance(box)

@@ -122,7 +122,7 @@ class Worker(Caller):
         return self
 
     def stop(self, timeout: float = STOP_PATIENCE) -> None:
-        """Finishes what was received, hands the entities back to the node and ends.
+        """Finishes one window of messages, hands the entities back to the node and ends.
 
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
         An entity whose handler is not done then loses its state.

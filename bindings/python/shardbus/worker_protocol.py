@@ -81,6 +81,8 @@ class WorkerProtocol(Handler):
         self._shards: dict[tuple[str, int], list[Mailbox]] = {}
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self._node_has_all = False
+        self._arrived = 0
+        self._finish_up_to = 0  # number of the last message that a leaving worker handles itself
 
     # --- from the session ---
 
@@ -134,6 +136,12 @@ class WorkerProtocol(Handler):
         # The same code as the node's own timer gives, whichever reaches the caller first.
         self._refuse(delivery, Timeout("the deadline passed before the handler started"))
 
+    def moving(self, box: Mailbox) -> None:
+        # All at once or not at all: the next host gets messages in the order of their return.
+        first = next(box.unfinished(), None)
+        if first is not None and first.number > self._finish_up_to:
+            self._return_what_fits(box)
+
     def idle(self) -> None:
         if self._left is not None and self._node_has_all and not self.mailboxes.busy:
             self._left.set()
@@ -141,8 +149,17 @@ class WorkerProtocol(Handler):
     # --- from the worker, as it stops ---
 
     def leave(self, left: threading.Event) -> None:
-        """Returns all shards to the node, and sets `left` when nothing remains."""
+        """Returns all shards to the node, and sets `left` when nothing remains.
+
+        There may be no other host, so the oldest window of messages is still handled here. The
+        whole backlog could outlast the node's handoff_timeout, which would lose the state.
+        """
         self._left = left
+        window = self._session.settings.credit[0]
+        oldest = sorted(delivery.number for box in self.mailboxes.busy
+                        for delivery in box.unfinished())
+        room = window - len(oldest)
+        self._finish_up_to = self._arrived + room if room >= 0 else oldest[window - 1]
         if not self._session.give_back():
             self._node_has_all = True
         self.idle()
@@ -175,7 +192,8 @@ class WorkerProtocol(Handler):
         deadline = math.inf
         if message.time_left_ms and message.kind == wire.Kind.ASK:
             deadline = clock.now() + message.time_left_ms / 1000
-        delivery = Delivery(message, size, deadline)
+        self._arrived += 1
+        delivery = Delivery(message, size, deadline, self._arrived)
         if message.type in self._classes:
             self.mailboxes.put(self._mailbox(message.type, message.id), delivery)
         else:
@@ -193,9 +211,9 @@ class WorkerProtocol(Handler):
         for box in boxes:
             del self._entities[release.type, box.activation.context.id_bytes]
             box.move = move
-            if self._left is None:  # a leaving worker may be the last that can handle them
+            if self._left is None:
                 box.report_at = clock.now() + SLOW_RELEASE_SECONDS
-                self._return_what_fits(box)
+            self.moving(box)
             self.mailboxes.advance(box)
 
     def _return_what_fits(self, box: Mailbox) -> None:
