@@ -13,6 +13,8 @@ from typing import Any
 
 from . import convert
 
+_TAKE_DICTS = frozenset({"dict", "len", "list", "sorted", "json.dump", "json.dumps"})
+
 
 def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) -> bool:
     """True if the function does with the parameter, or its items, what the dataclass cannot do."""
@@ -21,7 +23,8 @@ def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) 
         nodes = list(ast.walk(ast.parse("if 1:\n" + source if source[0].isspace() else source)))
     except (OSError, TypeError, SyntaxError):
         return False
-    for member in convert.alternatives(hint, names):
+    members = [member for member in convert.alternatives(hint, names) if member is not type(None)]
+    for member in members:
         variables = {name}
         if not convert.is_dataclass(member) and len(typing.get_args(member)) == 1:
             member = convert.resolve(typing.get_args(member)[0], names)
@@ -30,12 +33,17 @@ def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) 
                          and ast.unparse(node.iter) == name}
         if convert.is_dataclass(member):
             cls = typing.get_origin(member) or member
-            if _used_as_dict(nodes, variables, {*dir(cls), *cls.__dataclass_fields__}):
+            supported = {*dir(cls), *cls.__dataclass_fields__}
+            if len(members) > 1:  # as in `Item | list[Item]`, where the list is iterated
+                supported.add("__iter__")
+            if _used_as_dict(nodes, variables, supported):
                 return True
     return False
 
 
 def _used_as_dict(nodes: list[ast.AST], variables: set[str], supported: set[str]) -> bool:
+    if supported & {"__len__", "__contains__", "__getitem__"}:
+        supported = supported | {"__iter__"}  # stands for any use as a container
     # After `item = asdict(item)`, uses of the name say nothing about the argument.
     last_line = min((node.end_lineno or node.lineno for node in nodes
                      if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) in variables),
@@ -43,6 +51,12 @@ def _used_as_dict(nodes: list[ast.AST], variables: set[str], supported: set[str]
     return any(isinstance(value, ast.Name) and value.id in variables and value.lineno <= last_line
                and needed not in supported
                for node in nodes for value, needed in _dict_uses(node))
+
+
+def _takes_dict(call: ast.Call) -> bool:
+    name = ast.unparse(call.func)
+    has_encoder = any(keyword.arg in ("default", "cls") for keyword in call.keywords)
+    return name.endswith(".from_dict") or (name in _TAKE_DICTS and not has_encoder)
 
 
 def _dict_uses(node: ast.AST) -> list[tuple[ast.AST, str]]:
@@ -53,6 +67,12 @@ def _dict_uses(node: ast.AST) -> list[tuple[ast.AST, str]]:
         return [(node.value, "keys")]
     if isinstance(node, ast.Dict):
         return [(node.values[index], "keys") for index, key in enumerate(node.keys) if key is None]
+    if isinstance(node, (ast.For, ast.comprehension)):
+        return [(node.iter, "__iter__")]
+    if isinstance(node, ast.Compare) and isinstance(node.ops[0], (ast.In, ast.NotIn)):
+        return [(node.comparators[0], "__iter__")]
+    if isinstance(node, ast.Call) and _takes_dict(node):
+        return [(value, "__iter__") for value in node.args[:1]]
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
         return [(node.func.value, node.func.attr)] if hasattr(dict, node.func.attr) else []
     return []

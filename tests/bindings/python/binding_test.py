@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import enum
 import functools
+import json
 from dataclasses import asdict, dataclass, field
 from typing import Annotated
 
@@ -95,6 +96,12 @@ class Typed:
         b = Item(**b)
         return [a["name"], b.name, c.get("name"), *(item["name"] for item in many)]
 
+    def container_style(self, a: Item, b: Item, c: Item):
+        return ["name" in a, dict(b), json.dumps(c)]
+
+    def one_or_many(self, items: Item | list[Item]):
+        return [item.name for item in items] if isinstance(items, list) else items.name
+
     def to_dict(self, item: Item):
         item = asdict(item)
         return item["name"]
@@ -167,6 +174,9 @@ def move(broker):
     ("undefined", {"other": 1, "item": Item("a")}, [1, "a"]),
     ("dict_style", {"a": Item("a"), "b": Item("b"), "c": Item("c"), "many": [Item("d")]},
      ["a", "b", "c", "d"]),
+    ("container_style", {"a": {"name": "a"}, "b": {"name": "b"}, "c": {"name": "c"}},
+     [True, {"name": "b"}, '{"name": "c"}']),
+    ("one_or_many", [Item("a")], ["a"]),
     ("to_dict", Item("a"), "a"),
     ("later", Item("a"), "a"),
     ("supplied", Item("a"), ["db", "a"]),
