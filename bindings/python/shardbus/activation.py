@@ -8,9 +8,11 @@ from __future__ import annotations
 import contextvars
 import decimal
 import logging
+import sys
+import threading
 from typing import Any
 
-from . import clock, convert, replies, wire
+from . import clock, convert, pool, replies, wire
 from .binding import Arguments, Binding, EntityClass
 from .client import unpack
 from .context import Context, ReplyPort
@@ -30,8 +32,17 @@ def isolated(variables: contextvars.Context) -> contextvars.Context:
     return copy
 
 
+def _needs_this_thread(entity: object) -> bool:
+    """True if the entity holds a thread-bound object and this is the only handler thread."""
+    threads = pool.current()
+    if threads is None or threads.size > 1:
+        return False
+    bound = (threading.local, getattr(sys.modules.get("sqlite3"), "Connection", threading.local))
+    return any(isinstance(value, bound) for value in getattr(entity, "__dict__", {}).values())
+
+
 class Activation:
-    __slots__ = ("kind", "context", "entity", "_state", "_variables")
+    __slots__ = ("kind", "context", "entity", "_state", "_variables", "_pinned")
 
     def __init__(self, kind: EntityClass, context: Context, variables: contextvars.Context) -> None:
         self.kind = kind
@@ -39,6 +50,7 @@ class Activation:
         self.entity: Any = None  # set only when it is constructed and loaded
         self._state: bytes | None = None  # kept until `load` succeeds
         self._variables = variables
+        self._pinned = False
 
     def __str__(self) -> str:
         return f"{self.context.type} {self.context.id!r}"
@@ -74,10 +86,13 @@ class Activation:
 
     def _job(self, steps: list[Step], failed: Any, urgent: bool = False) -> Job:
         key = (self.context.type, self.context.id_bytes)
-        return Job(key, steps, failed, isolated(self._variables), urgent)
+        return Job(key, steps, failed, isolated(self._variables), urgent, self._is_pinned)
+
+    def _is_pinned(self) -> bool:
+        return self._pinned
 
     def _place(self, method: str) -> Place:
-        return Place.LOOP if self.kind.is_async(method) else Place.THREAD
+        return Place.LOOP if self.kind.is_async(method) and not self._pinned else Place.THREAD
 
     def _start_steps(self) -> list[Step]:
         entity: Any = None
@@ -86,6 +101,7 @@ class Activation:
         def construct(_: object) -> None:
             nonlocal entity
             entity = self.kind.cls(self.context)
+            self._pinned = _needs_this_thread(entity)
 
         def load(_: object) -> Any:
             if state is None or not hasattr(entity, "load"):

@@ -28,18 +28,20 @@ Step = tuple[Place, Callable[[Any], Any]]
 class Job:
     """Steps that run in sequence with the same context variables, until one raises."""
 
-    __slots__ = ("key", "steps", "failed", "variables", "urgent", "value", "admit", "done")
+    __slots__ = ("key", "steps", "failed", "variables", "urgent", "pinned", "value", "admit",
+                 "done")
 
     admit: Callable[[], bool] | None
     done: Callable[[Any], None]
 
     def __init__(self, key: Hashable, steps: list[Step], failed: Callable[[BaseException], None],
-                 variables: contextvars.Context, urgent: bool) -> None:
+                 variables: contextvars.Context, urgent: bool, pinned: Callable[[], bool]) -> None:
         self.key = key
         self.steps = steps
         self.failed = failed
         self.variables = variables
         self.urgent = urgent  # must run even if all handler threads are stuck
+        self.pinned = pinned  # if true, coroutines run on the handler thread, each in a new loop
         self.value: Any = None
 
     def may_run(self) -> bool:
@@ -110,6 +112,10 @@ class Executor:
             return
         try:
             while job.steps and job.steps[0][0] is not Place.LOOP and not _awaitable(job.value):
+                job.value = job.variables.run(job.steps.pop(0)[1], job.value)
+            while job.steps and job.pinned():
+                if _awaitable(job.value):
+                    job.value = job.variables.run(asyncio.run, asyncio.wait_for(job.value, None))
                 job.value = job.variables.run(job.steps.pop(0)[1], job.value)
         except BaseException as error:
             job.variables.run(job.fail, error)

@@ -60,6 +60,10 @@ class Pool:
         self._overflow_until = 0.0
         self._watching = self._stopped = False
 
+    @property
+    def size(self) -> int:
+        return self._size
+
     def submit(self, function: Callable[..., Any], *arguments: Any, key: Hashable = None,
                urgent: bool = False) -> Future[Any]:
         """Raises RuntimeError after `stop`."""

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import contextvars
 import decimal
+import sqlite3
 import sys
 import threading
 
@@ -209,6 +210,28 @@ def test_one_thread_stays_one_thread_while_handlers_ask_elsewhere(broker):
     with shardbus.Worker(broker.address, [Probe], threads=1) as worker:
         asks = [worker.entity("probe", str(n)).ask_future("thread") for n in range(20)]
         assert len({ask.result() for ask in asks}) == 1
+
+
+def test_with_one_thread_coroutines_can_use_the_constructors_sqlite_connection(broker):
+    @shardbus.host("store")
+    class Store:
+        def __init__(self, ctx):
+            self.db = sqlite3.connect(":memory:")
+
+        def query(self):
+            return self.db.execute("select 1").fetchone()
+
+        async def query_async(self):
+            await asyncio.sleep(0)
+            return self.query()
+
+        async def save(self):
+            self.db.close()
+
+    with shardbus.Worker(broker.address, [Store], threads=1) as worker:
+        for method in ("query_async", "query", "query_async"):
+            assert worker.entity("store", "s").ask(method) == [1]
+    assert [list(states) for states in broker.released.values()] == [[b"s"]]
 
 
 def test_stop_names_and_cancels_a_stuck_coroutine(broker, caplog):
