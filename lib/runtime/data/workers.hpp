@@ -124,8 +124,9 @@ class Workers {
   bool take_part(Releasing& part, std::vector<wire::EntityState>& states);
   void refuse_release(std::uint64_t session, const wire::Released& part, Errc code,
                       const std::string& why);
+  void take_unstarted(std::uint64_t session, const wire::Released& message, Releasing& part);
   void take_unbegun(std::uint64_t session, const ShardName& shard, std::string_view raw,
-                    Releasing& part);
+                    const Releasing& part, std::vector<Waiting>& returned);
   void say_goodbye_if_parted(std::uint64_t session);
   void force_releases();
   // workers_states.cpp

@@ -147,7 +147,7 @@ void Workers::on_released(std::uint64_t session, wire::Released message) {
     refuse_release(session, message, Errc::stale_owner, "nobody waits for the shard any more");
     if (type == nullptr) return;
     Releasing over{.then = Releasing::Then::nothing};
-    for (const std::string& raw : message.unbegun) take_unbegun(session, message.shard, raw, over);
+    take_unstarted(session, message, over);
     return;
   }
   Releasing& part = place->second;
@@ -156,7 +156,7 @@ void Workers::on_released(std::uint64_t session, wire::Released message) {
   } else if (!part.over() && !take_part(part, message.states)) {
     refuse_release(session, message, Errc::too_large, "the shard has more than a node takes back");
   }
-  for (const std::string& raw : message.unbegun) take_unbegun(session, message.shard, raw, part);
+  take_unstarted(session, message, part);
   if (message.more) return;
   released(*type, message.shard.shard, session, std::move(releasing.extract(place).mapped()));
   say_goodbye_if_parted(session);
@@ -191,10 +191,24 @@ bool Workers::take_part(Releasing& part, std::vector<wire::EntityState>& states)
   return true;
 }
 
+// Returned messages go ahead of those that the worker never got. They are inserted together,
+// because each insertion into the middle of the queue takes linear time.
+void Workers::take_unstarted(std::uint64_t session, const wire::Released& message,
+                             Releasing& part) {
+  std::vector<Waiting> returned;
+  for (const std::string& raw : message.unbegun)
+    take_unbegun(session, message.shard, raw, part, returned);
+  if (returned.empty()) return;
+  part.waiting.insert(part.waiting.begin() + static_cast<std::ptrdiff_t>(part.unbegun),
+                      std::make_move_iterator(returned.begin()),
+                      std::make_move_iterator(returned.end()));
+  part.unbegun += returned.size();
+}
+
 // It is as if the message had never been sent to the worker. Its sender's number was not told
 // there; nobody judges it any more, as it was accepted already.
 void Workers::take_unbegun(std::uint64_t session, const ShardName& shard, std::string_view raw,
-                           Releasing& part) {
+                           const Releasing& part, std::vector<Waiting>& returned) {
   wire::Envelope envelope;
   const bool read = wire::next_envelope(raw, envelope) == Errc::ok && raw.empty();
   const bool ask = envelope.kind == wire::Kind::ask;
@@ -219,15 +233,14 @@ void Workers::take_unbegun(std::uint64_t session, const ShardName& shard, std::s
   }
   wire::encode(parked.envelope, message);
   const std::size_t bytes = parked.envelope.size();
-  if (part.waiting.size() >= context_.config.buffered_messages ||
+  if (part.waiting.size() + returned.size() >= context_.config.buffered_messages ||
       waiting_bytes_ + bytes > context_.config.buffered_bytes) {
     return context_.dispatch->refuse(parked.asker, parked.slot, Errc::overloaded,
                                      "too much waits for the shard's next host");
   }
   Waiting waiting{shard.shard, std::move(parked)};
   waiting.lease = ByteLease(waiting_bytes_, bytes);
-  const auto place = part.waiting.begin() + static_cast<std::ptrdiff_t>(part.unbegun++);
-  part.waiting.insert(place, std::move(waiting));
+  returned.push_back(std::move(waiting));
 }
 
 void Workers::take_messages(Type& type, ShardId shard, std::vector<core::Parked>& unstarted) {
