@@ -3,5 +3,5 @@
 
 foreach(part IN ITEMS wire session dealer client owners owners_order owners_ends pool worker shell
                      readme raw_client replies binding execution)
-  shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py SLOTS 1)
+  shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py)
 endforeach()
