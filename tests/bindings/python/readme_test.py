@@ -17,16 +17,14 @@ def test_calls(capsys):
 
 
 def test_asyncio(capsys):
-    lines = BLOCKS[1].replace("\n", "\n    ")
     with FakeBroker() as broker:
-        code = f"import asyncio, shardbus\nasync def main():\n    {lines}\nasyncio.run(main())\n"
-        exec(code.replace(ADDRESS, broker.address), {})
+        exec(BLOCKS[1].replace(ADDRESS, broker.address), {})
     assert capsys.readouterr().out == "0\n"
 
 
 def test_host():
     names = {}
-    exec(BLOCKS[2].rsplit("\nshardbus.Worker", 1)[0], names)
+    exec(BLOCKS[2], names)
     with FakeBroker() as broker, shardbus.Worker(broker.address, [names["Cart"]]):
         with shardbus.connect(broker.address) as bus:
             assert bus.entity("cart", "c").ask("add", {"name": "tea"}) == 1
@@ -34,7 +32,7 @@ def test_host():
 
 def test_dataclasses():
     names = {"__name__": __name__}
-    exec(BLOCKS[2].rsplit("\nshardbus.Worker", 1)[0] + BLOCKS[3], names)
+    exec(BLOCKS[2] + BLOCKS[3], names)
     classes, line = [names["Cart"], names["Checkout"]], names["Line"]
     with FakeBroker() as broker, shardbus.Worker(broker.address, classes) as worker:
         assert worker.entity("checkout", "c").ask("buy", line("a"), reply_type=line) == line("a", 1)
