@@ -10,12 +10,12 @@
 namespace shardbusctl::bench {
 
 Neighbours::Neighbours(std::uint32_t count) {
-  constexpr std::chrono::seconds kPatience{20};
+  constexpr std::chrono::seconds kNeighbourPatience{20};
   const std::string program = shardbus_tools::beside_this_program("shardbusctl");
   for (std::uint32_t i = 0; i < count; ++i)
     processes_.emplace_back(std::vector<std::string>{program, "bench", "busy"});
   for (shardbus_tools::Process& process : processes_) {
-    if (process.read_line(std::chrono::steady_clock::now() + kPatience) != "busy")
+    if (process.read_line(std::chrono::steady_clock::now() + kNeighbourPatience) != "busy")
       fail(Exit::failed, "a busy neighbour did not start");
   }
 }
