@@ -42,6 +42,10 @@ macro(shardbus_register_test label name)
 endmacro()
 
 # Test code is not optimised and shares one precompiled header; the library under it is optimised.
+# Sanitizer builds inline little, so there the library would link to the tests' slow templates.
+if(NOT SHARDBUS_SANITIZER)
+  set(SHARDBUS_TEST_OPTIMISATION -O0)
+endif()
 function(shardbus_test_settings target)
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${target} PRIVATE shardbus_flags shardbus_all_objects GTest::gmock
@@ -49,7 +53,7 @@ function(shardbus_test_settings target)
 endfunction()
 add_executable(shardbus_test_headers support/precompiled.cpp)
 shardbus_test_settings(shardbus_test_headers)
-target_compile_options(shardbus_test_headers PRIVATE -O0)
+target_compile_options(shardbus_test_headers PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
 target_precompile_headers(shardbus_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h>
                           <msgpack.hpp> <algorithm> <chrono> <deque> <filesystem> <functional>
                           <future> <map> <random> <set> <thread> <variant>)
@@ -67,7 +71,7 @@ function(shardbus_test label name)
   target_link_libraries(${target} PRIVATE ${arg_LIBS})
   shardbus_test_settings(${target})
   if(NOT arg_OPTIMISED)
-    target_compile_options(${target} PRIVATE -O0)
+    target_compile_options(${target} PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
     target_precompile_headers(${target} REUSE_FROM shardbus_test_headers)
   endif()
   if(NOT arg_OWN_MAIN)
