@@ -97,8 +97,9 @@ void Workers::deliver(Type& type, Waiting waiting) {
   const auto worker = workers_.find(session);
   Releasing* const part = worker == workers_.end() ? releasing_of(type, waiting.shard) : nullptr;
   auto& orphans = part != nullptr ? part->waiting : hosting.orphans;
+  const std::size_t returned = part != nullptr ? part->returned.size() : 0;
   const std::size_t backlog =
-      worker != workers_.end() ? worker->second.waiting.size() : orphans.size();
+      worker != workers_.end() ? worker->second.waiting.size() : orphans.size() + returned;
   const std::size_t bytes = parked.envelope.size();
   waiting.lease = {};
   if (backlog >= context_.config.buffered_messages ||

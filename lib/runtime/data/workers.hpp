@@ -97,7 +97,7 @@ class Workers {
     std::vector<core::SavedEntity> states{};  // of the parts that came so far
     std::size_t state_bytes = 0;              // with their ids
     std::deque<Waiting> waiting{};            // what the worker does not get any more
-    std::size_t unbegun = 0;                  // the first of these: it had them, and gave them back
+    std::vector<Waiting> returned{};          // it had these and did not start them: they go first
   };
   struct Worker {
     std::string label;
@@ -124,9 +124,8 @@ class Workers {
   bool take_part(Releasing& part, std::vector<wire::EntityState>& states);
   void refuse_release(std::uint64_t session, const wire::Released& part, Errc code,
                       const std::string& why);
-  void take_unstarted(std::uint64_t session, const wire::Released& message, Releasing& part);
   void take_unbegun(std::uint64_t session, const ShardName& shard, std::string_view raw,
-                    const Releasing& part, std::vector<Waiting>& returned);
+                    Releasing& part);
   void say_goodbye_if_parted(std::uint64_t session);
   void force_releases();
   // workers_states.cpp

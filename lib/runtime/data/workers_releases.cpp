@@ -147,7 +147,7 @@ void Workers::on_released(std::uint64_t session, wire::Released message) {
     refuse_release(session, message, Errc::stale_owner, "nobody waits for the shard any more");
     if (type == nullptr) return;
     Releasing over{.then = Releasing::Then::nothing};
-    take_unstarted(session, message, over);
+    for (const std::string& raw : message.unbegun) take_unbegun(session, message.shard, raw, over);
     return;
   }
   Releasing& part = place->second;
@@ -156,7 +156,7 @@ void Workers::on_released(std::uint64_t session, wire::Released message) {
   } else if (!part.over() && !take_part(part, message.states)) {
     refuse_release(session, message, Errc::too_large, "the shard has more than a node takes back");
   }
-  take_unstarted(session, message, part);
+  for (const std::string& raw : message.unbegun) take_unbegun(session, message.shard, raw, part);
   if (message.more) return;
   released(*type, message.shard.shard, session, std::move(releasing.extract(place).mapped()));
   say_goodbye_if_parted(session);
@@ -191,24 +191,10 @@ bool Workers::take_part(Releasing& part, std::vector<wire::EntityState>& states)
   return true;
 }
 
-// Returned messages go ahead of those that the worker never got. They are inserted together,
-// because each insertion into the middle of the queue takes linear time.
-void Workers::take_unstarted(std::uint64_t session, const wire::Released& message,
-                             Releasing& part) {
-  std::vector<Waiting> returned;
-  for (const std::string& raw : message.unbegun)
-    take_unbegun(session, message.shard, raw, part, returned);
-  if (returned.empty()) return;
-  part.waiting.insert(part.waiting.begin() + static_cast<std::ptrdiff_t>(part.unbegun),
-                      std::make_move_iterator(returned.begin()),
-                      std::make_move_iterator(returned.end()));
-  part.unbegun += returned.size();
-}
-
 // It is as if the message had never been sent to the worker. Its sender's number was not told
 // there; nobody judges it any more, as it was accepted already.
 void Workers::take_unbegun(std::uint64_t session, const ShardName& shard, std::string_view raw,
-                           const Releasing& part, std::vector<Waiting>& returned) {
+                           Releasing& part) {
   wire::Envelope envelope;
   const bool read = wire::next_envelope(raw, envelope) == Errc::ok && raw.empty();
   const bool ask = envelope.kind == wire::Kind::ask;
@@ -233,21 +219,22 @@ void Workers::take_unbegun(std::uint64_t session, const ShardName& shard, std::s
   }
   wire::encode(parked.envelope, message);
   const std::size_t bytes = parked.envelope.size();
-  if (part.waiting.size() + returned.size() >= context_.config.buffered_messages ||
+  if (part.waiting.size() + part.returned.size() >= context_.config.buffered_messages ||
       waiting_bytes_ + bytes > context_.config.buffered_bytes) {
     return context_.dispatch->refuse(parked.asker, parked.slot, Errc::overloaded,
                                      "too much waits for the shard's next host");
   }
   Waiting waiting{shard.shard, std::move(parked)};
   waiting.lease = ByteLease(waiting_bytes_, bytes);
-  returned.push_back(std::move(waiting));
+  part.returned.push_back(std::move(waiting));
 }
 
 void Workers::take_messages(Type& type, ShardId shard, std::vector<core::Parked>& unstarted) {
   if (Releasing* const part = releasing_of(type, shard)) {
+    for (Waiting& waiting : part->returned) unstarted.push_back(std::move(waiting.message));
     for (Waiting& waiting : part->waiting) unstarted.push_back(std::move(waiting.message));
     part->waiting.clear();
-    part->unbegun = 0;
+    part->returned.clear();
   }
   std::erase_if(hosting_of(type).orphans, [&](Waiting& waiting) {
     if (waiting.shard != shard) return false;
@@ -262,6 +249,7 @@ void Workers::released(Type& type, ShardId shard, std::uint64_t session, Releasi
   if (assigned == session) assigned = 0;
   if (part.then == Releasing::Then::stream) {
     std::vector<core::Parked> unstarted;
+    for (Waiting& waiting : part.returned) unstarted.push_back(std::move(waiting.message));
     for (Waiting& waiting : part.waiting) unstarted.push_back(std::move(waiting.message));
     take_messages(type, shard, unstarted);
     return context_.dispatch->on_stopped(type, shard, std::move(part.states), std::move(unstarted));
@@ -271,6 +259,7 @@ void Workers::released(Type& type, ShardId shard, std::uint64_t session, Releasi
   for (core::SavedEntity& entity : part.states) {
     context_.hosts->restore(type, shard, std::move(entity));
   }
+  for (Waiting& waiting : part.returned) settle(type, std::move(waiting));
   for (Waiting& waiting : part.waiting) settle(type, std::move(waiting));
 }
 
