@@ -10,6 +10,7 @@
 
 #include "shardbus/codec.hpp"
 #include "shardbus/message.hpp"
+#include "shardbus/task.hpp"
 
 namespace shardbus {
 
@@ -27,7 +28,7 @@ Result<R> decode_reply(const ReplyView& reply) {
 
 // Awaitable ask. Lives in the awaiting coroutine's frame.
 template <class R>
-class AskAwaiter {
+class AskAwaiter : public TaskAwaitable {
  public:
   AskAwaiter(std::shared_ptr<Messenger> via, std::string type, std::string id, std::string method,
              std::string payload, milliseconds timeout)
@@ -46,12 +47,28 @@ class AskAwaiter {
   }
   Result<R> await_resume() { return std::move(*result_); }
 
+  // In a Task, which may be destroyed before the reply comes.
+  bool suspend(TaskHost& host, std::coroutine_handle<> task) {
+    shared_ = std::make_shared<std::optional<Result<R>>>();
+    host.ask(*via_, {type_, id_, method_, payload_}, timeout_,
+             [into = shared_, weak = host.weak(), task](const ReplyView& reply) {
+               into->emplace(decode_reply<R>(reply));
+               if (const auto alive = weak.lock()) alive->wake(task);
+             });
+    return true;
+  }
+  Result<R> result() { return std::move(**shared_); }
+
  private:
   std::shared_ptr<Messenger> via_;
   std::string type_, id_, method_, payload_;
   milliseconds timeout_;
   std::unique_ptr<Result<R>> result_;
+  std::shared_ptr<std::optional<Result<R>>> shared_;
 };
+
+SHARDBUS_EXPORT std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messenger> via,
+                                                          std::string id);
 
 }  // namespace detail
 
@@ -81,8 +98,8 @@ class EntityRef {
   // handlers and callbacks may run on this thread meanwhile: hold no lock that they take.
   // Errors: every ask ends in a value or one of them; `error_info(code).may_have_happened` says
   // whether the entity may have handled the message.
-  template <class R, class M>
-  Result<R> ask(std::string_view method, const M& message,
+  template <class R, class M = msgpack::type::nil_t>
+  Result<R> ask(std::string_view method, const M& message = {},
                 milliseconds timeout = kDefaultAskTimeout) const {
     Result<std::string> reply = via_->ask_and_wait({type_, id_, method, pack(message)}, timeout);
     if (!reply) return reply.error();
@@ -99,11 +116,30 @@ class EntityRef {
               });
   }
 
-  // `co_await ref.ask_async<R>("get", Get{})`: the coroutine goes on where a callback would run.
-  template <class R, class M>
-  detail::AskAwaiter<R> ask_async(std::string_view method, const M& message,
+  // `co_await ref.ask_async<R>("get", Get{})`: a Task continues as a handler of its entity, and
+  // waits no longer than its own caller does (call_cycle if the callee waits for it). Any other
+  // coroutine continues where a callback would run.
+  template <class R, class M = msgpack::type::nil_t>
+  detail::AskAwaiter<R> ask_async(std::string_view method, const M& message = {},
                                   milliseconds timeout = kDefaultAskTimeout) const {
     return {via_, type_, id_, std::string(method), std::string(pack(message)), timeout};
+  }
+
+  // The same address, for one operation: the entity handles the first message with this id, and a
+  // repeat gets the first reply. Errors of its calls: invalid_argument (the id is not 1 to 64
+  // bytes), operation_conflict, reply_evicted.
+  [[nodiscard]] EntityRef with_operation(std::string operation) const {
+    return {detail::with_operation(via_, std::move(operation)), type_, id_};
+  }
+
+  // Starts the entity, in order with earlier messages. True: it was not active. Waits as `ask`
+  // does; a Task awaits `ask_async<bool>(kActivateMethod)`.
+  Result<bool> activate(milliseconds timeout = kDefaultAskTimeout) const {
+    return ask<bool>(kActivateMethod, {}, timeout);
+  }
+  // Stops it in the same way, and discards its state. True: it was active.
+  Result<bool> passivate(milliseconds timeout = kDefaultAskTimeout) const {
+    return ask<bool>(kPassivateMethod, {}, timeout);
   }
 
   // The untyped calls underneath.

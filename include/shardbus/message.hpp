@@ -17,10 +17,12 @@ using std::chrono::milliseconds;
 
 // A message on its way out. Views are read during the call only.
 struct Outgoing {
-  std::string_view type;     // 1..64 bytes
-  std::string_view id;       // 0..256 bytes, any
-  std::string_view method;   // 1..128 bytes
-  std::string_view payload;  // one msgpack value, or any bytes if both sides agree; may be empty
+  std::string_view type;       // 1..64 bytes
+  std::string_view id;         // 0..256 bytes, any
+  std::string_view method;     // 1..128 bytes
+  std::string_view payload;    // one msgpack value, or any bytes if both sides agree; may be empty
+  std::string_view headers{};  // one msgpack map (PROTOCOL.md section 6.1), or empty
+  bool from_entity = false;    // set by the library
 };
 
 // How an ask ended: a payload, or an error with a text. Views live as long as the callback runs.
@@ -44,6 +46,10 @@ struct ReplyAddress {
   [[nodiscard]] bool valid() const { return node != 0; }
   friend bool operator==(const ReplyAddress&, const ReplyAddress&) = default;
 };
+
+// Methods that the runtime handles for every entity.
+inline constexpr std::string_view kActivateMethod = "$activate";
+inline constexpr std::string_view kPassivateMethod = "$passivate";
 
 // Default of every ask that names no timeout.
 inline constexpr milliseconds kDefaultAskTimeout{5000};

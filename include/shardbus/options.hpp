@@ -89,6 +89,8 @@ struct NodeOptions {
   // Routes only: `host` notes the types, and workers are refused, so this node owns no shard.
   bool proxy = false;
   LogSink log{};  // empty: warnings and errors to stderr
+  // Most threads for Context::blocking, 1..4096; they start on demand.
+  std::uint32_t blocking_threads = 64;
 };
 
 struct ClientOptions {

@@ -1,1 +1,3 @@
-shardbus_module(api HOT reply_port.cpp SOURCES client.cpp codec.cpp entity.cpp node.cpp)
+shardbus_module(api HOT reply_port.cpp
+  SOURCES operation.cpp strict_keys.cpp
+  client.cpp codec.cpp entity.cpp node.cpp)

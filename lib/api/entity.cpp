@@ -22,4 +22,17 @@ Status Entity::load(std::string_view state) {
   return {};
 }
 
+Task<> Entity::run_task(Deliveries deliveries) {
+  for (Delivery* delivery : deliveries) handle(*delivery);
+  co_return;
+}
+
+Task<> Entity::run_activation_hook(Context& /*context*/) {
+  co_return;
+}
+
+Task<> Entity::run_deactivation_hook(Context& /*context*/, StopReason /*reason*/) {
+  co_return;
+}
+
 }  // namespace shardbus

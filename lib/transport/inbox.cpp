@@ -32,6 +32,8 @@ bool Inbox::leave(const Outgoing& message, milliseconds timeout, ReplyCallback d
   call.type = append(open_.texts, message.type);
   call.id = append(open_.texts, message.id);
   call.method = append(open_.texts, message.method);
+  if (!message.headers.empty()) call.headers = append(open_.texts, message.headers);
+  call.from_entity = message.from_entity;
   if (!large) call.payload = append(open_.texts, message.payload);
   open_.items.emplace_back(std::move(call));
   bytes_.fetch_add(message.payload.size(), std::memory_order_relaxed);
@@ -43,6 +45,8 @@ Outgoing Inbox::view(const Call& call, const char*& at) {
   message.type = next(at, call.type);
   message.id = next(at, call.id);
   message.method = next(at, call.method);
+  message.headers = next(at, call.headers);
+  message.from_entity = call.from_entity;
   message.payload = call.large.empty() ? next(at, call.payload) : call.large;
   return message;
 }

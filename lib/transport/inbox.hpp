@@ -57,6 +57,8 @@ class Inbox {
     milliseconds timeout{};
     std::uint32_t type = 0, id = 0, method = 0, payload = 0;  // bytes of each in Batch::texts
     std::string large;  // the payload, if it is too long to be copied under the lock
+    std::uint32_t headers = 0;
+    bool from_entity = false;
   };
   using Item = std::variant<Work, Call>;
   struct Batch {

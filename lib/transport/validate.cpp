@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/model/behaviour.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/seeds.hpp"
+#include "wire/headers.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::transport {
@@ -112,6 +114,7 @@ Status validate(const NodeOptions& options) {
   if (!placed) return placed;
   for (const Status& checked :
        {in_range("workers", options.workers, 0, 256),
+        in_range("blocking_threads", options.blocking_threads, 1, 4096),
         in_range("gossip_interval ms", options.gossip_interval.count(), 20, 300),
         in_range("failure_timeout ms", options.failure_timeout.count(), 500, 60'000),
         in_range("stable_after ms", options.stable_after.count(), 100, 300'000),
@@ -140,7 +143,12 @@ Status validate(const EntityType& type) {
     return bad("role of type " + type.name, "\"" + type.options.role + "\"",
                "0 to 64 of letters, digits and . _ : -");
   }
-  return in_range("mailbox_messages", type.options.mailbox_messages, 1, 1'000'000);
+  return check_behaviour({type.options.lifecycle, type.options.mailbox_messages, type.methods});
+}
+
+bool headers_fit(const Outgoing& message) {
+  constexpr std::size_t kBesideLargestPayload = 3072;
+  return message.headers.size() <= kBesideLargestPayload && wire::is_header_map(message.headers);
 }
 
 Status explain(Fault fault, const Outgoing& message, milliseconds timeout) {
@@ -157,6 +165,8 @@ Status explain(Fault fault, const Outgoing& message, milliseconds timeout) {
       return {Errc::too_large, "the payload has " + std::to_string(message.payload.size()) +
                                    " bytes; the limit is " +
                                    std::to_string(wire::kPayloadBytesMax)};
+    case Fault::headers:
+      return bad("headers", shown(message.headers), "one msgpack map of at most 3072 bytes");
     case Fault::timeout:
       return in_range("timeout ms", timeout.count(), 1, wire::kTimeLeftMsMax);
   }

@@ -14,7 +14,9 @@ Status validate(const NodeOptions& options);
 Status validate(const EntityType& type);
 // What of a message is not as it must be: nearly always nothing, and that costs no Status. Whoever
 // gets a text that is not UTF-8 drops the rest of its frame, and with it what others have sent.
-enum class Fault : std::uint8_t { none, type, id, method, payload, timeout };
+enum class Fault : std::uint8_t { none, type, id, method, payload, timeout, headers };
+[[nodiscard]] bool headers_fit(const Outgoing& message);
+
 [[nodiscard]] inline bool is_text(std::string_view text, std::size_t most) {
   return !text.empty() && text.size() <= most && wire::valid_utf8(text);
 }
@@ -22,6 +24,7 @@ enum class Fault : std::uint8_t { none, type, id, method, payload, timeout };
   if (!is_text(message.type, wire::kTypeBytesMax)) return Fault::type;
   if (message.id.size() > wire::kEntityIdBytesMax) return Fault::id;
   if (!is_text(message.method, wire::kMethodBytesMax)) return Fault::method;
+  if (!message.headers.empty() && !headers_fit(message)) return Fault::headers;
   return message.payload.size() > wire::kPayloadBytesMax ? Fault::payload : Fault::none;
 }
 [[nodiscard]] inline Fault fault_of(const Outgoing& message, milliseconds timeout) {

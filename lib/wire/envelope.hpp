@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
 #include "base/model/allocation.hpp"
+#include "base/model/behaviour.hpp"
 #include "base/model/cluster.hpp"
 
 namespace shardbus::wire {
@@ -44,6 +46,7 @@ enum class Kind : std::uint8_t {
   stream_fence = 43,
   stream_end = 44,
   stream_ack = 45,
+  stream_records = 46,
   // control
   begin = 50,
   prepare = 51,
@@ -64,10 +67,16 @@ enum class Kind : std::uint8_t {
   release = 71,
   released = 72,
   offer = 73,
+  invoke = 74,
+  activate = 75,
+  deactivate = 76,
+  cancel = 77,
+  completed = 78,
+  effect = 79,
 };
 
 constexpr bool is_stream(Kind kind) {
-  return kind >= Kind::stream_start && kind <= Kind::stream_ack;
+  return kind >= Kind::stream_start && kind <= Kind::stream_records;
 }
 constexpr bool is_control(Kind kind) {
   return kind >= Kind::begin && kind <= Kind::table_delta;
@@ -80,6 +89,8 @@ constexpr bool is_counted(Kind kind) {
 // Flag of tell and ask: the sender has greeted. A node that knows no session for it answers
 // NO_SESSION instead of serving it without one, so that a reconnect is never overlooked.
 inline constexpr std::uint32_t kFlagGreeted = 1;
+// Between nodes: an entity sent the message.
+inline constexpr std::uint32_t kFlagFromEntity = 2;
 
 // Where a reply goes: the correlation of an ask. Either opaque bytes that an asker chose and gets
 // back verbatim within its session (`opaque`: one raw msgpack value, at most 40 bytes encoded), or
@@ -101,11 +112,11 @@ struct Message {
   std::string_view id;
   std::string_view method;
   Generation generation;           // that the sender believes; unknown from simple clients
-  Generation sender_generation;    // of the shard whose handler sent it, if any
+  Generation sender_generation;    // reserved
   std::uint32_t time_left_ms = 0;  // 0: no deadline (tells)
-  std::uint8_t hops = 0;
-  std::string_view headers;  // raw msgpack map, or empty for nil
-  std::string_view payload;  // content of the bin
+  std::uint8_t hops = 0;           // reserved
+  std::string_view headers;        // raw msgpack map, or empty for nil
+  std::string_view payload;        // content of the bin
   // Of what its sender decides about.
   [[nodiscard]] std::size_t bytes() const {
     return id.size() + method.size() + headers.size() + payload.size();
@@ -139,6 +150,8 @@ struct Hello {
   std::uint32_t max_batch = 1;    // envelopes per frame that the greeter accepts
   bool wants_table = false;       // smart client
   Credit credit;                  // what the acceptor may send at first (workers)
+  bool lifecycle = false;         // the feature, LIFECYCLE.md
+  std::map<std::string, Behaviour> behaviours{};  // worker, by type
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -159,6 +172,7 @@ struct Welcome {
   SessionLimits limits;
   std::uint32_t ping_ms = 0;
   std::uint32_t worker_lease_ms = 0;  // 0: none
+  bool lifecycle = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 
@@ -234,6 +248,7 @@ struct StreamState {  // one entity's saved state
   std::uint64_t index = 0;
   std::string_view id;
   std::string_view state;
+  bool records = false;  // stream_records: `state` holds timers and operations
 };
 struct StreamMessage {
   ShardName shard;

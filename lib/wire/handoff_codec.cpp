@@ -58,7 +58,7 @@ Errc decode(const Envelope& in, StreamStart& out) {
 
 void encode(std::string& out, const StreamState& item) {
   Writer to(out);
-  write_stream(to, Kind::stream_state, item, 2);
+  write_stream(to, item.records ? Kind::stream_records : Kind::stream_state, item, 2);
   to.bin(item.id);
   to.bin(item.state);
 }
@@ -66,7 +66,8 @@ void encode(std::string& out, const StreamState& item) {
 Errc decode(const Envelope& in, StreamState& out) {
   Cursor from = read_stream(in, out, 2);
   out.id = from.bytes(kEntityIdBytesMax);
-  out.state = from.bytes(kPayloadBytesMax);
+  out.records = in.kind == Kind::stream_records;
+  out.state = from.bytes(out.records ? kFrameBytesMax : kPayloadBytesMax);
   return from.error();
 }
 

@@ -21,7 +21,6 @@ inline constexpr std::uint32_t kNodeNameBytesMax = 64;
 inline constexpr std::uint32_t kEndpointBytesMax = 256;
 inline constexpr std::uint32_t kTextBytesMax = 1024;
 inline constexpr std::uint32_t kDepthMax = 32;
-inline constexpr std::uint32_t kHopsMax = 8;  // a fault counter, not a rule of routing
 inline constexpr std::uint32_t kMembersMax = 1024;
 inline constexpr std::uint32_t kTypesMax = 256;
 inline constexpr std::uint32_t kSettingsMax = 64;    // that a joining node tells

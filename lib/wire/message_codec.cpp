@@ -63,6 +63,13 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::release:
     case Kind::released:
     case Kind::offer:
+    case Kind::stream_records:
+    case Kind::invoke:
+    case Kind::activate:
+    case Kind::deactivate:
+    case Kind::cancel:
+    case Kind::completed:
+    case Kind::effect:
       return true;
   }
   return false;

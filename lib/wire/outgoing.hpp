@@ -20,7 +20,7 @@ inline Message message_of(const Outgoing& out, Kind kind, std::uint32_t flags = 
           .sender_generation = {},
           .time_left_ms = time_left_ms,
           .hops = 0,
-          .headers = {},
+          .headers = out.headers,
           .payload = out.payload};
 }
 

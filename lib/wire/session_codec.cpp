@@ -2,6 +2,7 @@
 // The rest of a session is positional.
 #include "wire/codec.hpp"
 #include "wire/fields.hpp"
+#include "wire/lifecycle_codec.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::wire {
@@ -14,6 +15,18 @@ void read_role(Cursor& in, Role& out) {
   const auto* found = std::find(std::begin(kRoleNames), std::end(kRoleNames), name);
   if (found == std::end(kRoleNames)) return in.fail();
   out = static_cast<Role>(found - std::begin(kRoleNames));
+}
+
+void write_features(Writer& out) {
+  out.str("features");
+  out.array(1);
+  out.str("lifecycle");
+}
+
+void read_features(Cursor& in, bool& lifecycle) {
+  for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
+    if (in.bytes(kTextBytesMax) == "lifecycle") lifecycle = true;
+  }
 }
 
 struct HelloSeen {
@@ -55,6 +68,10 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
   } else if (key == "max_batch") {
     out.max_batch = in.narrow<std::uint32_t>();
     if (out.max_batch == 0) in.fail();
+  } else if (key == "features") {
+    read_features(in, out.lifecycle);
+  } else if (key == "behaviours") {
+    read_behaviours(in, out.behaviours);
   } else if (key == "table") {
     out.wants_table = in.boolean();
   } else if (key == "credit") {
@@ -120,6 +137,8 @@ bool read_welcome_key(Cursor& in, std::string_view key, Welcome& out, WelcomeSee
     read_credit(in, out.credit);
   } else if (key == "limits") {
     read_limits(in, out.limits);
+  } else if (key == "features") {
+    read_features(in, out.lifecycle);
   } else if (key == "ping_ms") {
     out.ping_ms = in.narrow<std::uint32_t>();
   } else if (key == "worker_lease_ms") {
@@ -144,7 +163,8 @@ void encode(std::string& out, const Hello& hello) {
   Writer to(out);
   const bool is_node = hello.role == Role::node;
   to.envelope(Kind::hello, 1);
-  to.map(hello.to == kNoNode ? 9 : 10);
+  to.map((hello.to == kNoNode ? 9U : 10U) + (hello.lifecycle ? 1U : 0U) +
+         (hello.behaviours.empty() ? 0U : 1U));
   to.str("version");
   to.array(2);
   to.uint(hello.major);
@@ -165,6 +185,11 @@ void encode(std::string& out, const Hello& hello) {
   to.boolean(hello.wants_table);
   to.str("credit");
   write_credit(to, hello.credit);
+  if (hello.lifecycle) write_features(to);
+  if (!hello.behaviours.empty()) {
+    to.str("behaviours");
+    write_behaviours(to, hello.behaviours);
+  }
   if (hello.to == kNoNode) return;
   to.str("to");
   to.uint(hello.to.value);
@@ -192,7 +217,7 @@ Errc decode(const Envelope& in, Hello& out) {
 void encode(std::string& out, const Welcome& welcome) {
   Writer to(out);
   to.envelope(Kind::welcome, 1);
-  to.map(welcome.worker_lease_ms == 0 ? 7 : 8);
+  to.map((welcome.worker_lease_ms == 0 ? 7U : 8U) + (welcome.lifecycle ? 1U : 0U));
   to.str("session");
   to.uint(welcome.session);
   to.str("node");
@@ -207,6 +232,7 @@ void encode(std::string& out, const Welcome& welcome) {
   write_limits(to, welcome.limits);
   to.str("ping_ms");
   to.uint(welcome.ping_ms);
+  if (welcome.lifecycle) write_features(to);
   if (welcome.worker_lease_ms == 0) return;
   to.str("worker_lease_ms");
   to.uint(welcome.worker_lease_ms);

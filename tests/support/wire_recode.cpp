@@ -77,6 +77,7 @@ Errc recode_body(const Envelope& in, std::string& out) {
     case Kind::stream_start:
       return through<wire::StreamStart>(in, out);
     case Kind::stream_state:
+    case Kind::stream_records:
       return through<wire::StreamState>(in, out);
     case Kind::stream_message:
       return through<wire::StreamMessage>(in, out);
@@ -91,6 +92,18 @@ Errc recode_body(const Envelope& in, std::string& out) {
       return through<wire::Release>(in, out);
     case Kind::released:
       return through<wire::Released>(in, out);
+    case Kind::invoke:
+      return through<wire::Invoke>(in, out);
+    case Kind::activate:
+      return through<wire::Activate>(in, out);
+    case Kind::deactivate:
+      return through<wire::Deactivate>(in, out);
+    case Kind::cancel:
+      return through<wire::Cancel>(in, out);
+    case Kind::completed:
+      return through<wire::Completed>(in, out);
+    case Kind::effect:
+      return through<wire::EffectRequest>(in, out);
     case Kind::offer:
       return through_offer(in, out);
     default:

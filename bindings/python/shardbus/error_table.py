@@ -330,6 +330,33 @@ class StalePlan(ShardbusError):
     may_have_happened = False
 
 
+class CallCycle(ShardbusError):
+    """The ask is queued behind a handler that is waiting for it."""
+
+    code = 37
+    name = "call_cycle"
+    retry = "no"
+    may_have_happened = False
+
+
+class OperationConflict(ShardbusError):
+    """The operation id was already used for a different message."""
+
+    code = 38
+    name = "operation_conflict"
+    retry = "no"
+    may_have_happened = False
+
+
+class ReplyEvicted(ShardbusError):
+    """The operation ran before, but its reply is no longer cached."""
+
+    code = 39
+    name = "reply_evicted"
+    retry = "no"
+    may_have_happened = True
+
+
 ALL = (
     Timeout,
     UnknownOutcome,
@@ -367,4 +394,7 @@ ALL = (
     BadAddress,
     Internal,
     StalePlan,
+    CallCycle,
+    OperationConflict,
+    ReplyEvicted,
 )

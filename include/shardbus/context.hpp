@@ -1,0 +1,91 @@
+// `Context`: an entity's identity, and what its handlers can ask of the runtime.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "shardbus/awaitables.hpp"
+#include "shardbus/entity_ref.hpp"
+
+namespace shardbus {
+
+// What a handler may see and use. Valid until the handler ends, except `entity()` results.
+//
+// Threads: the thread of the handler.
+class SHARDBUS_EXPORT Context {
+ public:
+  Context(std::shared_ptr<Messenger> via, std::string_view type, std::string_view id,
+          std::string_view node)
+      : via_(std::move(via)), type_(type), id_(id), node_(node) {}
+  [[nodiscard]] std::string_view type() const { return type_; }
+  [[nodiscard]] std::string_view id() const { return id_; }
+  // Name of the node that runs the entity.
+  [[nodiscard]] std::string_view node() const { return node_; }
+  // Who sent the message: the key of a node, or a client's sender number, as text. Valid until the
+  // next call on this thread.
+  [[nodiscard]] std::string_view sender() const;
+  // Address of another entity. A Task handler awaits its `ask_async`.
+  [[nodiscard]] EntityRef entity(std::string type, std::string id) const {
+    return {via_, std::move(type), std::move(id)};
+  }
+  [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const { return via_; }
+  // --- for `co_await` in a Task ---
+
+  // Waits at least this long, and at most a year. The resolution is about a millisecond.
+  detail::SleepAwaiter sleep(std::chrono::nanoseconds delay) const {
+    return detail::SleepAwaiter(delay);
+  }
+  // Runs `work()` on another thread (NodeOptions::blocking_threads); gives its value or rethrows.
+  template <class Work>
+  detail::BlockingAwaiter<Work> blocking(Work work) const {
+    return detail::BlockingAwaiter<Work>(std::move(work));
+  }
+  // Calls `start(Completion<T>)` and waits until the application calls the completion.
+  template <class T = void, class Start>
+  detail::CallbackAwaiter<T, Start> callback(Start start) const {
+    return detail::CallbackAwaiter<T, Start>(std::move(start));
+  }
+
+  // --- these throw std::logic_error outside this entity's constructor, handlers and hooks ---
+
+  // Deactivates the entity after this handler. The next message starts a new one.
+  void passivate() const;
+
+  // Tells this entity `message` after `delay`, replacing its timer of the same name (at most 128
+  // bytes). Timers move with the shard, and end with passivation or a restart.
+  // Throws std::invalid_argument for a delay above a year or a message that could not be sent.
+  template <class M = msgpack::type::nil_t>
+  void set_timer(std::string_view name, milliseconds delay, std::string_view method,
+                 const M& message = {}) const {
+    add_timer(name, delay, false, method, pack(message));
+  }
+  // The same every `period`, at least 1 ms. Ticks that a busy entity misses are not made up.
+  template <class M = msgpack::type::nil_t>
+  void set_periodic_timer(std::string_view name, milliseconds period, std::string_view method,
+                          const M& message = {}) const {
+    add_timer(name, period, true, method, pack(message));
+  }
+  // Also withdraws a tick that is already queued.
+  void cancel_timer(std::string_view name) const;
+
+  // The next message, from `sender`, is for the entity `id`, which has to stay for the call: one
+  // context serves the entities of a shard in turn.
+  void serve(std::string_view id, std::uint64_t sender) {
+    id_ = id;
+    sender_ = sender;
+  }
+
+ private:
+  void add_timer(std::string_view name, milliseconds delay, bool periodic, std::string_view method,
+                 std::string_view payload) const;
+
+  std::shared_ptr<Messenger> via_;
+  std::string_view type_, id_, node_;
+  std::uint64_t sender_ = 0;
+};
+
+}  // namespace shardbus

@@ -1,0 +1,41 @@
+// Settings of an entity type.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "shardbus/lifecycle.hpp"
+
+namespace shardbus {
+
+// What a node does with shards of a type that it owns when it has no majority behind it any more.
+enum class Consistency : std::uint8_t {
+  available,  // it goes on as the downing policy says; after a crash and a partition together two
+              // nodes may own a shard until they hear each other again
+  strict,     // it starts no handler, and lets no answer out; messages wait, at most until their
+              // deadline. Not for workers.
+};
+
+// Which node gets which shard of a type.
+enum class Placement : std::uint8_t {
+  least_shards,  // as equal numbers as can be, by few moves
+  rendezvous,    // by hash, in proportion to capacity: the same node again after a restart
+  weighted,      // as least_shards, in proportion to capacity
+  ring,          // consistent hashing, in proportion to capacity
+};
+
+// Settings of an entity type; the same on every node that hosts it.
+struct TypeOptions {
+  std::uint32_t shard_count = 256;  // 1..65536; fixed for the life of the cluster
+  // Per entity, 1..1'000'000. Clients that tell an entity with a longer queue are slowed down. With
+  // NodeOptions::workers > 0, further asks fail with mailbox_full.
+  std::uint32_t mailbox_messages = 1000;
+  Consistency consistency = Consistency::available;
+  Placement placement = Placement::least_shards;
+  // Only nodes with this role run it; others that host it just route. Empty: all. 0..64 bytes.
+  std::string role{};
+  bool spread_zones = false;  // as equally over the nodes' zones as their capacity allows
+  LifecycleOptions lifecycle{};
+};
+
+}  // namespace shardbus

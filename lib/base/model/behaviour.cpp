@@ -1,0 +1,35 @@
+#include "base/model/behaviour.hpp"
+
+namespace shardbus {
+
+Status check_behaviour(const Behaviour& behaviour) {
+  struct Range {
+    std::string name;
+    std::int64_t value, low, high;
+  };
+  const LifecycleOptions& options = behaviour.lifecycle;
+  const std::int64_t year = kLongestDelay.count();
+  std::vector<Range> ranges{{"mailbox_messages", behaviour.mailbox_messages, 1, 1'000'000},
+                            {"idle_timeout ms", options.idle_timeout.count(), 0, year},
+                            {"restart_backoff ms", options.restart_backoff.count(), 0, year},
+                            {"restart_backoff_max ms", options.restart_backoff_max.count(),
+                             options.restart_backoff.count(), year},
+                            {"slow_handler ms", options.slow_handler.count(), 0, year},
+                            {"operation_window", options.operation_window, 1, 10'000'000},
+                            {"number of singletons", std::ssize(options.singletons), 0, 256}};
+  for (const std::string& id : options.singletons) {
+    ranges.push_back({"length of a singleton's id", std::ssize(id), 0, 256});
+  }
+  for (const MethodOptions& method : behaviour.methods) {
+    if (method.batch > 0) ranges.push_back({"batch of " + method.name, method.batch, 1, 10'000});
+  }
+  for (const Range& range : ranges) {
+    if (range.value >= range.low && range.value <= range.high) continue;
+    return {Errc::invalid_argument, range.name + " is " + std::to_string(range.value) +
+                                        "; allowed: " + std::to_string(range.low) + " to " +
+                                        std::to_string(range.high)};
+  }
+  return {};
+}
+
+}  // namespace shardbus

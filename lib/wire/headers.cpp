@@ -1,0 +1,92 @@
+#include "wire/headers.hpp"
+
+#include "wire/fields.hpp"
+
+namespace shardbus::wire {
+
+namespace {
+
+// The caller appends the value.
+std::string with_header_key(std::string_view headers, std::string_view key) {
+  std::string out;
+  Writer to(out);
+  Cursor in(headers);
+  to.map(headers.empty() ? 1 : in.map() + 1);
+  to.raw({in.at(), in.remaining()});
+  to.str(key);
+  return out;
+}
+
+}  // namespace
+
+Headers parse_headers(std::string_view raw) noexcept {
+  Headers out;
+  if (raw.empty()) return out;
+  Cursor in(raw);
+  for (std::uint32_t pairs = in.map(); pairs > 0 && in.ok(); --pairs) {
+    const std::string_view key = Cursor(in.raw()).bytes(kHeadersBytesMax);
+    const std::string_view bytes = in.raw();
+    Cursor value(bytes);
+    if (key == "op" && !value.take_nil()) {
+      const std::string_view id = value.bytes(kOperationBytesMax);
+      out.bad_operation = !value.ok();
+      if (!id.empty()) out.operation = id;
+    } else if (key == "$chain") {
+      out.chain = bytes;
+    } else if (key == "$act") {
+      out.activation = value.uint();
+    }
+  }
+  return out;
+}
+
+CallChain parse_chain(std::string_view raw) {
+  CallChain chain;
+  if (raw.empty()) return chain;
+  Cursor in(raw);
+  read_list(in, kChainBytesMax, chain, [&](ChainLink& link) {
+    read_array(in, 3, [&] {
+      read_type(in, link.type);
+      link.id = in.bytes(kEntityIdBytesMax);
+      link.turn = in.uint();
+    });
+  });
+  if (!in.ok()) chain.clear();
+  return chain;
+}
+
+bool is_header_map(std::string_view raw) noexcept {
+  Cursor head(raw);
+  (void)head.map();
+  Cursor whole(raw);
+  return raw.size() <= kHeadersBytesMax && head.ok() && whole.raw().size() == raw.size();
+}
+
+std::string with_operation(std::string_view headers, std::string_view operation) {
+  if (parse_headers(headers).operation) return std::string(headers);
+  std::string out = with_header_key(headers, "op");
+  Writer(out).bin(operation);
+  return out;
+}
+
+std::string with_chain(std::string_view headers, const CallChain& chain) {
+  if (!parse_headers(headers).chain.empty()) return std::string(headers);
+  constexpr std::size_t kLinkOverhead = 16;
+  std::size_t first = chain.size();
+  for (std::size_t bytes = 0; first > 0; --first) {
+    bytes += chain[first - 1].type.size() + chain[first - 1].id.size() + kLinkOverhead;
+    if (bytes > kChainBytesMax) break;
+  }
+  std::string out = with_header_key(headers, "$chain");
+  Writer to(out);
+  to.array(chain.size() - first);
+  for (std::size_t i = first; i < chain.size(); ++i) {
+    to.array(3);
+    to.str(chain[i].type);
+    to.bin(chain[i].id);
+    to.uint(chain[i].turn);
+  }
+  return out;
+}
+
+}  // namespace shardbus::wire

@@ -1,0 +1,43 @@
+// The message headers that nodes interpret. Layout: PROTOCOL.md section 6.1.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace shardbus::wire {
+
+inline constexpr std::size_t kOperationBytesMax = 64;
+// With the largest payload, an envelope must still fit a frame.
+inline constexpr std::size_t kChainBytesMax = 2048;
+
+// Views point into the raw map.
+struct Headers {
+  std::optional<std::string_view> operation;
+  std::string_view chain;  // raw array; empty: none
+  std::uint64_t activation = 0;
+  bool bad_operation = false;  // present, but not a string of at most 64 bytes
+};
+
+// A handler that waits for the message, directly or through the later links.
+struct ChainLink {
+  std::string type;
+  std::string id;
+  std::uint64_t turn = 0;
+};
+using CallChain = std::vector<ChainLink>;
+
+// Total: what cannot be read is left out.
+Headers parse_headers(std::string_view raw) noexcept;
+CallChain parse_chain(std::string_view raw);
+// Whether `raw` is exactly one map within the size limit.
+bool is_header_map(std::string_view raw) noexcept;
+
+// Both return `headers`, a raw map or empty, with one key added unless it is already there.
+std::string with_operation(std::string_view headers, std::string_view operation);
+// Leaves out the oldest links beyond kChainBytesMax.
+std::string with_chain(std::string_view headers, const CallChain& chain);
+
+}  // namespace shardbus::wire

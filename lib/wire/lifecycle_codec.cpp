@@ -1,0 +1,315 @@
+#include "wire/lifecycle_codec.hpp"
+
+#include "wire/fields.hpp"
+
+namespace shardbus::wire {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+enum class RecordKind : std::uint8_t { timer, operation };
+
+template <class Enum>
+void write_enum_number(Writer& out, Enum value) {
+  out.uint(static_cast<std::uint64_t>(value));
+}
+
+template <class Enum>
+Enum read_enum_number(Cursor& in, Enum last) {
+  return static_cast<Enum>(in.uint(static_cast<std::uint64_t>(last)));
+}
+
+void write_delay(Writer& out, Duration delay) {
+  const auto rounded = std::chrono::ceil<milliseconds>(delay);
+  out.uint(static_cast<std::uint64_t>(std::clamp(rounded, {}, kLongestDelay).count()));
+}
+
+milliseconds read_delay(Cursor& in) {
+  const std::uint64_t count = in.uint(static_cast<std::uint64_t>(kLongestDelay.count()));
+  return milliseconds(in.ok() ? count : 0);
+}
+
+void write_turn_head(Writer& out, Kind kind, const TurnHead& head, std::size_t more) {
+  out.envelope(kind, 4 + more);
+  out.uint(head.turn);
+  out.uint(head.activation);
+  out.str(head.type);
+  out.bin(head.id);
+}
+
+Cursor read_turn_head(const Envelope& in, TurnHead& out, std::uint32_t more) {
+  Cursor from = body_of(in, 4 + more);
+  out.turn = from.uint();
+  out.activation = from.uint();
+  out.type = from.text(kTypeBytesMax);
+  out.id = from.bytes(kEntityIdBytesMax);
+  return from;
+}
+
+std::optional<std::string_view> read_optional_bytes(Cursor& in) {
+  if (in.take_nil()) return std::nullopt;
+  return in.bytes(kPayloadBytesMax);
+}
+
+void write_timer(Writer& out, const TimerSpec& timer) {
+  out.bin(timer.name);
+  write_delay(out, timer.delay);
+  write_delay(out, timer.period);
+  out.str(timer.method);
+  out.bin(timer.payload);
+}
+
+void read_timer(Cursor& in, TimerSpec& out) {
+  out.name = in.bytes(kTimerNameBytesMax);
+  out.delay = read_delay(in);
+  out.period = read_delay(in);
+  out.method = in.text(kMethodBytesMax);
+  out.payload = in.bytes(kPayloadBytesMax);
+}
+
+constexpr std::pair<std::string_view, milliseconds LifecycleOptions::*> kDelayKeys[] = {
+    {"idle_timeout_ms", &LifecycleOptions::idle_timeout},
+    {"restart_backoff_ms", &LifecycleOptions::restart_backoff},
+    {"restart_backoff_max_ms", &LifecycleOptions::restart_backoff_max},
+    {"slow_handler_ms", &LifecycleOptions::slow_handler}};
+
+bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
+  LifecycleOptions& options = out.lifecycle;
+  for (const auto& [name, field] : kDelayKeys) {
+    if (key != name) continue;
+    options.*field = read_delay(in);
+    return true;
+  }
+  if (key == "max_active") {
+    options.max_active = in.narrow<std::uint32_t>();
+  } else if (key == "eviction") {
+    options.eviction = read_enum_number(in, Eviction::segmented_lru);
+  } else if (key == "on_failure") {
+    options.on_failure = read_enum_number(in, OnFailure::restart);
+  } else if (key == "operation_window") {
+    options.operation_window = in.narrow<std::uint32_t>();
+  } else if (key == "mailbox_messages") {
+    out.mailbox_messages = in.narrow<std::uint32_t>();
+  } else if (key == "singletons") {
+    read_list(in, kBatchMax, options.singletons,
+              [&](std::string& id) { id = in.bytes(kEntityIdBytesMax); });
+  } else if (key == "methods") {
+    read_list(in, kBatchMax, out.methods, [&](MethodOptions& method) {
+      read_array(in, 3, [&] {
+        method.name = in.text(kMethodBytesMax);
+        method.access = read_enum_number(in, MethodAccess::reentrant);
+        method.batch = in.narrow<std::uint32_t>();
+      });
+    });
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void write_behaviour(Writer& out, const Behaviour& behaviour) {
+  const LifecycleOptions& options = behaviour.lifecycle;
+  out.map(std::size(kDelayKeys) + 7);
+  for (const auto& [name, field] : kDelayKeys) {
+    out.str(name);
+    write_delay(out, options.*field);
+  }
+  out.str("max_active");
+  out.uint(options.max_active);
+  out.str("eviction");
+  write_enum_number(out, options.eviction);
+  out.str("on_failure");
+  write_enum_number(out, options.on_failure);
+  out.str("operation_window");
+  out.uint(options.operation_window);
+  out.str("mailbox_messages");
+  out.uint(behaviour.mailbox_messages);
+  out.str("singletons");
+  out.array(options.singletons.size());
+  for (const std::string& id : options.singletons) out.bin(id);
+  out.str("methods");
+  out.array(behaviour.methods.size());
+  for (const MethodOptions& method : behaviour.methods) {
+    out.array(3);
+    out.str(method.name);
+    write_enum_number(out, method.access);
+    out.uint(method.batch);
+  }
+}
+
+}  // namespace
+
+void encode(std::string& out, const Invoke& invoke) {
+  Writer to(out);
+  write_turn_head(to, Kind::invoke, invoke.head, 2);
+  to.boolean(invoke.concurrent);
+  to.array(invoke.calls.size());
+  for (const Call& call : invoke.calls) {
+    to.array(5);
+    write_correlation(to, call.correlation);
+    to.str(call.method);
+    to.uint(call.time_left_ms);
+    call.headers.empty() ? to.nil() : to.raw(call.headers);
+    to.bin(call.payload);
+  }
+}
+
+Errc decode(const Envelope& in, Invoke& out) {
+  Cursor from = read_turn_head(in, out.head, 2);
+  out.concurrent = from.boolean();
+  read_list(from, kFrameBytesMax, out.calls, [&](Call& call) {
+    read_array(from, 5, [&] {
+      call.correlation = read_correlation(from);
+      call.method = from.text(kMethodBytesMax);
+      call.time_left_ms = from.narrow<std::uint32_t>();
+      if (!from.take_nil()) call.headers = from.raw();
+      call.payload = from.bytes(kPayloadBytesMax);
+    });
+  });
+  return from.error();
+}
+
+void encode(std::string& out, const Activate& activate) {
+  Writer to(out);
+  write_turn_head(to, Kind::activate, activate.head, 1);
+  activate.state ? to.bin(*activate.state) : to.nil();
+}
+
+Errc decode(const Envelope& in, Activate& out) {
+  Cursor from = read_turn_head(in, out.head, 1);
+  out.state = read_optional_bytes(from);
+  return from.error();
+}
+
+void encode(std::string& out, const Deactivate& deactivate) {
+  Writer to(out);
+  write_turn_head(to, Kind::deactivate, deactivate.head, 1);
+  write_enum_number(to, deactivate.reason);
+}
+
+Errc decode(const Envelope& in, Deactivate& out) {
+  Cursor from = read_turn_head(in, out.head, 1);
+  out.reason = read_enum_number(from, StopReason::failed);
+  return from.error();
+}
+
+void encode(std::string& out, const Cancel& cancel) {
+  Writer to(out);
+  to.envelope(Kind::cancel, 2);
+  to.uint(cancel.activation);
+  to.boolean(cancel.discard);
+}
+
+Errc decode(const Envelope& in, Cancel& out) {
+  Cursor from = body_of(in, 2);
+  out.activation = from.uint();
+  out.discard = from.boolean();
+  return from.error();
+}
+
+void encode(std::string& out, const Completed& completed) {
+  Writer to(out);
+  to.envelope(Kind::completed, 1);
+  to.array(completed.entries.size());
+  for (const Completed::Entry& entry : completed.entries) {
+    to.array(3);
+    to.uint(entry.turn);
+    write_enum_number(to, entry.outcome);
+    entry.data ? to.bin(*entry.data) : to.nil();
+  }
+}
+
+Errc decode(const Envelope& in, Completed& out) {
+  Cursor from = body_of(in, 1);
+  read_list(from, kFrameBytesMax, out.entries, [&](Completed::Entry& entry) {
+    read_array(from, 3, [&] {
+      entry.turn = from.uint();
+      entry.outcome = read_enum_number(from, TurnOutcome::expired);
+      entry.data = read_optional_bytes(from);
+    });
+  });
+  return from.error();
+}
+
+void encode(std::string& out, const EffectRequest& request) {
+  Writer to(out);
+  to.envelope(Kind::effect, 7);
+  to.uint(request.activation);
+  write_enum_number(to, request.effect.kind);
+  write_timer(to, request.effect.timer);
+}
+
+Errc decode(const Envelope& in, EffectRequest& out) {
+  Cursor from = body_of(in, 7);
+  out.activation = from.uint();
+  out.effect.kind = read_enum_number(from, Effect::Kind::cancel_timer);
+  read_timer(from, out.effect.timer);
+  return from.error();
+}
+
+void write_behaviours(Writer& out, const std::map<std::string, Behaviour>& behaviours) {
+  out.map(behaviours.size());
+  for (const auto& [type, behaviour] : behaviours) {
+    out.str(type);
+    write_behaviour(out, behaviour);
+  }
+}
+
+void read_behaviours(Cursor& in, std::map<std::string, Behaviour>& out) {
+  read_map(in, [&](std::string_view type) {
+    if (out.size() >= kTypesMax) in.fail(Errc::too_large);
+    Behaviour& behaviour = out[std::string(type)];
+    read_map(in, [&](std::string_view key) { return read_behaviour_key(in, key, behaviour); });
+    return true;
+  });
+}
+
+std::vector<std::string> encode_records(const ShardRecords& records) {
+  std::vector<std::string> chunks;
+  const auto begin = [&](RecordKind kind, const std::string& entity, std::size_t bytes) {
+    if (chunks.empty() || chunks.back().size() + bytes > kFlushBytes) chunks.emplace_back();
+    Writer to(chunks.back());
+    to.array(7);
+    write_enum_number(to, kind);
+    to.bin(entity);
+    return to;
+  };
+  for (const SavedTimer& saved : records.timers) {
+    Writer to = begin(RecordKind::timer, saved.entity, saved.timer.payload.size());
+    write_timer(to, saved.timer);
+  }
+  for (const SavedOperation& saved : records.operations) {
+    Writer to = begin(RecordKind::operation, saved.entity, saved.reply.size());
+    to.bin(saved.id);
+    to.uint(saved.fingerprint);
+    write_delay(to, saved.age);
+    write_enum_number(to, saved.code);
+    to.bin(saved.reply);
+  }
+  return chunks;
+}
+
+Errc decode_records(std::string_view chunk, ShardRecords& out) {
+  Cursor in(chunk);
+  while (in.ok() && in.remaining() > 0) {
+    read_array(in, 7, [&] {
+      const RecordKind kind = read_enum_number(in, RecordKind::operation);
+      const std::string_view entity = in.bytes(kEntityIdBytesMax);
+      if (kind == RecordKind::timer) {
+        out.timers.emplace_back().entity = entity;
+        return read_timer(in, out.timers.back().timer);
+      }
+      SavedOperation& saved = out.operations.emplace_back();
+      saved.entity = entity;
+      saved.id = in.bytes(kEntityIdBytesMax);
+      saved.fingerprint = in.uint();
+      saved.age = read_delay(in);
+      saved.code = static_cast<Errc>(in.narrow<std::uint16_t>());
+      saved.reply = in.bytes(kPayloadBytesMax);
+    });
+  }
+  return in.error();
+}
+
+}  // namespace shardbus::wire
