@@ -66,16 +66,6 @@ concept HasDeactivationHook = requires(T& entity, Context& context) {
   entity.on_deactivate(context, StopReason::idle);
 };
 
-template <class Hook>
-Task<> run_hook(Hook hook) {
-  if constexpr (kIsTask<decltype(hook())>) {
-    co_await hook();
-  } else {
-    hook();
-  }
-  co_return;
-}
-
 template <class T>
 class TypedEntity final : public Entity {
  public:
@@ -100,14 +90,22 @@ class TypedEntity final : public Entity {
 
   Task<> run_activation_hook(Context& context) override {
     if constexpr (HasActivationHook<T>) {
-      return run_hook([this, &context] { return entity_.on_activate(context); });
+      if constexpr (kIsTask<decltype(entity_.on_activate(context))>) {
+        return entity_.on_activate(context);
+      } else {
+        entity_.on_activate(context);
+      }
     }
     return Entity::run_activation_hook(context);
   }
 
   Task<> run_deactivation_hook(Context& context, StopReason reason) override {
     if constexpr (HasDeactivationHook<T>) {
-      return run_hook([this, &context, reason] { return entity_.on_deactivate(context, reason); });
+      if constexpr (kIsTask<decltype(entity_.on_deactivate(context, reason))>) {
+        return entity_.on_deactivate(context, reason);
+      } else {
+        entity_.on_deactivate(context, reason);
+      }
     }
     return Entity::run_deactivation_hook(context, reason);
   }

@@ -1,6 +1,7 @@
 // `ReplyPort<T>`: the right to answer one ask, now or later, here or on another node.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <msgpack.hpp>
 #include <string>
@@ -24,6 +25,7 @@ class SHARDBUS_EXPORT PortState {
   PortState& operator=(const PortState&) = delete;
 
   Status answer(const ReplyView& reply);
+  [[nodiscard]] bool settled() const { return settled_; }
   ReplyAddress pass_on() {
     settled_ = true;
     return address_;
@@ -32,12 +34,12 @@ class SHARDBUS_EXPORT PortState {
  private:
   std::weak_ptr<Messenger> via_;
   ReplyAddress address_;
-  bool settled_ = false;
+  std::atomic<bool> settled_{false};
 };
 
 // The messenger of the handler that runs on this thread, or null; ports that it unpacks answer
 // through it.
-SHARDBUS_EXPORT const std::weak_ptr<Messenger>*& current_messenger();
+SHARDBUS_EXPORT const std::weak_ptr<Messenger>* current_messenger();
 
 }  // namespace detail
 
@@ -80,6 +82,8 @@ class SHARDBUS_EXPORT DeliveryPort {
   // Errors: invalid_argument (answered or passed on before), stopped (the node has ended).
   Status answer(const ReplyView& reply);
   Status fail(Errc code, std::string_view text) { return answer({code, text, {}}); }
+  // Whether it was answered or passed on.
+  [[nodiscard]] bool settled() const { return kept_ == nullptr ? settled_ : kept_->settled(); }
   // A port with the same right, to be answered later or passed on.
   [[nodiscard]] AnyReplyPort keep();
 

@@ -1,3 +1,3 @@
 shardbus_module(api HOT reply_port.cpp
-  SOURCES operation.cpp strict_keys.cpp
+  SOURCES context.cpp operation.cpp strict_keys.cpp
   client.cpp codec.cpp entity.cpp node.cpp)

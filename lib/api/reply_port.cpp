@@ -1,5 +1,7 @@
 #include "shardbus/reply_port.hpp"
 
+#include "runtime/entity/handler_scope.hpp"
+
 namespace shardbus {
 
 namespace detail {
@@ -16,10 +18,9 @@ Status PortState::answer(const ReplyView& reply) {
   return via->answer(address_, reply);
 }
 
-const std::weak_ptr<Messenger>*& current_messenger() {
-  [[gnu::tls_model("initial-exec")]] thread_local const std::weak_ptr<Messenger>* messenger =
-      nullptr;
-  return messenger;
+const std::weak_ptr<Messenger>* current_messenger() {
+  const runtime::HandlerEnvironment* const handler = runtime::HandlerScope::current();
+  return handler == nullptr ? nullptr : &handler->via;
 }
 
 }  // namespace detail

@@ -9,7 +9,7 @@ namespace shardbus::sim {
 
 std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
   std::vector<OwnedShard> owned;
-  for (const runtime::Type& type : data.dispatch().types()) {
+  for (const runtime::Type& type : data.shards().types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       const core::Region& region = type.shards[i].region;
       if (region.owns()) owned.push_back({{type.name, ShardId{i}}, region.generation()});

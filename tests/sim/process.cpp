@@ -26,7 +26,7 @@ Marks Process::marks() const {
 
 std::string Process::state_text() const {
   std::string out = control.state_text() + "  data";
-  for (const runtime::Type& type : data.dispatch().types()) {
+  for (const runtime::Type& type : data.shards().types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       const runtime::Shard& shard = type.shards[i];
       const bool dull =

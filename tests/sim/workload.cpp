@@ -22,7 +22,7 @@ std::pair<std::string, std::string> name_of(std::uint32_t entity,
 
 // The right under which a node runs an entity now.
 Generation right_of(runtime::DataPlane& data, std::string_view type, std::string_view id) {
-  const runtime::Type* known = data.dispatch().find_type(type);
+  const runtime::Type* known = data.shards().find_type(type);
   if (known == nullptr) return {};
   return known->shards[shard_of(id, known->shard_count).value].region.generation();
 }

@@ -354,7 +354,7 @@ std::string World::unsettled() const {
   }
   if (auto why = unsettled_owners(*table); !why.empty()) return why;
   for (const Node& node : nodes_) {
-    if (auto why = node.data().dispatch().unsettled(true); !why.empty())
+    if (auto why = node.data().shards().unsettled(true); !why.empty())
       return node.name + ": " + why;
   }
   return {};

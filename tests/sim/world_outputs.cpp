@@ -41,32 +41,30 @@ void World::carry_out(Node& node, control::ControlOutput& output) {
     if (!std::holds_alternative<control::PublishDigest>(output)) trace(node, text);
   }
   const auto pass = [&](auto&& what) { node.process->pass(here(node), what); };
-  std::visit(Overloaded{[&](control::ConnectNode& o) { connect(node, o.node); },
-                        [&](control::DisconnectNode& o) { disconnect(node, o); },
-                        [&](control::TellRegion& o) { tell_region(node, o.message); },
-                        [&](control::SendControl& o) {
-                          pass([&] {
-                            node.data().reach(o.node);
-                            (void)node.data().links().send_control(o.to, o.message);
-                          });
-                        },
-                        [&](control::PublishDelta& o) { publish(node, o.delta); },
-                        [&](control::PublishDigest& o) { publish(node, o.digest); },
-                        [&](control::TableChanged& o) {
-                          pass([&] { node.data().dispatch().on_table(o.table); });
-                        },
-                        [](control::Event&) {},
-                        [&](control::LeaveDone&) {
-                          node.exit = Exit::others_part;
-                          node.exit_until = now() + kExitPatience;
-                        },
-                        [&](control::DownSelf&) { lost_place_ = !config_.breaks.place_kept; }},
-             output);
+  std::visit(
+      Overloaded{[&](control::ConnectNode& o) { connect(node, o.node); },
+                 [&](control::DisconnectNode& o) { disconnect(node, o); },
+                 [&](control::TellRegion& o) { tell_region(node, o.message); },
+                 [&](control::SendControl& o) {
+                   pass([&] {
+                     node.data().reach(o.node);
+                     (void)node.data().links().send_control(o.to, o.message);
+                   });
+                 },
+                 [&](control::PublishDelta& o) { publish(node, o.delta); },
+                 [&](control::PublishDigest& o) { publish(node, o.digest); },
+                 [&](control::TableChanged& o) { pass([&] { node.data().on_table(o.table); }); },
+                 [](control::Event&) {},
+                 [&](control::LeaveDone&) {
+                   node.exit = Exit::others_part;
+                   node.exit_until = now() + kExitPatience;
+                 },
+                 [&](control::DownSelf&) { lost_place_ = !config_.breaks.place_kept; }},
+      output);
 }
 
 void World::tell_region(Node& node, const ControlMessage& command) {
-  node.process->pass(here(node),
-                     [&] { node.data().dispatch().on_region_command(node.info.key, command); });
+  node.process->pass(here(node), [&] { node.data().on_region_command(node.info.key, command); });
   if (config_.breaks.command_forged) forge(node, command);
 }
 
@@ -78,7 +76,7 @@ void World::forge(const Node& node, const ControlMessage& command) {
   ++forged.generation.counter;
   Node& other = this->node((node.machine + 1) % machines());
   act(other, Side::data,
-      [&other, forged] { other.data().dispatch().on_region_command(other.info.key, forged); });
+      [&other, forged] { other.data().on_region_command(other.info.key, forged); });
 }
 
 void World::connect(Node& node, const NodeInfo& to) {

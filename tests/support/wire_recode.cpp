@@ -1,5 +1,7 @@
 #include "support/wire_recode.hpp"
 
+#include "wire/lifecycle_codec.hpp"
+
 namespace shardbus::test {
 namespace {
 

@@ -24,7 +24,7 @@ def read_table():
 
 def folder_of(parts):
     """Names the layer folder of a path below lib/ (or of an include): base, core/region, ..."""
-    return "/".join(parts[:2]) if parts[0] == "core" else parts[0]
+    return "/".join(parts[:2]) if parts[0] in ("core", "runtime") else parts[0]
 
 
 def owner_of(path):
@@ -103,9 +103,19 @@ def check_purity(forbidden, path, text):
                 yield f"{name_of(path)}:{number}: a core may not use {found.group(0)}: {instead}"
 
 
+def check_order(layers):
+    """A row may only name rows above it, so the table cannot hold a cycle."""
+    above = set()
+    for folder, may in layers.items():
+        for target in may.split():
+            if rule_key(target) not in above:
+                yield f"tests/tidy/layers.txt: {folder} includes {target}, which is not above it"
+        above.add(folder)
+
+
 def main():
     table = read_table()
-    problems = []
+    problems = list(check_order(table["layers"]))
     for path in project_files(*CPP_SUFFIXES):
         problems.extend(check_file(table, path))
     finish(problems, "Layers: DESIGN section 4; the table is tests/tidy/layers.txt.")

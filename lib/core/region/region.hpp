@@ -53,6 +53,10 @@ class Region {
     return arrive_elsewhere();
   }
   void park(Parked message, Outputs& out);
+  // Delivers what is held because of a stop, for `on_stopped` to return unless it was needed.
+  void release_while_stopping(Outputs& out) {
+    if (stopping_ && own_fence_ == 0) release_held(out);
+  }
   void on_fence(const PassingFence& fence, Outputs& out);
 
   // --- commands of a coordinator; `generation.term` must not be older than one seen (rule 2) ---
@@ -99,6 +103,7 @@ class Region {
   // know, or it takes an older move, whose ACK was lost, for one that never ended.
   [[nodiscard]] NodeKey lost_to() const { return lost_to_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
+  [[nodiscard]] NodeKey next() const { return next_; }  // while stopping
   [[nodiscard]] bool owns() const { return state_ == RegionState::owner; }
   // What others send through here goes there, now or once our fence is through.
   [[nodiscard]] bool passes_to(NodeKey node) const {

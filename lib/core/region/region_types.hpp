@@ -49,6 +49,7 @@ struct SenderMark {
 struct SavedEntity {
   std::string id;
   std::string state;
+  bool records = false;  // no entity: `state` holds timers and operations of the shard
 };
 
 // One item of a handoff stream.

@@ -15,77 +15,153 @@ constexpr Duration kHeldLook = std::chrono::milliseconds(1);
 // Messages and callbacks that a pass may add to itself: entities and callbacks of this process that
 // answer each other without end leave room for the network and for timers.
 constexpr std::size_t kPassBudget = 4096;
-// Answers of strict types that a pass gathers; above, they go into their batches as they come.
-constexpr std::size_t kByRightBytesMax = std::size_t{1} << 20;
+constexpr Duration kSingletonCheck = std::chrono::milliseconds(50);
+
+std::uint32_t flags_of(const Outgoing& message) {
+  return message.from_entity ? wire::kFlagFromEntity : 0;
+}
 
 }  // namespace
 
 DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
                      std::weak_ptr<NodeMessenger> messenger, Executor* executor)
     : context_(std::move(config)),
+      catalog_(context_),
       links_(context_),
-      front_(context_),
-      peers_(context_),
-      dispatch_(context_),
-      workers_(context_),
-      hosts_(context_, std::move(messenger), executor) {
+      sessions_(context_, links_),
+      asks_(context_, links_, sessions_),
+      entities_(context_, asks_, std::move(messenger), executor != nullptr),
+      local_(context_, entities_, executor),
+      remote_(context_, catalog_, sessions_, asks_, entities_),
+      shards_(context_, catalog_, links_),
+      held_(context_, shards_, asks_),
+      regions_(context_, links_, asks_, shards_, entities_),
+      router_(context_, routing()),
+      topology_(context_, catalog_, routing(), router_,
+                [this](NodeKey node) { peers_.close(node); }),
+      front_(context_, catalog_, routing(), router_, remote_),
+      peers_(context_, routing(), router_, topology_) {
   context_.wire = &wire;
   context_.listener = &listener;
-  context_.links = &links_;
-  context_.front = &front_;
-  context_.peers = &peers_;
-  context_.dispatch = &dispatch_;
-  context_.workers = &workers_;
-  context_.hosts = &hosts_;
+  links_.set_events(topology_);
+  entities_.table.set_backends(local_, remote_);
+  regions_.set_sender(router_);
 }
 
 void DataPlane::end() {
+  if (ended_) return;
   if (held()) return context_.rare.hit(Mark::pass_held);
   std::size_t budget = kPassBudget;
+  if (local_.next_wake() <= context_.now) local_.wake_sleepers();
+  if (entities_.activations.timers().next_deadline() <= context_.now) entities_.fire_timers();
   run(budget);
   if (context_.now >= next_tick_) {
-    next_tick_ = context_.now + kTick;
-    hosts_.tick();  // first: hosts know of more asks that nothing has happened
-    workers_.tick();
-    dispatch_.tick();
-    links_.tick();
-    front_.tick();
+    tick();
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
-  while (release_answers()) {
+  while (entities_.replies.release()) {
     links_.flush();
-    front_.flush();
+    sessions_.flush();
     run(budget);
   }
   links_.flush();
-  front_.flush();
-  if (hosts_.end_old_lives()) {  // what their destructors answer
-    links_.flush();
-    front_.flush();
-  }
-  more_ = dispatch_.has_deferred() || hosts_.has_ready();
+  sessions_.flush();
+  more_ = budget == 0;
 }
 
 void DataPlane::run(std::size_t& budget) {
-  do {
-    dispatch_.run_deferred(budget);
-  } while (hosts_.run_ready(budget) || (budget > 0 && dispatch_.has_deferred()));
+  for (;;) {
+    if (entities_.moves.any_draining()) regions_.finish_moves();
+    if (budget == 0 || !has_work()) return;
+    asks_.run_deferred(budget);
+    entities_.scheduler.run(budget);
+    for (const CallCycles::Tell& probe : std::exchange(entities_.cycles.outbox(), {})) {
+      (void)tell({probe.type, probe.id, probe.method, probe.payload, probe.headers});
+    }
+  }
+}
+
+void DataPlane::tick() {
+  next_tick_ = context_.now + kTick;
+  // Before the asks' own timeouts: the runtime knows which of them never started.
+  if (entities_.table.next_sweep() <= context_.now) entities_.watchdog.sweep();
+  entities_.moves.tick();
+  entities_.activations.expire_idle();
+  has_singletons_ = !left_ && !abandoned_ && regions_.keep_singletons_alive();
+  remote_.tick();
+  asks_.tick();
+  topology_.part_from_departed();
+  router_.tick();
+  links_.tick();
+  front_.tick();
 }
 
 Time DataPlane::next_deadline() {
   if (held()) return context_.now + kHeldLook;
   if (more_) return context_.now;
   const Time next =
-      std::min({dispatch_.next_deadline(), hosts_.next_deadline(), workers_.next_deadline(),
-                links_.next_deadline(), front_.next_deadline()});
-  return next == kNever ? kNever : std::max(next, next_tick_);
+      std::min({asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
+                entities_.table.next_sweep(), entities_.moves.next_deadline(),
+                entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
+                front_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
+  return std::min({std::max(next, next_tick_), local_.next_wake(),
+                   entities_.activations.timers().next_deadline()});
+}
+
+Errc DataPlane::host(EntityType type) {
+  const Type* const known = router_.add_type(type.name, type.options.shard_count);
+  if (known == nullptr) return Errc::exhausted;
+  const Errc outcome = catalog_.host(*known->info, hosted_type(type));
+  has_singletons_ = has_singletons_ || !type.options.lifecycle.singletons.empty();
+  if (outcome == Errc::ok && known->info->local) entities_.host(*known->info, std::move(type));
+  return outcome;
+}
+
+// They attached before the cluster's settings were known here; their next HELLO is told why not.
+void DataPlane::dismiss_workers(const TypeInfo& type, const std::string& why) {
+  for (const Worker* worker : remote_.workers().hosts_of(type))
+    front_.dismiss(worker->session, why);
+}
+
+void DataPlane::set_known_types(std::vector<HostedType> types) {
+  for (const auto& [type, why] : catalog_.set_known_types(std::move(types)))
+    dismiss_workers(*type, why);
+}
+
+void DataPlane::on_table(const AllocationTable& table) {
+  for (const TypeTable& rows : table.types) {
+    const TypeInfo* const type = catalog_.find(rows.name);
+    if (type == nullptr || type->shard_count == rows.shard_count) continue;
+    dismiss_workers(*type, "the cluster has " + std::to_string(rows.shard_count) + " shards of '" +
+                               rows.name + "'");
+  }
+  topology_.on_table(table);
+}
+
+void DataPlane::send_workers_away(const std::vector<std::string>& types) {
+  for (const std::string& name : types) {
+    const TypeInfo* const type = catalog_.find(name);
+    if (type == nullptr) continue;
+    for (Worker* const worker : remote_.workers().hosts_of(*type))
+      remote_.workers().retire(*worker);
+  }
+}
+
+std::vector<ShardLoad> DataPlane::loads(const std::string& type) {
+  const Raised queue_only(context_.in_user_code);
+  return shard_loads(entities_.table, type);
+}
+
+void DataPlane::end_entities() {
+  abandoned_ = true;
+  if (!std::exchange(ended_, true)) entities_.shut_down();
 }
 
 Errc DataPlane::tell(const Outgoing& out) {
   if (abandoned_) return Errc::stopped;
-  wire::Message message = wire::message_of(out, wire::Kind::tell);
-  return dispatch_.submit_tell(message);
+  wire::Message message = wire::message_of(out, wire::Kind::tell, flags_of(out));
+  return router_.submit_tell(message);
 }
 
 bool DataPlane::take_tell(const Outgoing& message) {
@@ -95,15 +171,15 @@ bool DataPlane::take_tell(const Outgoing& message) {
     const Raised accepted(context_.accepted);
     outcome = tell(message);
   }
-  if (outcome != Errc::ok) dispatch_.refuse(kNoNode, 0, outcome, message.type);
+  if (outcome != Errc::ok) asks_.refuse(kNoNode, 0, outcome, message.type);
   return room;
 }
 
 void DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
   if (abandoned_) return refuse_late(done);
-  wire::Message message =
-      wire::message_of(out, wire::Kind::ask, 0, static_cast<std::uint32_t>(timeout.count()));
-  dispatch_.submit_ask(message, context_.now + timeout, std::move(done));
+  wire::Message message = wire::message_of(out, wire::Kind::ask, flags_of(out),
+                                           static_cast<std::uint32_t>(timeout.count()));
+  router_.submit_ask(message, context_.recent() + timeout, std::move(done));
 }
 
 // In a slot nothing would end it any more.
@@ -116,47 +192,23 @@ void DataPlane::refuse_late(ReplyCallback& done) {
   }
 }
 
-// An address may have come in a payload: no envelope holds such numbers as a client can write
-// there.
-void DataPlane::answer(const ReplyAddress& to, const ReplyView& reply) {
-  if ((to.node | to.slot) > kMaxWireInteger) return context_.count(Count::late_answers);
-  dispatch_.answer(NodeKey{to.node}, to.slot, reply);
-}
-
-void DataPlane::answer_by_right(const ReplyAddress& to, const ReplyView& reply) {
-  by_right_.push_back({to, reply.error, std::string(reply.text), std::string(reply.payload)});
-  by_right_bytes_ += reply.text.size() + reply.payload.size();
-  if (by_right_bytes_ > kByRightBytesMax) (void)release_answers();
-}
-
-bool DataPlane::release_answers() {
-  const std::vector<Answer> answers = std::exchange(by_right_, {});
-  by_right_bytes_ = 0;
-  const bool holds = context_.strict_right->holds();
-  for (const Answer& one : answers) {
-    const ReplyView late{Errc::unknown_outcome, "the right to run the entity ended", {}};
-    answer(one.to, holds ? ReplyView{one.error, one.text, one.payload} : late);
-  }
-  return !answers.empty();
-}
-
 void DataPlane::abandon(Errc code, std::string_view text) {
-  (void)release_answers();
+  entities_.replies.release();
   abandoned_ = true;
-  dispatch_.abandon(code, text);
+  held_.drop_held_tells(code);
+  asks_.abandon(code, text);
 }
 
-// What waited for the right goes on before anything that comes later in the pass.
 void DataPlane::set_strict_until(Time until) {
   context_.strict_right->set(until);
-  std::size_t budget = kPassBudget;
-  if (!held()) hosts_.run_ready(budget);
+  entities_.table.unpause(Pause::no_lease);
 }
 
 void DataPlane::retire(std::string_view why) {
   context_.strict_right->set(Time{});  // also for handlers that the pool still has
-  hosts_.retire();                     // first: what has not begun has not happened
-  for (const NodeInfo& node : links_.nodes()) dispatch_.on_gone(node.key, why);
+  abandoned_ = true;
+  entities_.moves.drop_all(why);  // first: what has not begun has not happened
+  for (const NodeInfo& node : links_.nodes()) topology_.on_gone(node.key, why);
   abandon(Errc::not_ready, why);
   // Their next frame would tell them, too; a worker that has work sends none for a while.
   front_.end_sessions(why);
@@ -167,12 +219,12 @@ void DataPlane::count_on(const DataPlane& former) {
   for (std::size_t i = 0; i < context_.counts.size(); ++i) {
     context_.counts[i] += former.context_.counts[i];
   }
-  dispatch_.count_on(former.dispatch_);
+  shards_.count_on(former.shards_);
 }
 
 Marks DataPlane::marks() const {
   Marks all = context_.rare;
-  for (const Type& type : dispatch_.types()) {
+  for (const Type& type : shards_.types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       all.add(type.shards[i].region.marks());
       all.add(type.shards[i].route.marks());
@@ -181,33 +233,54 @@ Marks DataPlane::marks() const {
   return all;
 }
 
+void DataPlane::add_entity_counters(DataStatus& status) {
+  std::uint64_t waiting = 0;
+  std::uint64_t unleased = 0;
+  for (const TypeStats& stats : type_stats()) {
+    const TypeInfo& type = *catalog_.find(stats.type);
+    status.entities += stats.active;
+    const bool paused = type.placement.strict && !context_.strict_right->holds();
+    if (paused) unleased += stats.queued;
+    if (!paused && type.local && !entities_.table.pooled()) waiting += stats.queued;
+  }
+  const auto gauge = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
+    status.counters[name] = value;
+    status.counters[name + "_limit"] = limit;
+  };
+  const Backlog& local = entities_.table.local_backlog();
+  const Backlog& remote = entities_.table.remote_backlog();
+  // What exceeds a limit is in that backlog's reserve.
+  const auto with_reserve = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
+    gauge(name, std::min(value, limit), limit);
+    gauge(name + "_reserve", value - std::min(value, limit), (Admission::kWithReserve - 1) * limit);
+  };
+  with_reserve("local_waiting", waiting, local.message_limit);
+  with_reserve("strict_waiting", unleased, local.message_limit);
+  with_reserve("local_waiting_bytes", local.bytes, local.byte_limit);
+  with_reserve("worker_waiting_bytes", remote.bytes, remote.byte_limit);
+  gauge("timer_bytes", entities_.activations.timers().bytes(), Activations::kTimerBytesMax);
+  status.counters["operations_remembered"] = entities_.operations.size();
+}
+
 DataStatus DataPlane::status() {
   DataStatus status;
-  status.shards_owned = dispatch_.owned();
-  status.entities = hosts_.entities();
+  status.shards_owned = shards_.owned();
   status.sessions = front_.size();
-  status.pending_asks = dispatch_.pending();
-  status.unsettled = dispatch_.unsettled();
+  status.pending_asks = asks_.slots().size();
+  status.unsettled = shards_.unsettled();
   for (std::size_t i = 0; i < kCountNames.size(); ++i) {
     status.counters[std::string(kCountNames[i])] = context_.counts[i];
   }
-  dispatch_.add_counters(status.counters);
+  shards_.add_counters(status.counters);
   const DataConfig& config = context_.config;
-  status.counters["held_messages"] = dispatch_.held();
+  status.counters["held_messages"] = held_.size();
   status.counters["held_messages_limit"] = config.buffered_messages;
-  status.counters["local_waiting"] = hosts_.ready();
-  status.counters["local_waiting_limit"] = config.buffered_messages;
-  status.counters["local_waiting_bytes"] = context_.local_bytes;
-  status.counters["local_waiting_bytes_limit"] = config.buffered_bytes;
-  status.counters["strict_waiting"] = hosts_.halted();
-  status.counters["strict_waiting_limit"] = config.buffered_messages;
-  status.counters["worker_waiting_bytes"] = workers_.waiting_bytes();
-  status.counters["worker_waiting_bytes_limit"] = config.buffered_bytes;
-  status.counters["parked_bytes"] = dispatch_.parked_bytes();
+  add_entity_counters(status);
+  status.counters["parked_bytes"] = context_.parked_bytes;
   status.counters["parked_bytes_limit"] = config.buffered_bytes;
-  status.counters["held_bytes"] = dispatch_.held_bytes();
+  status.counters["held_bytes"] = held_.bytes();
   status.counters["held_bytes_limit"] = config.buffered_bytes;
-  status.counters["pending_asks"] = dispatch_.pending();
+  status.counters["pending_asks"] = asks_.slots().size();
   status.counters["pending_asks_limit"] = config.pending_asks;
   status.counters["link_waiting"] = links_.waiting();
   const std::uint64_t on_links = std::uint64_t{config.peer_credit} * links_.size();
@@ -215,7 +288,7 @@ DataStatus DataPlane::status() {
   status.counters["link_waiting_accepted"] = links_.waiting_accepted();
   status.counters["link_waiting_accepted_limit"] = Links::kAcceptedShare * on_links;
   status.counters["link_waiting_streams"] = links_.waiting_streams();
-  status.counters["early_replies"] = dispatch_.early_replies();
+  status.counters["early_replies"] = asks_.early_replies();
   status.counters["early_replies_limit"] = EarlyReplies::kNumberMax;
   status.counters["link_stream_bytes"] = links_.stream_bytes();
   status.counters["link_stream_bytes_limit"] = config.buffered_bytes * links_.size();

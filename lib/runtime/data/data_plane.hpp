@@ -12,13 +12,10 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/data/context.hpp"
-#include "runtime/data/dispatch.hpp"
+#include "runtime/backends/local_backend.hpp"
 #include "runtime/data/front_door.hpp"
-#include "runtime/data/hosts.hpp"
-#include "runtime/data/links.hpp"
 #include "runtime/data/peer_door.hpp"
-#include "runtime/data/workers.hpp"
+#include "runtime/entity/inspection.hpp"
 
 namespace shardbus::runtime {
 
@@ -36,6 +33,9 @@ class DataPlane {
  public:
   DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
             std::weak_ptr<NodeMessenger> messenger, Executor* executor);
+  ~DataPlane() { end_entities(); }
+  DataPlane(const DataPlane&) = delete;
+  DataPlane& operator=(const DataPlane&) = delete;
 
   void begin(Time now) {
     context_.now = now;
@@ -44,7 +44,10 @@ class DataPlane {
   }
   // Before each frame of a pass, and before what has waited is run: the process may have stood
   // still since the pass began.
-  void look(Time now) { context_.held = context_.held || !context_.listener->awake(now); }
+  void look(Time now) {
+    context_.now = now;
+    context_.held = context_.held || !context_.listener->awake(now);
+  }
   // Nothing may be handled in this pass, and so nothing should be read; what the process itself
   // sends, and what the control loop says, is noted down.
   [[nodiscard]] bool held() const { return context_.held; }
@@ -59,15 +62,19 @@ class DataPlane {
   // is counted and logged. False: one was full.
   bool take_tell(const Outgoing& message);
   // Whether one is.
-  [[nodiscard]] bool full() const { return links_.full() || dispatch_.full() || hosts_.full(); }
+  [[nodiscard]] bool full() const {
+    return links_.full() || held_.full() || entities_.table.full();
+  }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
-  void answer(const ReplyAddress& to, const ReplyView& reply);
+  void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
   // Of an entity of a strict type: see NodeMessenger.
-  void answer_by_right(const ReplyAddress& to, const ReplyView& reply);
-  Errc host(EntityType type) { return hosts_.host(std::move(type)); }
+  void answer_by_right(const ReplyAddress& to, const ReplyView& reply) {
+    entities_.replies.hold(to, reply);
+  }
+  Errc host(EntityType type);
   // Why `host` says config_mismatch.
   [[nodiscard]] std::string differs(const HostedType& type, const std::string& who) const {
-    return hosts_.differs(type, who);
+    return catalog_.differs(type, who);
   }
   // Ends every pending ask, in `code` what was not sent, all else in unknown_outcome; refuses all
   // later calls with `stopped`.
@@ -81,39 +88,55 @@ class DataPlane {
   // Whether nobody relies on this node as a way any more, and what was sent from here is on its
   // own.
   [[nodiscard]] bool parted() const {
-    return peers_.parted() && front_.parted() && dispatch_.held() == 0;
+    return peers_.parted() && front_.parted() && held_.size() == 0 &&
+           !entities_.moves.any_draining();
   }
   // Destroys the entities; the last thing before the plane itself goes.
-  void end_entities() { hosts_.end_entities(); }
+  void end_entities();
   // Not const: it asks entities for their state.
-  [[nodiscard]] std::vector<ShardLoad> loads(const std::string& type) { return hosts_.loads(type); }
+  [[nodiscard]] std::vector<ShardLoad> loads(const std::string& type);
+  [[nodiscard]] std::vector<TypeStats> type_stats() { return stats_by_type(entities_.table); }
+  [[nodiscard]] std::vector<std::string> entity_ids(std::string_view type,
+                                                    std::optional<std::string_view> after,
+                                                    std::size_t limit) {
+    return active_ids(entities_.table, type, after, limit);
+  }
+  // Until then, activations and deactivations are logged at debug level.
+  void trace_entities_until(Time until) { entities_.activations.trace_until(until); }
 
   // --- the control loop ---
   void set_cluster_id(std::uint64_t id) { context_.cluster_id = id; }
   // Until when handlers of strict types may start.
   void set_strict_until(Time until);
-  void set_known_types(std::vector<HostedType> types) { hosts_.set_known_types(std::move(types)); }
+  void set_known_types(std::vector<HostedType> types);
+  void on_table(const AllocationTable& table);
+  void on_region_command(NodeKey from, const ControlMessage& command) {
+    regions_.on_region_command(from, command);
+  }
   // This node leaves the cluster: workers that are not here yet go elsewhere.
   void begin_leave() {
     front_.refuse_workers();
-    workers_.begin_leave();
+    entities_.watchdog.begin_leave();
   }
   // No other node hosts these types: their workers go elsewhere too, and the states stay here until
   // the shards follow them.
-  void send_workers_away(const std::vector<std::string>& types) { workers_.send_away(types); }
+  void send_workers_away(const std::vector<std::string>& types);
   // The last words of a node that has left, or could not in time.
-  void give_up_states() { workers_.give_up_states(); }
+  void give_up_states() {
+    left_ = true;
+    entities_.moves.give_up_states();
+  }
   // To a member, or who may become one.
   void connect(const NodeInfo& node) {
-    dispatch_.on_counted_in(node.key);
+    links_.gone().remove(node.key);
     links_.open(node, kNever);
   }
   // For a few envelopes only: the link goes again by itself, unless `connect` claims it.
   void reach(const NodeInfo& node) { links_.reach(node); }
   // Ends a `connect`: of a node that may come again; of one that left in good order; of a dead one.
   void let_go(NodeKey node) { links_.let_go(node); }
-  void part_from(NodeKey node) { dispatch_.on_departing(node); }
-  void bury(NodeKey node) { dispatch_.on_gone(node, "the owner's node died"); }
+  void part_from(NodeKey node) { topology_.on_departing(node); }
+  void bury(NodeKey node) { topology_.on_gone(node, "the owner's node died"); }
 
   [[nodiscard]] const DataConfig& config() const { return context_.config; }
   [[nodiscard]] milliseconds uptime() const {
@@ -122,35 +145,52 @@ class DataPlane {
   [[nodiscard]] FrontDoor& front() { return front_; }
   [[nodiscard]] PeerDoor& peers() { return peers_; }
   [[nodiscard]] Links& links() { return links_; }
-  [[nodiscard]] Dispatch& dispatch() { return dispatch_; }
-  [[nodiscard]] const Dispatch& dispatch() const { return dispatch_; }
+  [[nodiscard]] Sessions& sessions() { return sessions_; }
+  [[nodiscard]] AskTable& asks() { return asks_; }
+  [[nodiscard]] ShardTable& shards() { return shards_; }
+  [[nodiscard]] const ShardTable& shards() const { return shards_; }
+  [[nodiscard]] Router& router() { return router_; }
+  [[nodiscard]] Topology& topology() { return topology_; }
   [[nodiscard]] DataStatus status();
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 
  private:
-  struct Answer {
-    ReplyAddress to;
-    Errc error = Errc::ok;
-    std::string text;
-    std::string payload;
-  };
+  [[nodiscard]] RoutingParts routing() {
+    return {links_, sessions_, asks_, shards_, held_, regions_};
+  }
+  [[nodiscard]] bool has_work() {
+    return asks_.has_deferred() || !entities_.table.ready().empty() ||
+           !entities_.cycles.outbox().empty();
+  }
   void run(std::size_t& budget);
-  bool release_answers();
+  void tick();
+  void dismiss_workers(const TypeInfo& type, const std::string& why);
+  void add_entity_counters(DataStatus& status);
   void refuse_late(ReplyCallback& done);
 
+  // Each part uses only those above it.
   DataContext context_;
+  Catalog catalog_;
   Links links_;
+  Sessions sessions_;
+  AskTable asks_;
+  EntityRuntime entities_;
+  LocalBackend local_;
+  RemoteBackend remote_;
+  ShardTable shards_;
+  HeldQueues held_;
+  Regions regions_;
+  Router router_;
+  Topology topology_;
   FrontDoor front_;
   PeerDoor peers_;
-  Dispatch dispatch_;
-  Workers workers_;
-  Hosts hosts_;
+  bool has_singletons_ = false;
+  bool left_ = false;
+  bool ended_ = false;
   Time next_tick_{};
   bool more_ = false;  // the budget of the pass ended before the work
   Time born_{};
   bool abandoned_ = false;
-  std::vector<Answer> by_right_;  // of this pass
-  std::size_t by_right_bytes_ = 0;
 };
 
 }  // namespace shardbus::runtime

@@ -3,9 +3,6 @@
 #include <algorithm>
 
 #include "base/raised.hpp"
-#include "runtime/data/hosts.hpp"
-#include "runtime/data/links.hpp"
-#include "runtime/data/workers.hpp"
 #include "shardbus/version.hpp"
 
 namespace shardbus::runtime {
@@ -16,9 +13,7 @@ constexpr std::size_t kUnsentBytesMax = std::size_t{8} << 20;
 constexpr std::uint32_t kStrikesMax = 1000;
 constexpr std::uint32_t kRetryMs = 1000;
 constexpr std::uint32_t kBadFramesMax = 16;
-constexpr Duration kTableDelay = std::chrono::milliseconds(10);
-// While changes go on, as in a drain: a client that reads nothing but tables answers nobody.
-constexpr Duration kTableEvery = std::chrono::milliseconds(100);
+constexpr Duration kQuiet = milliseconds(100);  // for what was sent before our goodbye arrived
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
 constexpr Duration kSessionSweep = milliseconds(100);
@@ -26,22 +21,13 @@ constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 
 bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
-         kind == wire::Kind::offer;
+         kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect;
 }
 
 }  // namespace
 
-FrontSession* FrontDoor::find(std::uint64_t number) {
-  if (last_ != nullptr && last_->number == number) return last_;
-  const auto found = by_number_.find(number);
-  if (found == by_number_.end()) return nullptr;
-  last_ = found->second;
-  return last_;
-}
-
 void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_view frame) {
-  const auto found = sessions_.find(connection);
-  FrontSession* session = found == sessions_.end() ? nullptr : found->second.get();
+  FrontSession* session = sessions_.on_connection(connection);
   if (session != nullptr) session->heard = context_.now;
   wire::Envelope envelope;
   std::uint32_t count = 0;
@@ -50,7 +36,7 @@ void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_v
     if (outcome == Errc::ok && ++count <= wire::kBatchMax) {
       on_envelope(connection, delimited, session, envelope);
       // A frame may close its own session (goodbye, too many strikes).
-      if (session == nullptr && count > 0 && !sessions_.contains(connection)) {
+      if (session == nullptr && count > 0 && sessions_.on_connection(connection) == nullptr) {
         if (envelope.kind != wire::Kind::who) return;
       }
       continue;
@@ -100,8 +86,7 @@ void FrontDoor::on_bad_frame(std::uint32_t connection, std::size_t frames) {
   if (times < kBadFramesMax) return;
   offenders_.erase(connection);
   context_.count(Count::kicked);
-  const auto found = sessions_.find(connection);
-  if (found != sessions_.end()) return close(*found->second, true);
+  if (FrontSession* session = sessions_.on_connection(connection)) return close(*session, true);
   context_.wire->kick_front(connection);
 }
 
@@ -133,7 +118,7 @@ void FrontDoor::on_stranger(std::uint32_t connection, bool delimited, FrontSessi
                                     {}});
     return send_now(connection, delimited, frame);
   }
-  session = &open(connection, delimited);
+  session = &sessions_.open(connection, delimited);
   session->implicit = true;
   session->credit = core::CreditGrant(UINT64_MAX / 4, UINT64_MAX / 4);
   on_session_envelope(session, envelope);
@@ -152,43 +137,43 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::error: {
       const wire::Reply& reply = envelope.reply;
       (void)session->credit.receive(envelope.raw.size());
-      (void)begin(*session);  // for its credit
+      (void)sessions_.begin(*session);  // for its credit
       if (!reply.correlation.is_port()) return context_.count(Count::late_answers);
       // From a worker, too_large is about the reply of a handler that has run.
       const Errc code =
           Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
-      return context_.dispatch->answer(reply.correlation.node, reply.correlation.slot,
-                                       {code, reply.text, reply.payload});
+      return asks_.answer(reply.correlation.node, reply.correlation.slot,
+                          {code, reply.text, reply.payload});
     }
     case wire::Kind::ping: {
-      (void)begin(*session);
+      (void)sessions_.begin(*session);
       wire::encode_empty(session->batch, wire::Kind::pong);
-      return commit(*session);
+      return sessions_.commit(*session);
     }
     case wire::Kind::credit: {
       wire::Credit credit;
       if (wire::decode(envelope, credit) != Errc::ok) break;
       session->grant.grant(credit.envelopes, credit.bytes);
-      return context_.workers->on_credit(session->number);
+      return remote_.on_credit();
     }
     case wire::Kind::fence: {
       wire::Fence fence;
       if (wire::decode(envelope, fence) != Errc::ok || session->sender == 0) break;
       fence.sender = session->sender;
       fence.reply = {};
-      return context_.dispatch->on_client_fence(fence);
+      return router_.on_client_fence(fence);
     }
-    case wire::Kind::released: {
-      wire::Released released;
-      if (wire::decode(envelope, released) != Errc::ok) break;
-      return context_.workers->on_released(session->number, std::move(released));
-    }
+    case wire::Kind::released:
+    case wire::Kind::completed:
+    case wire::Kind::effect:
+      if (remote_.on_envelope(session->number, envelope)) return;
+      break;
     case wire::Kind::offer: {
       std::vector<HostedType> types;
       if (wire::decode_offer(envelope, types) != Errc::ok) break;
       const bool goes = types.empty() || refuses_workers_;
-      if (goes) return context_.workers->give_back(session->number);
-      return context_.workers->add(session->number, session->label, types);
+      if (goes) return remote_.workers().retire(*remote_.workers().find(session->number));
+      return offer(*session, types);
     }
     case wire::Kind::goodbye:
       close(*session, false);
@@ -230,7 +215,8 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
     return true;
   }
   // What was refused is done with: without new credit the session could never go on.
-  (void)begin(*session);  // renewed at the end of the pass, or a flood would never be over it
+  (void)sessions_.begin(
+      *session);  // renewed at the end of the pass, or a flood would never be over it
   return true;
 }
 
@@ -238,11 +224,19 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
   wire::Message& message = envelope.message;
   if (leaving_) last_message_ = context_.now;
   if (over_credit(session, envelope)) return;
-  (void)begin(*session);  // for its credit
+  (void)sessions_.begin(*session);  // for its credit
   const bool ask = message.kind == wire::Kind::ask;
   if (message.correlation.is_port() || (ask && message.correlation.none())) {
     return send_error(*session, message.correlation, Errc::malformed,
                       "a client's correlation is an integer, a string or bytes");
+  }
+  message.flags &= ~wire::kFlagFromEntity;
+  if (session->role == wire::Role::worker) {
+    message.flags |= wire::kFlagFromEntity;
+    if (remote_.is_fenced(message)) {
+      if (!ask) return asks_.refuse(kNoNode, 0, Errc::not_ready, kMovedFromWorker);
+      return send_error(*session, message.correlation, Errc::not_ready, kMovedFromWorker);
+    }
   }
   dispatch(*session, message);
 }
@@ -250,85 +244,71 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
 void FrontDoor::dispatch(FrontSession& session, wire::Message& message) {
   const bool direct = session.wants_table && message.generation.known();
   if (message.kind == wire::Kind::tell) {
+    context_.congestion.reset();
     dispatch_tell(session, message, direct ? &moved_ : nullptr);
+    // Not a worker: its replies need the same credit, and may be what empties that mailbox.
+    if (!context_.congestion.expired() && session.role != wire::Role::worker) {
+      session.congestion = context_.congestion;
+    }
   } else {
     dispatch_ask(session, message, direct ? &moved_ : nullptr);
   }
   if (!moved_.entry.generation.known()) return;
   wire::Moved moved = std::exchange(moved_, {});
-  if (const NodeInfo* info = context_.links->info(moved.entry.owner)) moved.front = info->front;
+  if (const NodeInfo* info = links_.info(moved.entry.owner)) moved.front = info->front;
   if (moved.front.empty()) return;
-  (void)begin(session);
+  (void)sessions_.begin(session);
   wire::encode(session.batch, moved);
-  commit(session);
+  sessions_.commit(session);
 }
 
 // `moved`: null unless the client routes by the table; filled where it is wrong about the owner.
 void FrontDoor::dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved) {
   message.correlation = {};
-  if (moved != nullptr && context_.dispatch->submit_direct(session.sender, message, kNever, {},
-                                                           moved) == Dispatch::Direct::taken) {
+  if (moved != nullptr &&
+      router_.submit_direct(session.sender, message, kNever, {}, moved) == Router::Direct::taken) {
     return;
   }
   const std::uint64_t client = session.wants_table ? session.sender : 0;
   context_.slow_way = kNoNode;
-  Errc outcome = context_.dispatch->submit_tell(message, client);
+  Errc outcome = router_.submit_tell(message, client);
   if (context_.slow_way != kNoNode) {
     session.slow_way = context_.slow_way;
     if (outcome == Errc::overloaded) {  // it came on credit, which is held back from now on
       const Raised accepted(context_.accepted);
-      outcome = context_.dispatch->submit_tell(message, client);
+      outcome = router_.submit_tell(message, client);
     }
   }
-  if (outcome != Errc::ok) context_.dispatch->refuse(kNoNode, 0, outcome, message.type);
+  if (outcome != Errc::ok) asks_.refuse(kNoNode, 0, outcome, message.type);
 }
 
 void FrontDoor::dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved) {
   const milliseconds left =
       message.time_left_ms == 0 ? kDefaultAskTimeout : milliseconds(message.time_left_ms);
   const Time deadline = context_.now + std::min(left, kLongestAsk);
+  message.time_left_ms =
+      static_cast<std::uint32_t>(left.count());  // the default too, for the owner
   const ClientAsk ask{session.number, message.correlation.opaque};
   ++session.in_flight;
-  if (moved != nullptr && context_.dispatch->submit_direct(session.sender, message, deadline, ask,
-                                                           moved) == Dispatch::Direct::taken) {
+  if (moved != nullptr && router_.submit_direct(session.sender, message, deadline, ask, moved) ==
+                              Router::Direct::taken) {
     return;
   }
   const std::uint64_t client = session.wants_table ? session.sender : 0;
-  context_.dispatch->submit_ask(message, deadline, ask, client);
+  router_.submit_ask(message, deadline, ask, client);
 }
 
 // --- sessions ---
-
-FrontSession& FrontDoor::open(std::uint32_t connection, bool delimited) {
-  auto& slot = sessions_[connection];
-  slot = std::make_unique<FrontSession>();
-  slot->connection = connection;
-  slot->delimited = delimited;
-  slot->number = context_.random_number();
-  slot->heard = context_.now;
-  by_number_[slot->number] = slot.get();
-  return *slot;
-}
 
 void FrontDoor::close(FrontSession& session, bool kick) {
   const std::uint64_t number = session.number;
   const std::uint64_t sender = session.sender;
   const std::uint32_t connection = session.connection;
   const bool worker = session.role == wire::Role::worker;
-  std::vector<std::string> unsent;
-  for (FrontSession::Unsent& one : session.unsent) unsent.push_back(std::move(one.frame));
-  unsent.push_back(std::move(session.batch));
-  for (const std::string& frame : unsent) context_.dispatch->note_lost_tells(frame);
+  std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);
-  last_ = nullptr;
-  std::erase(dirty_, number);
-  const auto named = by_sender_.find(sender);
-  const bool last = named == by_sender_.end() || named->second == &session;
-  if (last) by_sender_.erase(sender);
-  by_number_.erase(number);
-  sessions_.erase(connection);
-  if (worker) context_.workers->remove(number, std::move(unsent));
-  if (last) context_.dispatch->forget_sender(sender);
+  if (worker) remote_.on_worker_gone(number, std::move(unsent));
+  if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
 
 // Code 0: nothing stands against it. A time of 0 to retry after: the settings have to change.
@@ -346,7 +326,7 @@ wire::Reject FrontDoor::objection(const wire::Hello& hello, const FrontSession* 
                                               "\", HELLO says \"" + hello.cluster + "\"");
   }
   // A sender is known by its number; a client with a node's would speak in that node's name.
-  if (hello.sender == context_.self().value || context_.links->knows(NodeKey{hello.sender})) {
+  if (hello.sender == context_.self().value || links_.knows(NodeKey{hello.sender})) {
     return reject(Errc::invalid_argument, "this sender number is a node's; pick another one");
   }
   if (hello.role == wire::Role::node) {
@@ -359,8 +339,12 @@ wire::Reject FrontDoor::objection(const wire::Hello& hello, const FrontSession* 
     return reject(Errc::busy, "sessions are at their limit", kRetryMs);
   }
   if (hello.role != wire::Role::worker) return {};
-  std::string mismatch = context_.hosts->mismatch(hello.types);
-  return mismatch.empty() ? wire::Reject{} : reject(Errc::config_mismatch, std::move(mismatch));
+  for (const HostedType& offered : hello.types) {
+    std::string why =
+        remote_.workers().objection(offered, hello.lifecycle ? &hello.behaviours : nullptr);
+    if (!why.empty()) return reject(Errc::config_mismatch, std::move(why));
+  }
+  return {};
 }
 
 void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,
@@ -383,26 +367,28 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
     return welcome(*session);  // a repeated HELLO
   }
   if (session != nullptr) close(*session, false);  // another one begins
-  session = &open(connection, delimited);
+  session = &sessions_.open(connection, delimited);
   session->role = hello.role;
-  session->sender = hello.sender;
+  session->lifecycle = hello.lifecycle;
+  sessions_.set_sender(*session, hello.sender);
   session->label =
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
   session->wants_table = hello.wants_table;
   session->max_batch = std::clamp<std::uint32_t>(hello.max_batch, 1, wire::kBatchMax);
   session->credit = core::CreditGrant(context_.config.client_credit, kCreditBytes);
   session->grant.grant(hello.credit.envelopes, hello.credit.bytes);
-  if (session->sender != 0) by_sender_[session->sender] = session;
   welcome(*session);
   if (session->role == wire::Role::worker) {
     next_sweep_ = context_.now;  // it may be the successor of one that died without a word
-    context_.workers->add(session->number, session->label, hello.types);
+    remote_.workers().add(*session, std::move(hello.behaviours));
+    offer(*session, hello.types);
   }
 }
 
 void FrontDoor::welcome(FrontSession& session) {
   wire::Welcome answer;
   answer.session = session.number;
+  answer.lifecycle = session.lifecycle;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;
@@ -415,9 +401,9 @@ void FrontDoor::welcome(FrontSession& session) {
     answer.worker_lease_ms = static_cast<std::uint32_t>(
         std::chrono::duration_cast<milliseconds>(context_.config.worker_lease).count());
   }
-  (void)begin(session);
+  (void)sessions_.begin(session);
   wire::encode(session.batch, answer);
-  commit(session);
+  sessions_.commit(session);
   if (session.wants_table) send_table(session);
 }
 
@@ -430,8 +416,8 @@ void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
 
 void FrontDoor::send_table(FrontSession& session) {
   wire::ClientTable table;
-  table.table = context_.dispatch->table();
-  table.nodes = context_.links->nodes();
+  table.table = shards_.table();
+  table.nodes = links_.nodes();
   table.nodes.push_back(context_.config.self);
   std::string envelope;
   wire::encode(envelope, table);
@@ -442,19 +428,12 @@ void FrontDoor::send_table(FrontSession& session) {
     envelope.clear();
     wire::encode(envelope, table);
   }
-  send_raw(session.number, envelope);
-}
-
-void FrontDoor::on_table() {
-  if (table_due_ != kNever) return;
-  table_due_ = std::max(context_.now + kTableDelay, tables_sent_ + kTableEvery);
+  sessions_.send_raw(session.number, envelope);
 }
 
 void FrontDoor::tick() {
-  if (table_due_ <= context_.now) {
-    table_due_ = kNever;
-    tables_sent_ = context_.now;
-    for (auto& [number, session] : by_number_) {
+  if (sessions_.take_table_due()) {
+    for (auto& [number, session] : sessions_.all()) {
       if (session->wants_table && !leaving_) send_table(*session);
     }
   }
@@ -466,7 +445,7 @@ void FrontDoor::tick() {
   next_sweep_ = context_.now + std::min<Duration>(kSessionSweep, context_.config.ping_interval / 4);
   const bool scarce = sessions_.size() > context_.config.sessions / 2;
   std::vector<FrontSession*> gone;
-  for (auto& [number, session] : by_number_) {
+  for (auto& [number, session] : sessions_.all()) {
     const Duration patience = session->implicit ? kImplicitIdle : 4 * context_.config.ping_interval;
     const bool silent = context_.now - session->heard > patience && session->in_flight == 0;
     if (!session->dirty && context_.now - session->heard > kSessionSweep) {
@@ -490,7 +469,77 @@ void FrontDoor::tick() {
 
 Time FrontDoor::next_deadline() const {
   const Time kick = kicks_.empty() ? kNever : kicks_.front().first;
-  return std::min({table_due_, kick, retry_, by_number_.empty() ? kNever : next_sweep_});
+  return std::min(
+      {sessions_.next_deadline(), kick, sessions_.all().empty() ? kNever : next_sweep_});
+}
+
+void FrontDoor::send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
+                           std::string_view text) {
+  context_.count(Count::errors_answered);
+  (void)sessions_.begin(session);
+  wire::encode(session.batch, wire::Reply{correlation, static_cast<std::uint16_t>(code), text, {}});
+  sessions_.commit(session);
+}
+
+void FrontDoor::send_now(std::uint32_t connection, bool delimited, const std::string& frame) {
+  (void)context_.wire->send_front(connection, delimited, frame);
+}
+
+void FrontDoor::say_goodbye() {
+  leaving_ = true;
+  last_message_ = context_.now;
+  for (auto& [number, session] : sessions_.all()) {
+    if (session->implicit) continue;
+    (void)sessions_.begin(*session);
+    wire::encode_empty(session->batch, wire::Kind::goodbye);
+    sessions_.commit(*session);
+  }
+}
+
+void FrontDoor::end_sessions(std::string_view why) {
+  sessions_.flush();
+  std::string frame;
+  wire::encode_no_session(frame, static_cast<std::uint16_t>(Errc::no_session), why);
+  for (const auto& [number, session] : sessions_.all()) {
+    if (!session->implicit) send_now(session->connection, session->delimited, frame);
+  }
+}
+
+void FrontDoor::dismiss(std::uint64_t number, std::string_view why) {
+  const auto found = sessions_.all().find(number);
+  if (found == sessions_.all().end()) return;
+  FrontSession& session = *found->second;
+  std::string frame;
+  wire::encode_no_session(frame, static_cast<std::uint16_t>(Errc::no_session), why);
+  send_now(session.connection, session.delimited, frame);
+  close(session, false);
+}
+
+bool FrontDoor::parted() const {
+  if (sessions_.size() == 0) return true;
+  if (context_.now - last_message_ < kQuiet) return false;
+  return std::all_of(sessions_.all().begin(), sessions_.all().end(), [this](const auto& entry) {
+    const FrontSession& session = *entry.second;
+    const bool idle = session.in_flight == 0 && session.unsent.empty();
+    return idle || context_.wire->front_is_gone(session.connection);
+  });
+}
+
+void FrontDoor::offer(const FrontSession& session, const std::vector<HostedType>& types) {
+  WorkerDirectory& workers = remote_.workers();
+  Worker& worker = *workers.find(session.number);
+  for (const HostedType& offered : types) {
+    std::string why = workers.objection(offered, worker.lifecycle ? &worker.behaviours : nullptr);
+    if (why.empty()) {
+      workers.host(worker, *router_.add_type(offered.name, offered.shard_count)->info, offered);
+      continue;
+    }
+    std::string envelope;
+    wire::encode(envelope, wire::Reject{static_cast<std::uint16_t>(Errc::config_mismatch),
+                                        std::move(why), 0});
+    sessions_.send_raw(session.number, envelope);
+  }
+  catalog_.announce();
 }
 
 }  // namespace shardbus::runtime

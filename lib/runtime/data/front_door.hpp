@@ -1,4 +1,4 @@
-// Sessions of clients and workers, over the FRONT ROUTER.
+// Receives from clients and workers, over the FRONT ROUTER.
 //
 // A client greets and gets credit; one that sends a bare envelope without greeting gets a small
 // implicit session (PROTOCOL.md "Sessions"). What a client is owed but does not read is bounded;
@@ -7,75 +7,34 @@
 
 #include <cstdint>
 #include <deque>
-#include <list>
-#include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
-#include "core/delivery/credit.hpp"
-#include "runtime/data/context.hpp"
-#include "runtime/data/dispatch.hpp"
+#include "runtime/backends/remote_backend.hpp"
+#include "runtime/routing/router.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
 
-struct FrontSession {
-  std::uint32_t connection = 0;
-  std::uint64_t number = 0;
-  wire::Role role = wire::Role::client;
-  std::uint64_t sender = 0;  // client's own number; 0 for implicit sessions
-  std::string label;
-  bool implicit = false;
-  bool delimited = false;  // speaks with an empty frame first (REQ)
-  bool wants_table = false;
-  std::uint32_t max_batch = 1;
-  core::CreditGrant credit{0, 0};
-  core::CreditUse grant;  // what a worker granted us
-  std::uint32_t in_flight = 0;
-  std::uint32_t strikes = 0;  // envelopes over credit
-  std::string batch;
-  std::uint32_t batch_count = 0;
-  std::size_t last_begin = 0;  // where the newest envelope of the batch begins
-  bool dirty = false;
-  std::size_t batch_states = 0;  // bytes of entity states in the batch
-  struct Unsent {
-    std::string frame;
-    std::size_t states = 0;  // bytes of entity states in it
-  };
-  std::list<Unsent> unsent;      // what the socket did not take
-  std::size_t unsent_bytes = 0;  // without states: their shards bound those
-  Time heard{};
-  Time renewed{};    // its credit
-  NodeKey slow_way;  // where its tells wait; asks keep their share of the credit by themselves
-};
-
 class FrontDoor {
  public:
-  explicit FrontDoor(DataContext& context) : context_(context) {}
+  FrontDoor(DataContext& context, Catalog& catalog, const RoutingParts& parts, Router& router,
+            RemoteBackend& remote)
+      : context_(context),
+        catalog_(catalog),
+        links_(parts.links),
+        sessions_(parts.sessions),
+        asks_(parts.asks),
+        shards_(parts.shards),
+        router_(router),
+        remote_(remote) {}
 
   // --- events of the transport ---
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame);
   // A message of a shape that the protocol does not know: `frames` says how many frames it had.
   void on_bad_frame(std::uint32_t connection, std::size_t frames);
-  // Whether this pass leaves messages in the socket.
-  void set_backlog(bool backlog) { backlog_ = backlog; }
-
-  // --- from the rest of the data plane ---
-  void answer(std::uint64_t session, std::string_view opaque, const ReplyView& reply);
-  void on_fence_ok(const wire::FenceOk& answer);
-  void on_table();
-  // To a worker. False: no such session, or no credit now.
-  bool send_to_worker(std::uint64_t session, const wire::Message& message);
-  void send_raw(std::uint64_t session, std::string_view envelope);
-  // A RESTORE: bounded by what its shard had, so nobody loses the session for its size. What the
-  // socket has not taken when the session ends comes back by Workers::remove.
-  void send_state(std::uint64_t session, std::string_view envelope);
-  // Takes back those of a shard that have not gone out.
-  std::vector<core::SavedEntity> take_back_states(std::uint64_t session, const Type& type,
-                                                  ShardId shard);
 
   // No worker is taken any more.
   void refuse_workers() { refuses_workers_ = true; }
@@ -88,13 +47,11 @@ class FrontDoor {
   // Nothing is open for them any more, and for a moment nothing new has come.
   [[nodiscard]] bool parted() const;
 
-  void flush();
   void tick();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
 
  private:
-  FrontSession* find(std::uint64_t number);
   void on_envelope(std::uint32_t connection, bool delimited, FrontSession*& session,
                    wire::Envelope& envelope);
   void on_session_envelope(FrontSession*& session, wire::Envelope& envelope);
@@ -110,35 +67,29 @@ class FrontDoor {
   void dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved);
   void dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
-  bool renew_credit(FrontSession& session);
-  FrontSession& open(std::uint32_t connection, bool delimited);
   void close(FrontSession& session, bool kick);
+  void offer(const FrontSession& session, const std::vector<HostedType>& types);
   void welcome(FrontSession& session);
   void send_here(std::uint32_t connection, bool delimited);
   void send_table(FrontSession& session);
   void send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
                   std::string_view text);
   void send_now(std::uint32_t connection, bool delimited, const std::string& frame);
-  std::size_t begin(FrontSession& session);
-  void commit(FrontSession& session);
-  void flush_session(FrontSession& session);
 
   DataContext& context_;
-  std::unordered_map<std::uint32_t, std::unique_ptr<FrontSession>> sessions_;  // by connection
-  std::map<std::uint64_t, FrontSession*> by_number_;
-  std::map<std::uint64_t, FrontSession*> by_sender_;
-  FrontSession* last_ = nullptr;
-  std::vector<std::uint64_t> dirty_;
+  Catalog& catalog_;
+  Links& links_;
+  Sessions& sessions_;
+  AskTable& asks_;
+  ShardTable& shards_;
+  Router& router_;
+  RemoteBackend& remote_;
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
   wire::Moved moved_;  // what to tell the sender of the message that is being dispatched
-  bool backlog_ = false;
   bool leaving_ = false;
   bool refuses_workers_ = false;
   Time last_message_{};  // while leaving
-  Time retry_ = kNever;
-  Time table_due_ = kNever;
-  Time tables_sent_{};
   Time next_sweep_{};
 };
 

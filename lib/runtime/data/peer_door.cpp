@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/data/dispatch.hpp"
-#include "runtime/data/links.hpp"
 #include "shardbus/version.hpp"
 
 namespace shardbus::runtime {
@@ -40,7 +38,7 @@ void PeerDoor::on_frame(std::uint32_t connection, std::string_view frame) {
     context_.rare.hit(Mark::session_gap);
     close(from);
     no_session(connection);
-    return context_.dispatch->on_peer_session_replaced(from);
+    return topology_.on_peer_session_replaced(from);
   }
   if (std::exchange(session.told, context_.now) != context_.now) {
     context_.listener->on_traffic(session.node.key);
@@ -77,12 +75,13 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
   switch (envelope.kind) {
     case wire::Kind::tell:
     case wire::Kind::ask:
-      context_.links->reach(session.node);
-      context_.dispatch->on_node_message(from, envelope.message);
+      links_.reach(session.node);
+      router_.on_node_message(from, envelope.message);
       return;
     case wire::Kind::reply:
     case wire::Kind::error:
-      context_.dispatch->on_reply(envelope.reply);
+      asks_.answer(envelope.correlation.node, envelope.correlation.slot,
+                   {Errc{envelope.reply.code}, envelope.reply.text, envelope.reply.payload});
       return;
     case wire::Kind::ping: {
       std::string frame;
@@ -95,20 +94,47 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
       wire::encode_empty(frame, wire::Kind::goodbye);
       (void)context_.wire->send_peer(connection, frame);
       session.parted = true;
-      context_.dispatch->on_goodbye(from);  // a leaver's ends the session, another one's does not
+      topology_.on_goodbye(from);  // a leaver's ends the session, another one's does not
       return;
     }
     default:
-      context_.links->reach(session.node);
-      context_.dispatch->on_node_envelope(from, envelope);
+      links_.reach(session.node);
+      on_node_envelope(from, envelope);
       return;
   }
+}
+
+void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
+  if (wire::is_stream(envelope.kind)) return regions_.on_stream_envelope(from, envelope);
+  if (wire::is_control(envelope.kind)) {
+    ControlMessage message;
+    if (wire::decode(envelope, message) != Errc::ok) {
+      context_.count(Count::malformed_frames);
+      return;
+    }
+    // Commands for our regions too: the control loop judges the right of whoever commands.
+    return context_.listener->on_control(from, std::move(message));
+  }
+  if (envelope.kind == wire::Kind::fence) {
+    wire::Fence fence;
+    if (wire::decode(envelope, fence) == Errc::ok) return regions_.on_fence(from, fence);
+  } else if (envelope.kind == wire::Kind::fence_ok || envelope.kind == wire::Kind::path_lost) {
+    wire::FenceOk answer;
+    if (wire::decode(envelope, answer) == Errc::ok) return router_.on_fence_ok(answer);
+  } else if (envelope.kind == wire::Kind::moved) {
+    wire::Moved moved;
+    if (wire::decode(envelope, moved) == Errc::ok) return router_.on_moved(moved);
+  } else {
+    context_.count(Count::unknown_kinds);
+    return;
+  }
+  context_.count(Count::malformed_frames);
 }
 
 bool PeerDoor::parted() const {
   // Sessions of strangers, and of nodes that are gone, have no end of their own.
   return std::all_of(sessions_.begin(), sessions_.end(), [this](const auto& entry) {
-    return entry.second.parted || !context_.links->stays(entry.second.node.key);
+    return entry.second.parted || !links_.stays(entry.second.node.key);
   });
 }
 
@@ -173,18 +199,18 @@ void PeerDoor::on_hello(std::uint32_t connection, const wire::Envelope& envelope
 }
 
 std::string PeerDoor::objection(const NodeInfo& node) const {
-  if (context_.dispatch->is_gone(node.key)) {
+  if (links_.gone().contains(node.key)) {
     return "this incarnation of " + node.name + " is not in the cluster any more";
   }
-  const NodeInfo* known = context_.links->info(context_.links->find_by_name(node.name));
+  const NodeInfo* known = links_.info(links_.find_by_name(node.name));
   bool newer = known != nullptr && known->incarnation > node.incarnation;
   // Only another member proves a member to be over: a stranger may have taken its name.
-  const bool member = context_.links->stays(node.key);
+  const bool member = links_.stays(node.key);
   for (const auto& [key, connection] : connections_) {
     const Session& session = sessions_.at(connection);
     // Anybody may claim an incarnation: of a stranger's it counts while it speaks.
     const bool speaks = context_.now - session.told < kStrangerCounts;
-    const bool counts = member ? context_.links->stays(key) : speaks || context_.links->knows(key);
+    const bool counts = member ? links_.stays(key) : speaks || links_.knows(key);
     if (!counts) continue;
     const NodeInfo& other = session.node;
     newer = newer || (other.name == node.name && other.incarnation > node.incarnation);
@@ -197,7 +223,7 @@ bool PeerDoor::make_room(NodeKey node) {
   if (connections_.contains(node) || connections_.size() < kSessionsMax) return true;
   const auto stranger =
       std::find_if(connections_.begin(), connections_.end(),
-                   [this](const auto& entry) { return !context_.links->knows(entry.first); });
+                   [this](const auto& entry) { return !links_.knows(entry.first); });
   if (stranger == connections_.end()) return false;
   end(stranger->second);
   connections_.erase(stranger);
@@ -217,7 +243,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
     if (older->second != connection) end(older->second);
     // Replies that the older session carried may be lost.
     context_.rare.hit(Mark::session_replaced);
-    context_.dispatch->on_peer_session_replaced(node.key);
+    topology_.on_peer_session_replaced(node.key);
   }
   connections_[node.key] = connection;
   Session& session = sessions_[connection];
@@ -231,6 +257,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
 void PeerDoor::welcome(std::uint32_t connection, const Session& session) {
   wire::Welcome answer;
   answer.session = session.number;
+  answer.lifecycle = true;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

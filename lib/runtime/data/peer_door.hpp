@@ -11,7 +11,7 @@
 #include <unordered_map>
 
 #include "core/delivery/credit.hpp"
-#include "runtime/data/context.hpp"
+#include "runtime/routing/topology.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -20,7 +20,13 @@ class PeerDoor {
  public:
   static constexpr std::size_t kSessionsMax = 1024;
 
-  explicit PeerDoor(DataContext& context) : context_(context) {}
+  PeerDoor(DataContext& context, const RoutingParts& parts, Router& router, Topology& topology)
+      : context_(context),
+        links_(parts.links),
+        asks_(parts.asks),
+        regions_(parts.regions),
+        router_(router),
+        topology_(topology) {}
 
   void on_frame(std::uint32_t connection, std::string_view frame);
   // Ends the sessions of a dead node: nothing that it still sends counts.
@@ -49,10 +55,16 @@ class PeerDoor {
   void welcome(std::uint32_t connection, const Session& session);
   void on_envelopes(std::uint32_t connection, Session& session, std::string_view frame);
   void on_envelope(std::uint32_t connection, Session& session, const wire::Envelope& envelope);
+  void on_node_envelope(NodeKey from, const wire::Envelope& envelope);
   void end(std::uint32_t connection);
   void tell_credit(std::uint32_t connection, Session& session);
 
   DataContext& context_;
+  Links& links_;
+  AskTable& asks_;
+  Regions& regions_;
+  Router& router_;
+  Topology& topology_;
   std::unordered_map<std::uint32_t, Session> sessions_;  // by connection; never iterated
   std::map<NodeKey, std::uint32_t> connections_;
   std::uint64_t endings_ = 0;  // of sessions, so that not every envelope has to look for its own

@@ -1,4 +1,4 @@
 shardbus_module(runtime_node SOURCES
-  admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp pool.cpp readiness.cpp
+  admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp blocking_pool.cpp lane.cpp readiness.cpp
   repeats.cpp seed_lookup.cpp seeds.cpp
   DEPS Threads::Threads)

@@ -204,7 +204,7 @@ void AdminAnswers::shards(const std::string& only) {
   out_.array(count);
   for (const TypeTable& type : view_.table->types) {
     if (!wanted(type)) continue;
-    const Type* local = plane_.dispatch().find_type(type.name);
+    const Type* local = plane_.shards().find_type(type.name);
     out_.map(3);
     out_.entry("type", type.name);
     out_.entry("shard_count", type.shard_count);
@@ -235,7 +235,7 @@ void AdminAnswers::load(const std::string& only) {
 }
 
 void AdminAnswers::where(const EntityName& entity) {
-  const Type* type = plane_.dispatch().find_type(entity.type);
+  const Type* type = plane_.shards().find_type(entity.type);
   const std::string_view tag = hash_tag(entity.id);
   std::array<char, 17> hash{};
   std::snprintf(hash.data(), hash.size(), "%016llx", static_cast<unsigned long long>(fnv1a64(tag)));

@@ -7,7 +7,7 @@
 
 #include "base/time.hpp"
 #include "runtime/control/control_plane.hpp"
-#include "runtime/data/ports.hpp"
+#include "runtime/shared/ports.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::runtime {

@@ -146,6 +146,7 @@ void ControlLoop::run() {
     if (!rejoin_reason_.empty()) rejoin(std::exchange(rejoin_reason_, {}));
     readiness_.update(view());
     // It may have stood still since, and that is for the next round to judge.
+    link_.pulse() = now;
     if (caught_up(now)) judged_ = now;
   }
   seeds_.close();
@@ -463,7 +464,7 @@ void ControlLoop::carry_out(const control::SendControl& output) {
 
 void ControlLoop::carry_out(const control::TellRegion& output) {
   link_.run([self = options_.control.self.key, output](DataPlane& plane) {
-    plane.dispatch().on_region_command(self, output.message);
+    plane.on_region_command(self, output.message);
   });
 }
 
@@ -490,7 +491,7 @@ void ControlLoop::carry_out(const control::DisconnectNode& output) {
 
 void ControlLoop::carry_out(const control::TableChanged& output) {
   table_ = std::make_shared<AllocationTable>(output.table);
-  link_.run([table = table_](DataPlane& plane) { plane.dispatch().on_table(*table); });
+  link_.run([table = table_](DataPlane& plane) { plane.on_table(*table); });
 }
 
 void ControlLoop::carry_out(const control::Event& output) {

@@ -19,13 +19,13 @@
 
 #include "observe/log.hpp"
 #include "runtime/control/control_plane.hpp"
-#include "runtime/data/ports.hpp"
 #include "runtime/node/incarnations.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
 #include "runtime/node/refounding.hpp"
 #include "runtime/node/repeats.hpp"
 #include "runtime/node/seeds.hpp"
+#include "runtime/shared/ports.hpp"
 #include "transport/death_probe.hpp"
 #include "transport/gossip_sockets.hpp"
 

@@ -129,7 +129,7 @@ transport::ReadOutcome Link::read(const transport::Ready& ready) {
   PeerHandler peer(*this);
   const std::size_t from_peers = peer_.drain(peer, ready, kReadBudget);
   const std::size_t from_front = front_.drain(front, ready, kReadBudget);
-  plane_->front().set_backlog(from_front == kReadBudget);
+  plane_->sessions().set_backlog(from_front == kReadBudget);
   const transport::ReadOutcome from_dealers = dealers_.drain(*this, ready, kReadBudget);
   return {from_dealers.any || from_peers + from_front > 0,
           from_dealers.more || from_peers == kReadBudget || from_front == kReadBudget};

@@ -54,6 +54,10 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   }
   // Runs `work` within a pass: now if the lock is free or held by this thread, else soon.
   void run(Work work);
+  // See Reactor.
+  void post(UniqueFunction<void()> work) { reactor_.post(std::move(work)); }
+  // See DataConfig; the control loop advances it.
+  [[nodiscard]] std::atomic<Time>& pulse() { return pulse_; }
   // Runs `work` within a pass and waits for it. Not from within a pass.
   void run_and_wait(Work work);
   // See Reactor.
@@ -95,6 +99,8 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void on_dealer_frame(std::uint64_t peer, std::string_view frame) override;
   void on_dealer_connected(std::uint64_t peer) override;
   void on_dealer_disconnected(std::uint64_t peer) override;
+
+  std::atomic<Time> pulse_{};
 
   // All of it is touched within passes only, or by stop().
   transport::Router front_;

@@ -173,6 +173,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   // Until then nobody else may have the shards of this node, should it stand still.
   config.worker_lease = options_.failure_timeout + options_.stable_after - options_.gossip_interval;
   config.clock = transport::now;
+  config.pulse = &link_->pulse();
   return std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                      pool_.get());
 }
@@ -188,12 +189,19 @@ void NodeCore::renew(const NodeInfo& self) {
     for (EntityType& type : hosted) (void)link_->plane().host(std::move(type));
     old->retire("the node lost its place in the cluster");
     link_->plane().count_on(*old);
-    // Its handlers may still run in the pool.
-    if (pool_ != nullptr) pool_->after_all([old = std::move(old)]() mutable { old.reset(); });
   });
 }
 
+// Logged too, because a program that ignores the status would only see no_such_type later.
 Status NodeCore::host(EntityType type) {
+  const std::string name = type.name.substr(0, wire::kTypeBytesMax);
+  Status hosted = try_host(std::move(type));
+  if (!hosted)
+    log_.write(LogLevel::error, "host.failed", "type=" + name + " error=" + hosted.message());
+  return hosted;
+}
+
+Status NodeCore::try_host(EntityType type) {
   Status valid = transport::validate(type);
   if (!valid) return valid;
   if (stopped_.load()) return Status(Errc::stopped);
@@ -268,8 +276,17 @@ Result<std::string> NodeCore::ask_and_wait(const Outgoing& message, milliseconds
     return Status(Errc::would_deadlock,
                   "use the callback or awaitable form inside handlers and callbacks");
   }
+  Outgoing chained = message;
+  Result<std::string> headers = std::string();
+  const HandlerEnvironment* const handler = HandlerScope::current();
+  if (handler != nullptr && handler->caller != nullptr) {
+    headers = handler->caller->prepare_ask(message.headers, timeout);
+    if (!headers) return headers;
+    chained.headers = *headers;
+  }
+  const Lane::Blocked blocked;
   return transport::wait_for_reply(
-      *link_, [&](ReplyCallback done) { ask(message, timeout, std::move(done)); });
+      *link_, [&](ReplyCallback done) { ask(chained, timeout, std::move(done)); });
 }
 
 Status NodeCore::answer(const ReplyAddress& to, const ReplyView& reply) {
@@ -302,7 +319,7 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
   }
   return readiness_.wait(timeout, members, [this] {
     std::string why;
-    link_->run_and_wait([&](DataPlane& plane) { why = plane.dispatch().unsettled(); });
+    link_->run_and_wait([&](DataPlane& plane) { why = plane.shards().unsettled(); });
     return why;
   });
 }
@@ -329,7 +346,7 @@ void NodeCore::part(Time until) {
   link_->run_and_wait([](DataPlane& plane) { plane.front().say_goodbye(); });
   const Time answers_until = transport::now() + kOwnAnswers;
   const bool heard = wait_until(until, [answers_until](DataPlane& plane) {
-    const bool asks = plane.dispatch().asks_itself() && transport::now() < answers_until;
+    const bool asks = plane.asks().asks_itself() && transport::now() < answers_until;
     return !asks && plane.parted();
   });
   stage_ = Stage::parted;
@@ -372,6 +389,7 @@ void NodeCore::halt() {
     link_->run_and_wait([](DataPlane& plane) { plane.abandon(Errc::stopped, "the node stops"); });
   }
   if (pool_ != nullptr) pool_->stop();
+  blocking_.stop();
   if (link_ != nullptr) link_->stop();
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "observe/log.hpp"
+#include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/pool.hpp"
@@ -33,6 +34,10 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
   Status answer(const ReplyAddress& to, const ReplyView& reply) override;
   Status answer_by_right(const ReplyAddress& to, const ReplyView& reply) override;
+  void run_in_pass(UniqueFunction<void()> work) override {
+    if (!stopped()) link_->post(std::move(work));
+  }
+  void run_blocking(UniqueFunction<void()> work) override { blocking_.post(std::move(work)); }
 
   Status wait_ready(milliseconds timeout, std::uint32_t members) const;
   [[nodiscard]] const NodeInfo& info() const { return info_; }
@@ -42,12 +47,14 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
   // True within a callback or handler: `stop` would wait for it.
   [[nodiscard]] static bool inside_callback() {
-    return transport::Reactor::inside_pass() || Pool::inside();
+    return transport::Reactor::inside_pass() || Lane::current() != nullptr ||
+           BlockingPool::inside();
   }
 
  private:
   using Answering = void (DataPlane::*)(const ReplyAddress& to, const ReplyView& reply);
   Status answer_with(Answering how, const ReplyAddress& to, const ReplyView& reply);
+  Status try_host(EntityType type);
   void halt();
   [[nodiscard]] bool refuses_calls() const;
   Status open();
@@ -67,6 +74,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   std::unique_ptr<Link> link_;
   std::unique_ptr<ControlLoop> control_;
   std::unique_ptr<Pool> pool_;
+  BlockingPool blocking_{options_.blocking_threads};
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
   std::mutex halting_;

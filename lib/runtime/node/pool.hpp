@@ -1,50 +1,42 @@
-// Threads for handlers that block or burn. A shard always runs on the same one, so its entities
-// need no locks and keep their order.
+// Threads for handlers that block or compute. A shard always uses the same lane.
 #pragma once
 
-#include <condition_variable>
 #include <deque>
-#include <memory>
-#include <mutex>
-#include <thread>
-#include <vector>
+#include <functional>
+#include <utility>
 
-#include "runtime/data/hosts.hpp"
+#include "runtime/backends/executor.hpp"
+#include "runtime/node/lane.hpp"
 #include "runtime/node/link.hpp"
 
 namespace shardbus::runtime {
 
+// Its queues are bounded by the mailboxes: an entity has one step in the pool at a time.
 class Pool final : public Executor {
  public:
-  // `awake`: see DataListener; no handler is begun while it says no.
-  Pool(Link& link, std::uint32_t threads, UniqueFunction<bool()> awake);
-  ~Pool() override;
-  // Bounded by the mailboxes and by one message per entity in flight.
-  void post(std::uint32_t lane, UniqueFunction<void()> work, UniqueFunction<void()> done) override;
-  // Runs `then` within a pass, once all that was posted before is done, and its `done` with it.
-  void after_all(UniqueFunction<void()> then);
-  // Finishes what runs, forgets what waits. Not from inside a handler.
-  void stop();
-  // True on a thread of any pool.
-  [[nodiscard]] static bool inside();
+  // `awake`: see DataListener; no handler starts while it says no.
+  Pool(Link& link, std::uint32_t threads, const std::function<bool()>& awake) {
+    const auto finish = [&link](UniqueFunction<void()> done) {
+      link.run([done = std::move(done)](DataPlane&) mutable { done(); });
+    };
+    while (lanes_.size() < threads) lanes_.emplace_back(awake, finish);
+  }
+
+  void post(std::uint32_t lane, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
+    lanes_[lane % lanes_.size()].post(std::move(work), std::move(done), false);
+  }
+  void post_awaited(std::uint32_t lane, UniqueFunction<void()> work,
+                    UniqueFunction<void()> done) override {
+    lanes_[lane % lanes_.size()].post(std::move(work), std::move(done), true);
+  }
+  // Finishes what runs and drops what waits. Not from inside a handler.
+  void stop() {
+    for (Lane& lane : lanes_) lane.begin_stop();
+    for (Lane& lane : lanes_) lane.stop();
+  }
 
  private:
-  struct Job {
-    UniqueFunction<void()> work;
-    UniqueFunction<void()> done;
-  };
-  struct Lane {
-    std::mutex mutex;
-    std::condition_variable signal;
-    std::deque<Job> jobs;   // guarded by mutex
-    bool stopping = false;  // guarded by mutex
-    std::thread thread;
-  };
-  void run(Lane& lane);
-
-  Link& link_;
-  UniqueFunction<bool()> awake_;
-  std::vector<std::unique_ptr<Lane>> lanes_;
+  std::deque<Lane> lanes_;
 };
 
 }  // namespace shardbus::runtime

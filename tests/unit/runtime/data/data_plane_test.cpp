@@ -83,10 +83,10 @@ TEST_F(DataPlaneTest, ACallbackDoesNotOvertakeWhatIsStillHeld) {
     (void)node.plane->tell({"log", "y", "note", "held before"});
   });
   pass(node, [&] {
-    node.plane->dispatch().on_region_command(
-        key_of(1), RehomeShard{{"log", ShardId{0}}, 1, TestNode::generation(), {}});
+    node.plane->on_region_command(key_of(1),
+                                  RehomeShard{{"log", ShardId{0}}, 1, TestNode::generation(), {}});
     TypeTable rows{"log", 1, {TableEntry{key_of(1), TestNode::generation()}}};
-    node.plane->dispatch().on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
+    node.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
   });
   pass(node, [&] { executor.run(); });
   EXPECT_EQ(refused, 1);
@@ -142,7 +142,7 @@ TEST_F(DataPlaneTest, WhatAnEntityThatWasLeftBehindAnswersDoesNotCount) {
     node.ask({"echo", "id", "silence", "x"}, 60s, running);
     node.ask({"echo", "id", "say", "x"}, 60s, waiting);
     executor.begin();
-    node.plane->dispatch().on_region_command(
+    node.plane->on_region_command(
         key_of(9),
         BeginHandoff{{"echo", shard_of("id", kShards)}, TestNode::generation(2), key_of(2)});
   });
@@ -151,8 +151,8 @@ TEST_F(DataPlaneTest, WhatAnEntityThatWasLeftBehindAnswersDoesNotCount) {
   EXPECT_EQ(running.error, Errc::unknown_outcome);
   pass(node, [&] { executor.run(); });
   EXPECT_EQ(running.times, 1);
-  EXPECT_EQ(waiting.error, Errc::stale_owner);
-  EXPECT_EQ(waiting.times, 1);
+  EXPECT_EQ(waiting.times, 0);
+  EXPECT_EQ(node.plane->status().counters.at("parked_in_moves"), 3U) << "head, message and tail";
 }
 
 // Neither a move nor a loss of the shard waits for what the pool has not begun, and the pool never
@@ -169,10 +169,10 @@ TEST_F(DataPlaneTest, WhatThePoolHasNotBegunMovesOn) {
   Outcome moved;
   pass(node, [&] {
     node.ask({"log", "id", "note", "x"}, 60s, moved);
-    node.plane->dispatch().on_region_command(
-        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node.plane->on_region_command(key_of(9),
+                                  BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  EXPECT_EQ(node.plane->dispatch().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
   pass(node, [&] { executor.run(); });
   EXPECT_TRUE(notes.empty());
@@ -219,8 +219,7 @@ TEST_F(DataPlaneTest, AHandlerSeesTheNodeThatSentTheMessage) {
   EXPECT_EQ(outcome.payload, std::to_string(key_of(1).value));
 }
 
-// Of different senders nothing waits for what the other one sent; of one everything does.
-TEST_F(DataPlaneTest, WhatAnotherNodeSendsDoesNotWaitForWhatACallbackSent) {
+TEST_F(DataPlaneTest, AnEntityHandlesMessagesInOrderOfArrival) {
   std::vector<std::string> notes;
   connect();
   pass(b_, [&] {
@@ -236,7 +235,7 @@ TEST_F(DataPlaneTest, WhatAnotherNodeSendsDoesNotWaitForWhatACallbackSent) {
     for (const auto& [node, frame] : a_.wire.link) b_.plane->peers().on_frame(1, frame);
     (void)b_.plane->tell({"log", "y", "note", "after it"});
   });
-  EXPECT_EQ(notes, (std::vector<std::string>{"first", "of the other node", "from the callback",
+  EXPECT_EQ(notes, (std::vector<std::string>{"first", "from the callback", "of the other node",
                                              "after it"}));
 }
 
@@ -292,14 +291,14 @@ TEST_F(DataPlaneTest, APingDoesNotOvertakeWhatTheSamePassSends) {
 
 TEST_F(DataPlaneTest, MoreTypesThanTheProtocolAllowsAreNotTaken) {
   for (std::uint32_t i = 0; i < wire::kTypesMax; ++i) a_.host("t" + std::to_string(i));
-  EXPECT_EQ(a_.plane->dispatch().add_type("one-more", kShards), nullptr);
-  EXPECT_NE(a_.plane->dispatch().add_type("t7", kShards), nullptr);
+  EXPECT_EQ(a_.plane->router().add_type("one-more", kShards), nullptr);
+  EXPECT_NE(a_.plane->router().add_type("t7", kShards), nullptr);
 }
 
 TEST_F(DataPlaneTest, MoreShardsThanATableHoldsAreNotTaken) {
-  EXPECT_NE(a_.plane->dispatch().add_type("large", 65536), nullptr);
-  EXPECT_EQ(a_.plane->dispatch().add_type("larger", 16384), nullptr);
-  EXPECT_NE(a_.plane->dispatch().add_type("small", 8192), nullptr);
+  EXPECT_NE(a_.plane->router().add_type("large", 65536), nullptr);
+  EXPECT_EQ(a_.plane->router().add_type("larger", 16384), nullptr);
+  EXPECT_NE(a_.plane->router().add_type("small", 8192), nullptr);
 }
 
 // Whoever hears of an expired message may send the next one from within the callback.
@@ -403,8 +402,7 @@ TEST_F(DataPlaneTest, UserCodeThatThrowsHarmsNobody) {
   const auto move = [&](std::uint64_t counter) {
     const Generation next{Term{1}, NodeKey{9}, counter};
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      a_.plane->dispatch().on_region_command(key_of(1),
-                                             BeginHandoff{{"bad", ShardId{i}}, next, key_of(2)});
+      a_.plane->on_region_command(key_of(1), BeginHandoff{{"bad", ShardId{i}}, next, key_of(2)});
     }
   };
   pass(a_, [&] { move(5); });
@@ -432,10 +430,9 @@ TEST_F(DataPlaneTest, DeadNodeIsUnknownOutcomeAndTheNextAskWaitsForTheNextTable)
     TypeTable rows{"echo", kShards, {}};
     rows.entries.assign(kShards, TableEntry{key_of(1), next});
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      a_.plane->dispatch().on_region_command(key_of(1),
-                                             RehomeShard{{"echo", ShardId{i}}, kShards, next, {}});
+      a_.plane->on_region_command(key_of(1), RehomeShard{{"echo", ShardId{i}}, kShards, next, {}});
     }
-    a_.plane->dispatch().on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
+    a_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
   });
   EXPECT_EQ(second.times, 1);
   EXPECT_EQ(second.payload, "hello");
@@ -537,10 +534,10 @@ TEST_F(DataPlaneTest, FreezeOfAnOlderTermIsAnswered) {
     a_.host("echo");
     const ShardName shard{"echo", ShardId{0}};
     const Generation old{Term{1}, NodeKey{9}, 5};
-    a_.plane->dispatch().on_region_command(key_of(1), PrepareHandoff{shard, old, key_of(2)});
-    a_.plane->dispatch().on_region_command(key_of(1), ReportRequest{Term{2}, key_of(1)});
+    a_.plane->on_region_command(key_of(1), PrepareHandoff{shard, old, key_of(2)});
+    a_.plane->on_region_command(key_of(1), ReportRequest{Term{2}, key_of(1)});
     a_.listener.control.clear();
-    a_.plane->dispatch().on_region_command(key_of(1), FreezeShard{shard, old, key_of(2)});
+    a_.plane->on_region_command(key_of(1), FreezeShard{shard, old, key_of(2)});
   });
   ASSERT_EQ(a_.listener.control.size(), 1U);
   const auto* answer = std::get_if<RegionAnswer>(&a_.listener.control[0]);
@@ -559,13 +556,10 @@ TEST_F(DataPlaneTest, WhatWasGivenToADeadNodeIsReported) {
     a_.own("echo");
   });
   pass(a_, [&] {
-    a_.plane->dispatch().on_region_command(self,
-                                           BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    a_.plane->on_region_command(self, BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  pass(a_, [&] { a_.plane->dispatch().on_gone(key_of(2), "its process ended"); });
-  pass(a_, [&] {
-    a_.plane->dispatch().on_region_command(self, ReportRequest{Term{1}, NodeKey{9}});
-  });
+  pass(a_, [&] { a_.plane->topology().on_gone(key_of(2), "its process ended"); });
+  pass(a_, [&] { a_.plane->on_region_command(self, ReportRequest{Term{1}, NodeKey{9}}); });
   ASSERT_FALSE(a_.listener.control.empty());
   const auto& report = std::get<RegionReport>(a_.listener.control.back());
   const auto line = std::find_if(report.shards.begin(), report.shards.end(),

@@ -85,7 +85,7 @@ class LeaverTest : public PlaneTest {
   void command(Role role, std::uint64_t number, Role other) {
     for (std::uint32_t i = 0; i < kShards; ++i) {
       const Command each{{"echo", ShardId{i}}, TestNode::generation(number), key(other)};
-      pass(node(role), [&] { node(role).plane->dispatch().on_region_command(key(first), each); });
+      pass(node(role), [&] { node(role).plane->on_region_command(key(first), each); });
     }
     exchange();
   }
@@ -127,7 +127,7 @@ TEST_F(LeaverTest, WhatAForwarderStillGetsGoesPastTheLeaver) {
   move(leaver, next, 3);
   part();
   ASSERT_TRUE(parted());
-  pass(node(first), [&] { node(first).plane->dispatch().on_goodbye(key(leaver)); });
+  pass(node(first), [&] { node(first).plane->topology().on_goodbye(key(leaver)); });
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.times, 0);
   arrive_late();
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.error, Errc::ok);
@@ -294,7 +294,7 @@ TEST_F(ClientTest, OneWayForWhatCameBeforeItsType) {
     TestNode& here = node(sender);
     here.host_type("new", [this](const Context&) { return std::make_unique<Noter>(handled_); });
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      here.plane->dispatch().on_region_command(
+      here.plane->on_region_command(
           key(first), RehomeShard{{"new", ShardId{i}}, kShards, TestNode::generation(1), {}});
     }
   });
@@ -308,7 +308,7 @@ TEST_F(ClientTest, OneWayForWhatCameBeforeItsType) {
 // The table itself may be as it was; clients need to know whom not to wait for.
 TEST_F(ClientTest, ATableComesWhenANodeIsGone) {
   (void)std::exchange(node(first).wire.front[kClient], {});
-  pass(node(first), [&] { node(first).plane->dispatch().on_gone(key(leaver), "it died"); });
+  pass(node(first), [&] { node(first).plane->topology().on_gone(key(leaver), "it died"); });
   later(20ms);
   pass(node(first));
   const Envelopes got(std::exchange(node(first).wire.front[kClient], {}));

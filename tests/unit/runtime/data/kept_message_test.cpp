@@ -1,4 +1,4 @@
-#include "runtime/data/kept_message.hpp"
+#include "runtime/entity/kept_message.hpp"
 
 #include <gtest/gtest.h>
 

@@ -57,7 +57,7 @@ TEST_F(LinksTest, WhoIsRefusedAsOverHearsThatItsJoinIs) {
 // Its ask came through another node, ahead of the news that it joined.
 TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   const auto answer = [&] {
-    pass(b_, [&] { b_.plane->dispatch().answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
+    pass(b_, [&] { b_.plane->asks().answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
   };
   answer();
   EXPECT_EQ(b_.plane->status().counters["late_answers"], 0U);
@@ -68,7 +68,7 @@ TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   pass(b_, [&] { b_.plane->bury(key_of(7)); });
   answer();
   EXPECT_EQ(b_.plane->status().counters["late_answers"], 1U);
-  pass(b_, [&] { b_.plane->dispatch().answer(key_of(8), 5, {Errc::ok, {}, "x"}); });
+  pass(b_, [&] { b_.plane->asks().answer(key_of(8), 5, {Errc::ok, {}, "x"}); });
   later(3s);
   pass(b_);
   EXPECT_EQ(b_.plane->status().counters["late_answers"], 2U);
@@ -81,7 +81,7 @@ TEST_F(LinksTest, AMessageWaitsForTheLinkToItsOwner) {
   pass(a_, [&] { (void)a_.plane->links().close(key_of(2)); });
   std::vector<Outcome> outcomes(3);
   for (Outcome& outcome : outcomes) ask_a(outcome);
-  EXPECT_EQ(a_.plane->dispatch().held(), outcomes.size());
+  EXPECT_EQ(a_.plane->status().counters["held_messages"], outcomes.size());
   pass(a_, [&] { a_.plane->connect(info_of(2)); });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
@@ -102,7 +102,7 @@ TEST_F(LinksTest, ALinkThatIsGivenUpEndsWhatItSentAndKeepsTheRest) {
   later(11s);
   pass(a_);
   EXPECT_EQ(unsent.times, 0);
-  EXPECT_EQ(a_.plane->dispatch().held(), 1U);
+  EXPECT_EQ(a_.plane->status().counters["held_messages"], 1U);
   pass(a_, [&] { a_.plane->connect(info_of(2)); });
   pass(b_);  // has heard nothing either, and starts again
   connect();
@@ -162,14 +162,14 @@ TEST_F(LinksTest, WhatADeadNodeWasNotSentGoesToTheNextOwner) {
   ask("2");
   pass(a_, [&] { a_.plane->bury(key_of(2)); });
   EXPECT_TRUE(answers.empty());
-  EXPECT_EQ(a_.plane->dispatch().held(), 3U);
+  EXPECT_EQ(a_.plane->status().counters["held_messages"], 3U);
   ask("3");
   pass(a_, [&] {
     a_.host("echo");
     a_.own("echo", 2);
   });
   EXPECT_EQ(answers, (std::vector<std::string>{"1", "2", "3"}));
-  EXPECT_EQ(a_.plane->dispatch().held(), 0U);
+  EXPECT_EQ(a_.plane->status().counters["held_messages"], 0U);
 }
 
 TEST_F(LinksTest, AtTheEndWhatWaitsForASessionWasNotSent) {

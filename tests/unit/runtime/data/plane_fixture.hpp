@@ -180,15 +180,15 @@ struct TestNode {
   void own(const std::string& name, std::uint64_t number = 1) {
     const NodeKey self = plane->config().self.key;
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      plane->dispatch().on_region_command(
-          self, RehomeShard{{name, ShardId{i}}, kShards, generation(number), {}});
+      plane->on_region_command(self,
+                               RehomeShard{{name, ShardId{i}}, kShards, generation(number), {}});
     }
     owner(name, self, number);
   }
   void owner(const std::string& name, NodeKey node, std::uint64_t number = 1) {
     TypeTable rows{name, kShards, {}};
     rows.entries.assign(kShards, TableEntry{node, generation(number)});
-    plane->dispatch().on_table({TableVersion{Term{1}, NodeKey{9}, number}, {rows}});
+    plane->on_table({TableVersion{Term{1}, NodeKey{9}, number}, {rows}});
   }
   static Generation generation(std::uint64_t number = 1) { return {Term{1}, NodeKey{9}, number}; }
 

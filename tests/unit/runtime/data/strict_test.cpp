@@ -146,10 +146,10 @@ TEST_F(StrictTest, WhatWaitsMovesOnWithTheShard) {
   note("x", outcome);
   const ShardName shard{"log", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->dispatch().on_region_command(
-        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->on_region_command(key_of(9),
+                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  EXPECT_EQ(node_.plane->dispatch().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node_.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
   right_for(1s);
   EXPECT_TRUE(notes_.empty());
@@ -237,17 +237,20 @@ TEST_F(StrictPoolTest, WhatWaitsForTheRightIsBounded) {
   EXPECT_EQ(outcomes.front().times, 0);
 }
 
-TEST_F(StrictPoolTest, MailboxesThatLoseTheRightShareTheBound) {
+TEST_F(StrictPoolTest, LosingTheLeaseDropsNoAcceptedMessage) {
   right_for(1s);
   std::array<Outcome, 6> outcomes;
   for (Outcome& outcome : outcomes) note("x", outcome, 60s);
   executor_.begin();
   later(1s);
   pass(node_, [&] { executor_.run(); });
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 3U);
-  EXPECT_EQ(outcomes.at(3).times, 0);
-  EXPECT_EQ(outcomes.at(4).error, Errc::overloaded);
-  EXPECT_EQ(outcomes.at(5).error, Errc::overloaded);
+  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting_reserve"), 2U);
+  Outcome refused;
+  note("x", refused);
+  EXPECT_EQ(refused.error, Errc::overloaded);
+  right_for(1s);
+  pass(node_, [&] { executor_.run(); });
+  EXPECT_EQ(outcomes.back().payload, "done");
 }
 
 TEST_F(StrictPoolTest, WhatWaitedBehindAHandlerKeepsItsOrderWithoutARight) {
@@ -279,13 +282,13 @@ TEST_F(StrictPoolTest, WhatWaitsMovesOnWithTheShard) {
   note("waits", waits);
   const ShardName shard{"log", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->dispatch().on_region_command(
-        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->on_region_command(key_of(9),
+                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
     node_.plane->set_strict_until(now_ + 1s);
   });
   pass(node_, [&] { executor_.run(); });
   EXPECT_EQ(notes_, (std::vector<std::string>{"running"}));
-  EXPECT_EQ(node_.plane->dispatch().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node_.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
   EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 0U);
 }

@@ -65,8 +65,8 @@ class WorkerPartingTest : public TwoPlanesTest {
   }
   void move_to_b() {
     pass(a_, [&] {
-      a_.plane->dispatch().on_region_command(
-          key_of(9), BeginHandoff{shard_, TestNode::generation(2), key_of(2)});
+      a_.plane->on_region_command(key_of(9),
+                                  BeginHandoff{shard_, TestNode::generation(2), key_of(2)});
     });
   }
   Envelopes received(std::uint32_t connection) {
@@ -414,7 +414,9 @@ TEST_F(WorkerPartingTest, WhatOneReleaseGathersIsBounded) {
   released(kFirst, {{"e", std::string(100, 'x')}}, true);
   expect_refused(Errc::too_large, 3);
   released(kFirst, {{"f", "6"}});
-  EXPECT_EQ(streamed(sent_to_b()), (std::vector<std::string>{"a=1", "b=2", "f=6"}));
+  std::vector<std::string> states = streamed(sent_to_b());
+  std::sort(states.begin(), states.end());
+  EXPECT_EQ(states, (std::vector<std::string>{"a=1", "b=2", "f=6"}));
   EXPECT_EQ(counted("refused_releases"), 2U);
 }
 

@@ -118,13 +118,17 @@ TEST_F(WorkerTest, WaitingForCreditCountsAgainstTheTimeout) {
 TEST_F(WorkerTest, WhatWaitsForCreditIsBoundedInBytes) {
   attach(0);
   const std::string big(1000 * 1000, 'x');
+  int refused = 0;
   pass(node_, [&] {
-    for (int i = 0; i < 100; ++i) (void)node_.plane->tell({"job", "id", "do", big});
+    for (int i = 0; i < 100; ++i) {
+      refused += node_.plane->tell({"job", "id", "do", big}) == Errc::overloaded ? 1 : 0;
+    }
   });
   auto counters = node_.plane->status().counters;
   EXPECT_LE(counters["worker_waiting_bytes"], counters["worker_waiting_bytes_limit"]);
   EXPECT_GT(counters["worker_waiting_bytes"], 50'000'000U);
-  EXPECT_GT(counters["tells_dropped"], 30U);
+  EXPECT_GT(refused, 30);
+  EXPECT_EQ(counters["tells_dropped"], 0U) << "the caller was told";
   std::string bytes;
   wire::encode(bytes, wire::Credit{1000, std::uint64_t{1} << 40});
   frame(bytes);
@@ -204,8 +208,8 @@ TEST_F(WorkerTest, WhatItAnswersAfterAForcedStopDoesNotCount) {
   const Envelopes got = received();
   const ShardName shard{"job", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->dispatch().on_region_command(
-        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->on_region_command(key_of(9),
+                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
   later(node_.plane->config().handoff_timeout);
   pass(node_);
@@ -276,9 +280,7 @@ TEST_F(WorkerTest, WhoHasAnotherNumberOfShardsThanTheClusterIsSentAway) {
   const NodeKey self = node_.plane->config().self.key;
   TypeTable rows{"other", 2 * kShards, {}};
   rows.entries.assign(rows.shard_count, TableEntry{});
-  pass(node_, [&] {
-    node_.plane->dispatch().on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
-  });
+  pass(node_, [&] { node_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}}); });
   EXPECT_EQ(received().of(wire::Kind::no_session).size(), 1U);
   EXPECT_TRUE(node_.listener.hosted.empty());
   frame(bytes);  // it greets again, and hears why not
@@ -292,15 +294,13 @@ TEST_F(WorkerTest, WhoHasAnotherNumberOfShardsThanTheClusterIsSentAway) {
   pass(node_, [&] {
     EXPECT_EQ(node_.plane->host(std::move(type)), Errc::ok);
     for (std::uint32_t i = 0; i < 2 * kShards; ++i) {
-      node_.plane->dispatch().on_region_command(
+      node_.plane->on_region_command(
           self, RehomeShard{{"other", ShardId{i}}, 2 * kShards, TestNode::generation(), {}});
     }
   });
   EXPECT_EQ(outcome.times, 0);
   rows.entries.assign(rows.shard_count, TableEntry{self, TestNode::generation()});
-  pass(node_, [&] {
-    node_.plane->dispatch().on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
-  });
+  pass(node_, [&] { node_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}}); });
   EXPECT_EQ(outcome.times, 1) << "what waited goes to the shard that its id is in now";
   EXPECT_EQ(outcome.error, Errc::ok);
   EXPECT_EQ(outcome.payload, "it");

@@ -1,0 +1,1 @@
+shardbus_module(runtime_asks HOT ask_table.cpp)

@@ -1,0 +1,216 @@
+#include "runtime/asks/ask_table.hpp"
+
+#include <utility>
+
+#include "base/raised.hpp"
+#include "core/delivery/refusals.hpp"
+#include "runtime/shared/user_code.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+constexpr std::string_view kNoCluster =
+    "this node is in no cluster; `shardbusctl status` tells what it waits for";
+constexpr std::uint32_t kCallbackDepthMax = 4;
+
+[[gnu::cold]] std::string oversized_reply(std::size_t bytes) {
+  return "the handler ran, but its reply has " + std::to_string(bytes) +
+         " bytes and the limit is " + std::to_string(wire::kPayloadBytesMax) +
+         "; return the data in smaller parts";
+}
+
+}  // namespace
+
+void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) {
+  if (node == kNoNode) {
+    // A tell, by its entity.
+    if (!reply.ok()) refuse(node, slot, reply.error, reply.text.substr(0, wire::kTextBytesMax));
+    return;
+  }
+  if (reply.payload.size() > wire::kPayloadBytesMax) {
+    return answer(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
+  }
+  if (reply.text.size() > wire::kTextBytesMax) {
+    const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
+    return answer(node, slot, {reply.error, text, reply.payload});
+  }
+  if (node == context_.self()) return answer_own(slot, reply);
+  const wire::Reply envelope{
+      {{}, node, slot}, static_cast<std::uint16_t>(reply.error), reply.text, reply.payload};
+  if (links_.send(node, envelope)) return;
+  if (!links_.knows(node) && !links_.gone().contains(node)) {
+    std::string early;
+    wire::encode(early, envelope);
+    if (early_replies_.hold(node, std::move(early), context_.now)) return;
+  }
+  context_.count(Count::late_answers);
+  // Large replies may fill the way back; that there is none must get through all the same.
+  std::string error;
+  wire::encode(error, wire::Reply{{{}, node, slot},
+                                  static_cast<std::uint16_t>(Errc::unknown_outcome),
+                                  "the reply found no room on its way back",
+                                  {}});
+  (void)links_.send_raw(node, error);
+}
+
+// Most are read where they stand.
+void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
+  Asks::Ask* const ask = asks_.find(slot);
+  if (ask == nullptr) return context_.count(Count::late_answers);
+  AskOrigin& origin = ask->origin;
+  if (origin.session != 0) {  // nothing of this comes back here
+    count_ending(origin, reply);
+    sessions_.answer(origin.session, origin.opaque, reply);
+    return asks_.drop(slot);
+  }
+  if (origin.callback) {  // this may
+    count_ending(origin, reply);
+    ReplyCallback callback = std::move(origin.callback);
+    asks_.drop(slot);
+    return call_back(std::move(callback), reply);
+  }
+  complete(*asks_.close(slot), reply);
+}
+
+void AskTable::complete(Asks::Ask&& ask, const ReplyView& reply) {
+  AskOrigin& origin = ask.origin;
+  count_ending(origin, reply);
+  if (origin.callback) return call_back(std::move(origin.callback), reply);
+  if (origin.session != 0) return sessions_.answer(origin.session, origin.opaque, reply);
+  answer(origin.node, origin.slot, reply);
+}
+
+void AskTable::call_back(ReplyCallback&& callback, const ReplyView& reply) {
+  if (callback_depth_ < kCallbackDepthMax) return call_now(callback, reply);
+  deferred_.push_back(
+      {std::move(callback), reply.error, std::string(reply.text), std::string(reply.payload)});
+}
+
+void AskTable::call_now(ReplyCallback& callback, const ReplyView& reply) {
+  const Raised queue_only(context_.in_user_code);
+  ++callback_depth_;
+  const std::string failure = failure_of([&] { callback(reply); });
+  --callback_depth_;
+  if (failure.empty()) return;
+  context_.listener->log(LogLevel::error, "api.callback_threw", "error=" + failure);
+}
+
+void AskTable::run_deferred(std::size_t& budget) {
+  while (!deferred_.empty() && budget > 0) {
+    --budget;
+    Deferred next = std::move(deferred_.front());
+    deferred_.pop_front();
+    call_now(next.callback, {next.error, next.text, next.payload});
+  }
+}
+
+void AskTable::abandon(Errc code, std::string_view text) {
+  // What has not gone out must not go out later: its asks end as not delivered.
+  for (const NodeInfo& node : links_.nodes()) {
+    for (const std::string& envelope : links_.take_unsent(node.key)) {
+      const wire::Message message = wire::own_envelope(envelope).message;
+      const bool asks = message.kind == wire::Kind::ask;
+      asks ? aim({message.correlation.slot}, kNoNode) : refuse(kNoNode, 0, code, message.type);
+    }
+  }
+  asks_.close_if([](const Asks::Ask&) { return true; },
+                 [&](Asks::Ask&& ask) {
+                   const bool sent = ask.target != kNoNode;
+                   fail(std::move(ask), sent ? Errc::unknown_outcome : code, text);
+                 });
+  std::size_t all = SIZE_MAX;
+  run_deferred(all);
+}
+
+void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
+  complete(std::move(ask), {code, text, {}});
+}
+
+void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
+  if (asker != kNoNode) return answer(asker, slot, {code, text, {}});
+  context_.count(Count::tells_dropped);
+  context_.listener->log(
+      LogLevel::warn, "delivery.tell_dropped",
+      "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
+}
+
+// 0: there is no room, and the client has been told.
+std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin) {
+  if (asks_.full()) {
+    if (!admin) context_.count(Count::errors_answered);
+    sessions_.answer(ask.session, ask.correlation, {Errc::overloaded, core::kAsksFull, {}});
+    return 0;
+  }
+  const auto [slot, opened] = asks_.open(target, deadline);
+  opened.origin.become(ask);
+  opened.origin.admin = admin;
+  return slot;
+}
+
+std::uint64_t AskTable::open_relay(AskOrigin origin, NodeKey target, Time deadline) {
+  return asks_.full() ? 0 : asks_.open({std::move(origin), target, deadline});
+}
+
+std::set<std::string> AskTable::fail_relays(NodeKey worker, std::uint32_t type, ShardId shard,
+                                            std::string_view text) {
+  std::set<std::string> entities;
+  const auto of_shard = [&](const Asks::Ask& ask) {
+    return ask.target == worker && ask.origin.type == type && ask.origin.shard == shard;
+  };
+  asks_.close_if(of_shard, [&](Asks::Ask&& ask) {
+    entities.insert(ask.origin.opaque);
+    fail(std::move(ask), Errc::unknown_outcome, text);
+  });
+  return entities;
+}
+
+void AskTable::aim(const std::vector<std::uint64_t>& slots, NodeKey target) {
+  for (const std::uint64_t slot : slots) {
+    if (Asks::Ask* ask = asks_.find(slot)) ask->target = target;
+  }
+}
+
+void AskTable::fail_target(NodeKey target, Errc code, std::string_view text) {
+  asks_.close_if([target](const Asks::Ask& ask) { return ask.target == target; },
+                 [&](Asks::Ask&& ask) { fail(std::move(ask), code, text); });
+}
+
+std::string AskTable::why_unsent(std::string_view type) const {
+  const char* gap = type.empty() ? "" : ": ";
+  return std::string(type) + (context_.cluster_id != 0 ? "" : gap + std::string(kNoCluster));
+}
+
+std::uint64_t AskTable::open_for(ReplyCallback&& done, Time deadline, bool admin) {
+  if (asks_.full()) {
+    if (!admin) context_.count(Count::errors_answered);
+    call_back(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
+    return 0;
+  }
+  const auto [slot, opened] = asks_.open(kNoNode, deadline);
+  opened.origin.become(std::move(done));
+  opened.origin.admin = admin;
+  return slot;
+}
+
+void AskTable::send_early_replies(NodeKey node) {
+  for (const std::string& early : early_replies_.take(node)) {
+    (void)links_.send(node, wire::own_envelope(early).reply);
+  }
+}
+
+void AskTable::tick() {
+  asks_.expire(context_.now, [this](Asks::Ask&& ask) {
+    const bool sent = ask.target != kNoNode;
+    if (sent) return fail(std::move(ask), Errc::timeout, "");
+    fail(std::move(ask), Errc::expired, why_unsent(""));
+  });
+  context_.count(Count::late_answers, early_replies_.expire(context_.now));
+}
+
+Time AskTable::next_deadline() const {
+  const Time next = asks_.next_deadline(context_.now);
+  return early_replies_.size() == 0 ? next : std::min(next, context_.now + milliseconds(100));
+}
+
+}  // namespace shardbus::runtime

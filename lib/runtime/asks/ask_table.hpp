@@ -1,0 +1,96 @@
+// The asks that wait on this node, and the way of every reply. Each ask is completed exactly once.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/delivery/pending_asks.hpp"
+#include "runtime/asks/ask_origin.hpp"
+#include "runtime/asks/early_replies.hpp"
+#include "runtime/net/sessions.hpp"
+
+namespace shardbus::runtime {
+
+using Asks = core::PendingAsks<AskOrigin>;
+
+class AskTable {
+ public:
+  AskTable(DataContext& context, Links& links, Sessions& sessions)
+      : context_(context), links_(links), sessions_(sessions), asks_(context.config.pending_asks) {}
+
+  // --- these return a slot, or 0 at the limit; the first two have then told the caller ---
+  std::uint64_t open_for(ReplyCallback&& done, Time deadline, bool admin);
+  std::uint64_t open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin = false);
+  std::uint64_t open_relay(AskOrigin origin, NodeKey target, Time deadline);
+
+  [[nodiscard]] Asks& slots() { return asks_; }
+  void close_relay(std::uint64_t slot) { (void)asks_.close(slot); }
+  // Takes an ask back from `target`; nothing if it has ended.
+  std::optional<Asks::Ask> take_relay(std::uint64_t slot, NodeKey target) {
+    const Asks::Ask* ask = asks_.find(slot);
+    return ask == nullptr || ask->target != target ? std::nullopt : asks_.close(slot);
+  }
+  void aim(const std::vector<std::uint64_t>& slots, NodeKey target);
+
+  // --- without an address, an error is counted and logged as a dropped tell ---
+  void answer(NodeKey node, std::uint64_t slot, const ReplyView& reply);
+  // The address may have come in a payload, with numbers that no envelope can carry.
+  void answer(const ReplyAddress& to, const ReplyView& reply) {
+    if ((to.node | to.slot) > kMaxWireInteger) return context_.count(Count::late_answers);
+    answer(NodeKey{to.node}, to.slot, reply);
+  }
+  void refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text);
+
+  void fail(Asks::Ask&& ask, Errc code, std::string_view text);
+  void fail_target(NodeKey target, Errc code, std::string_view text);
+  // Those that a worker has of one shard. Returns the ids of their entities.
+  std::set<std::string> fail_relays(NodeKey worker, std::uint32_t type, ShardId shard,
+                                    std::string_view text);
+  // Ends every ask: in `code` if it was not sent, else in unknown_outcome.
+  void abandon(Errc code, std::string_view text);
+
+  // Callbacks that were put off to keep the stack shallow. Counts `budget` down.
+  void run_deferred(std::size_t& budget);
+  [[nodiscard]] bool has_deferred() const { return !deferred_.empty(); }
+  void send_early_replies(NodeKey node);
+  void tick();
+  [[nodiscard]] Time next_deadline() const;
+
+  // Whether somebody in this process waits for a reply.
+  [[nodiscard]] bool asks_itself() const {
+    return asks_.any([](const Asks::Ask& ask) { return bool{ask.origin.callback}; });
+  }
+  [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }
+  // The text for an ask that expired before it was sent.
+  [[nodiscard]] std::string why_unsent(std::string_view type) const;
+
+ private:
+  struct Deferred {
+    ReplyCallback callback;
+    Errc error = Errc::ok;
+    std::string text;
+    std::string payload;
+  };
+
+  void complete(Asks::Ask&& ask, const ReplyView& reply);
+  void answer_own(std::uint64_t slot, const ReplyView& reply);
+  void count_ending(const AskOrigin& origin, const ReplyView& reply) {
+    if (!origin.admin) context_.count(reply.ok() ? Count::replies : Count::errors_answered);
+  }
+  void call_back(ReplyCallback&& callback, const ReplyView& reply);
+  void call_now(ReplyCallback& callback, const ReplyView& reply);
+
+  DataContext& context_;
+  Links& links_;
+  Sessions& sessions_;
+  Asks asks_;
+  std::deque<Deferred> deferred_;
+  std::uint32_t callback_depth_ = 0;
+  EarlyReplies early_replies_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,134 @@
+#include "runtime/backends/local_backend.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+LocalTurn& as_local(Turn& turn) {
+  return static_cast<LocalTurn&>(turn);
+}
+
+}  // namespace
+
+std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
+  return std::make_shared<LocalTurn>(entities_.table, shard);
+}
+
+void LocalBackend::resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) {
+  LocalTurn& local = as_local(*turn);
+  Work::Details& details = turn->cell->work->details;
+  details.executing = true;
+  // Saving and loading for a move must not wait behind handlers that are stuck.
+  const bool moves = turn->kind == Turn::Kind::deactivate ? turn->reason == StopReason::moved
+                                                          : turn->state != nullptr;
+  if (executor_ != nullptr && (!moves || turn->shard->kind.behaviour.hooks)) {
+    return post(local, local.issue_ticket(task), details.may_have_chained);
+  }
+  local.step_inline(task);
+  after_step(local);
+}
+
+void LocalBackend::post(LocalTurn& turn, std::uint64_t ticket, bool awaited) {
+  struct Job {
+    std::shared_ptr<LocalTurn> turn;
+    bool ran = false;
+  };
+  const auto job = std::make_shared<Job>(Job{turn.shared_from_this()});
+  const auto work = [job, ticket] {
+    job->ran = job->turn->claim(ticket);
+    if (job->ran) job->turn->step_claimed();
+  };
+  const auto done = [this, job] {
+    // Every turn is closed before this backend is destroyed.
+    const std::shared_ptr<LocalTurn> stepped = std::move(job->turn);
+    if (job->ran && !stepped->closed) after_step(*stepped);
+  };
+  turn.expedited = awaited;
+  const std::uint32_t lane = turn.shard->id.value;
+  awaited ? executor_->post_awaited(lane, work, done) : executor_->post(lane, work, done);
+}
+
+void LocalBackend::after_step(LocalTurn& turn) {
+  const bool may_run = !context_.in_user_code && !context_.held;
+  const Raised queue_only(context_.in_user_code);
+  EntityShard& shard = *turn.shard;
+  Work& work = *turn.cell->work;
+  LocalTurn::Report& report = turn.report();
+  work.details.executing = false;
+  for (Effect& effect : std::exchange(turn.effects(), {})) {
+    entities_.activations.apply(shard, *turn.cell, std::move(effect),
+                                turn.kind == Turn::Kind::activate);
+  }
+  for (LocalTurn::Wait& wait : report.waits) {
+    if (wait.blocking) {
+      turn.start_blocking(std::move(wait));
+    } else {
+      sleepers_.push({wait.until, turn.weak_from_this(), wait.task});
+    }
+  }
+  report.waits.clear();
+  if (!report.hook_error.empty()) {
+    context_.count(Count::handler_failures);
+    context_.listener->log(
+        LogLevel::warn, "entity.handler_failed",
+        describe(shard, *turn.cell) + " method=(deactivation) error=" + report.hook_error);
+  }
+  if (report.outcome) {
+    entities_.turns.complete(turn, *report.outcome, report.error);
+  } else if (!work.wakes.empty() || (shard.kind.overlaps && !work.mailbox.empty())) {
+    entities_.table.schedule(work);
+  }
+  // The lane should not be idle for the rest of the pass.
+  if (may_run && !shard.ready.empty()) entities_.scheduler.step(shard);
+}
+
+void LocalBackend::cancel(Cell& cell) {
+  const std::shared_ptr<Turn> turn = cell.work->turns.back();
+  if (!as_local(*turn).claim(LocalTurn::kFirstTicket)) return;
+  cell.work->details.executing = false;
+  entities_.turns.complete(*turn, TurnOutcome::skipped);
+}
+
+void LocalBackend::abandon(Turn& turn, const std::shared_ptr<Cell>& cell) {
+  LocalTurn& local = as_local(turn);
+  local.claim(local.ticket());
+  local.adopt(cell);
+}
+
+void LocalBackend::expedite(Cell& cell) {
+  for (const std::shared_ptr<Turn>& turn : cell.work->turns) {
+    const std::uint64_t ticket = as_local(*turn).ticket();
+    if (ticket != 0 && !turn->expedited) post(as_local(*turn), ticket, true);
+  }
+}
+
+// A suspended handler leaves its entity as an exception at that point would.
+bool LocalBackend::salvage(EntityShard& shard, Cell& cell,
+                           std::shared_ptr<const std::string>& state) {
+  if (cell.work != nullptr) {
+    bool executing = cell.work->details.executing;
+    for (const std::shared_ptr<Turn>& turn : cell.work->turns) {
+      LocalTurn& local = as_local(*turn);
+      if (local.blocking()) return false;
+      if (local.claim(local.ticket())) executing = false;
+    }
+    if (executing) return false;
+    if (cell.phase == core::Phase::starting || cell.work->details.stop) return true;
+  }
+  const std::string failure = cell.entity == nullptr ? "" : save_entity(*cell.entity, state);
+  if (failure.empty()) return true;
+  context_.count(Count::states_lost);
+  context_.listener->log(LogLevel::error, "entity.save_failed",
+                         describe(shard, cell) + " error=" + failure);
+  return false;
+}
+
+void LocalBackend::wake_sleepers() {
+  for (; next_wake() <= context_.now; sleepers_.pop()) {
+    if (const auto turn = sleepers_.top().turn.lock()) turn->make_ready(sleepers_.top().task);
+  }
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,213 @@
+#include "runtime/backends/local_turn.hpp"
+
+#include <list>
+
+#include "runtime/shared/user_code.hpp"
+#include "wire/headers.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+// Within a catch block.
+std::string caught_text() {
+  return failure_of([] { throw; });
+}
+
+}  // namespace
+
+std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state) {
+  return failure_of([&] {
+    std::string saved;
+    if (!entity.save(saved)) return;
+    if (saved.size() > wire::kPayloadBytesMax) {
+      throw std::length_error("its state has " + std::to_string(saved.size()) +
+                              " bytes, more than " + std::to_string(wire::kPayloadBytesMax));
+    }
+    state = std::make_shared<const std::string>(std::move(saved));
+  });
+}
+
+// A Delivery cannot be moved into a container.
+struct LocalTurn::OwnedDelivery : Delivery {
+  OwnedDelivery(LocalTurn& turn, const Letter& letter)
+      : Delivery{letter.message().method,
+                 letter.message().payload,
+                 {turn.environment_.via, &turn.gate_, letter.reply_address(turn.type_->node)},
+                 &turn.environment_.context} {}
+};
+
+LocalTurn::LocalTurn(EntityTable& table, const EntityShard& of)
+    : table_(table),
+      type_(of.kind.local),
+      gate_(*of.gate),
+      environment_{of.environment->via, of.environment->context, {}, this} {}
+
+std::uint64_t LocalTurn::issue_ticket(std::coroutine_handle<> task) {
+  ticket_task_ = task;
+  ticket_ = ++tickets_;
+  return tickets_;
+}
+
+void LocalTurn::step_claimed() {
+  if (!ticket_task_ && kind == Kind::invoke) {  // it may have waited long for this thread
+    const Time now = type_->clock();
+    if (now != kNever && deadline() <= now) report_.outcome = TurnOutcome::expired;
+    if (!gate_.is_open()) report_.outcome = TurnOutcome::skipped;
+  }
+  if (!report_.outcome) step(ticket_task_);
+}
+
+void LocalTurn::step_inline(std::coroutine_handle<> task) {
+  // Inline entities may keep a reference to their constructor's context, so that one must last.
+  factory_context_ = &shard->environment->context;
+  factory_context_->serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
+  step(task);
+}
+
+void LocalTurn::step(std::coroutine_handle<> task) {
+  const HandlerScope scope(environment_);
+  const detail::OwnPackBuffer own;
+  if (task) {
+    task.resume();
+  } else {
+    environment_.context.serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
+    task_ = kind == Kind::invoke ? invoke() : kind == Kind::activate ? activate() : deactivate();
+    task_->start(*this);
+  }
+  if (!task_->done()) return;
+  task_.reset();
+  if (report_.error.empty()) {
+    report_.outcome = TurnOutcome::done;
+  } else {
+    const bool inactive = kind != Kind::deactivate && cell->entity == nullptr;
+    report_.outcome = inactive ? TurnOutcome::inactive : TurnOutcome::failed;
+  }
+}
+
+// The object becomes the entity only when it is complete.
+bool LocalTurn::construct() {
+  report_.error = failure_of([&] {
+    std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
+    if (state) entity->load(*state).check();
+    cell->entity = std::move(entity);
+  });
+  return report_.error.empty();
+}
+
+Task<> LocalTurn::activate() {
+  if (!construct() || !type_->definition.hooks) co_return;
+  try {
+    co_await cell->entity->run_activation_hook(environment_.context);
+  } catch (...) {
+    report_.error = caught_text();
+    cell->entity.reset();
+  }
+}
+
+Task<> LocalTurn::invoke() {
+  if (cell->entity == nullptr && !construct()) co_return;
+  OwnedDelivery first(*this, *letters.front());
+  Delivery* const only = &first;
+  if (letters.size() == 1) port_ = &first.port;
+  std::list<OwnedDelivery> others;
+  std::vector<Delivery*> batch;
+  for (const Letter* letter = letters.front()->next; letter != nullptr; letter = letter->next) {
+    if (batch.empty()) batch.push_back(only);
+    batch.push_back(&others.emplace_back(*this, *letter));
+  }
+  const Deliveries all = batch.empty() ? Deliveries(&only, 1) : Deliveries(batch);
+  try {
+    if (letters.front()->traits.waits) {
+      co_await cell->entity->run_task(all);
+    } else {
+      cell->entity->handle(first);
+    }
+  } catch (...) {
+    report_.error = caught_text();
+  }
+  if (report_.error.empty()) co_return;
+  for (Delivery* const delivery : all) {
+    if (delivery->port.valid()) (void)delivery->port.fail(Errc::handler_failed, report_.error);
+  }
+}
+
+Task<> LocalTurn::deactivate() {
+  if (cell->entity == nullptr) co_return;
+  try {
+    if (type_->definition.hooks) {
+      co_await cell->entity->run_deactivation_hook(environment_.context, reason);
+    }
+  } catch (...) {
+    report_.hook_error = caught_text();
+  }
+  if (reason == StopReason::moved) report_.error = save_entity(*cell->entity, state);
+  cell->entity.reset();
+}
+
+// The last moment at which some caller still waits.
+Time LocalTurn::deadline() const {
+  if (kind != Kind::invoke) return kNever;
+  Time last{};
+  for (const Letter& letter : letters) {
+    last = std::max(last, letter.kept.asker() == kNoNode ? kNever : letter.kept.deadline());
+  }
+  return last;
+}
+
+void LocalTurn::make_ready(std::coroutine_handle<> task) {
+  if (closed) return;
+  cell->work->wakes.push_back({shared_from_this(), task});
+  table_.schedule(*cell->work);
+}
+
+void LocalTurn::wake(std::coroutine_handle<> task) {
+  gate_.node().run_in_pass([self = shared_from_this(), task] { self->make_ready(task); });
+}
+
+void LocalTurn::wake_after(std::chrono::nanoseconds delay, std::coroutine_handle<> task) {
+  report_.waits.push_back({task, type_->clock() + std::clamp<Duration>(delay, {}, kLongestDelay)});
+}
+
+void LocalTurn::run_blocking(UniqueFunction<void()> work, std::coroutine_handle<> task) {
+  report_.waits.push_back({task, {}, std::move(work)});
+}
+
+void LocalTurn::start_blocking(Wait wait) {
+  ++blocking_;
+  gate_.node().run_blocking([self = shared_from_this(), wait = std::move(wait)]() mutable {
+    wait.blocking();
+    --self->blocking_;
+    self->wake(wait.task);
+  });
+}
+
+Result<std::string> LocalTurn::prepare_ask(std::string_view headers, milliseconds& timeout) {
+  wire::CallChain chain;
+  // After its reply, nobody is waiting for this handler.
+  if (port_ == nullptr || !port_->settled()) {
+    if (deadline() != kNever) {
+      const auto left = std::chrono::ceil<milliseconds>(deadline() - type_->clock());
+      if (left.count() <= 0) return Status(Errc::expired, "the handler's own deadline has passed");
+      timeout = std::min(timeout, left);
+    }
+    for (const Letter& letter : letters) {
+      if (!letter.traits.chained) continue;
+      const auto more = wire::parse_chain(wire::parse_headers(letter.message().headers).chain);
+      chain.insert(chain.end(), more.begin(), more.end());
+    }
+  }
+  chain.push_back({type_->definition.name, std::string(cell->id()), number});
+  return wire::with_chain(headers, chain);
+}
+
+void LocalTurn::ask(Messenger& via, const Outgoing& message, milliseconds timeout,
+                    ReplyCallback done) {
+  const Result<std::string> headers = prepare_ask(message.headers, timeout);
+  if (!headers) return done({headers.error().code(), headers.error().text(), {}});
+  Outgoing chained = message;
+  chained.headers = *headers;
+  via.ask(chained, timeout, std::move(done));
+}
+
+}  // namespace shardbus::runtime

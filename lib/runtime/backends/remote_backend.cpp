@@ -1,0 +1,82 @@
+#include "runtime/backends/remote_backend.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+Pause RemoteBackend::check(EntityShard& shard, std::size_t bytes) {
+  // With the letter's own overhead, at least what an envelope adds to a message.
+  constexpr std::size_t kEnvelopeOverhead = 72;
+  const Worker* const worker = workers_.assign(shard);
+  if (worker == nullptr) return Pause::no_host;
+  if (by_shard_.is_releasing(shard)) return Pause::no_credit;
+  const std::size_t needed = bytes + kEnvelopeOverhead + shard.kind.info->name.size();
+  return bytes == 0 || sessions_.has_credit(worker->session, needed) ? Pause::none
+                                                                     : Pause::no_credit;
+}
+
+void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
+  const Worker& worker = *workers_.assigned(*turn->shard);
+  worker.lifecycle ? by_turn_.start(worker, turn) : by_shard_.start(worker, *turn);
+}
+
+// An interrupted activation would skip the reentrant calls that its handlers are waiting for.
+void RemoteBackend::cancel(Cell& cell) {
+  if (!cell.work->shard->kind.overlaps) by_turn_.cancel(cell, false);
+}
+
+void RemoteBackend::forget(Cell& cell) {
+  by_turn_.cancel(cell, true);
+  by_turn_.forget(cell);
+}
+
+void RemoteBackend::drain(EntityShard& shard) {
+  const Worker* const worker = workers_.assigned(shard);
+  if (worker != nullptr && !worker->lifecycle) by_shard_.release(*worker, shard);
+}
+
+void RemoteBackend::detach(EntityShard& shard, Ending ending) {
+  const Worker* const worker = workers_.assigned(shard);
+  if (worker == nullptr) return;
+  if (!worker->lifecycle) return by_shard_.detach(*worker, shard, ending);
+  if (ending == Ending::timed_out) {
+    workers_.report_timeout(*worker, shard);
+  } else if (ending != Ending::drained) {
+    (void)asks_.fail_relays(worker->key(), shard.kind.info->index, shard.id, kMovedFromWorker);
+  }
+  workers_.unassign(shard);
+}
+
+bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& envelope) {
+  if (envelope.kind == wire::Kind::completed) {
+    wire::Completed completed;
+    if (wire::decode(envelope, completed) != Errc::ok) return false;
+    by_turn_.on_completed(session, completed);
+  } else if (envelope.kind == wire::Kind::effect) {
+    wire::EffectRequest request;
+    if (wire::decode(envelope, request) != Errc::ok) return false;
+    by_turn_.on_effect(session, std::move(request));
+  } else {
+    wire::Released released;
+    if (wire::decode(envelope, released) != Errc::ok) return false;
+    const TypeInfo* const type = catalog_.find(released.shard.type);
+    by_shard_.on_released(*workers_.find(session), type, std::move(released));
+  }
+  return true;
+}
+
+void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::string> unsent) {
+  const Raised queue_only(context_.in_user_code);
+  Worker& worker = *workers_.find(session);
+  if (!worker.lifecycle) by_shard_.on_worker_gone(worker, catalog_, std::move(unsent));
+  while (!worker.shards.empty()) {
+    EntityShard& shard = *worker.shards.begin()->second;
+    entities_.moves.host_lost(shard);
+    workers_.unassign(shard);
+  }
+  by_turn_.on_worker_gone(session);
+  asks_.fail_target(worker.key(), Errc::unknown_outcome, "the worker that had the message is gone");
+  workers_.remove(worker);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,63 @@
+// Runs entities in attached workers, through whichever protocol each worker speaks.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/backends/shard_protocol.hpp"
+#include "runtime/backends/turn_protocol.hpp"
+
+namespace shardbus::runtime {
+
+class RemoteBackend final : public Backend {
+ public:
+  RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, AskTable& asks,
+                EntityRuntime& entities)
+      : context_(context),
+        catalog_(catalog),
+        sessions_(sessions),
+        asks_(asks),
+        entities_(entities),
+        workers_(context, catalog, sessions, asks, entities),
+        by_turn_(context, sessions, asks, entities, workers_),
+        by_shard_(context, sessions, asks, entities, workers_) {}
+
+  Pause check(EntityShard& shard, std::size_t bytes) override;
+  std::shared_ptr<Turn> make_turn(EntityShard& /*shard*/) override {
+    return std::make_shared<Turn>();
+  }
+  void start(const std::shared_ptr<Turn>& turn) override;
+  void cancel(Cell& cell) override;
+  void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/) override {
+    by_turn_.abandon(turn);
+  }
+  void forget(Cell& cell) override;
+  void drain(EntityShard& shard) override;
+  void detach(EntityShard& shard, Ending ending) override;
+
+  [[nodiscard]] WorkerDirectory& workers() { return workers_; }
+  // For released, completed and effect. False: it is malformed.
+  bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
+  void on_credit() { entities_.table.unpause(Pause::no_credit); }
+  // `unsent`: the frames that its socket did not take.
+  void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent);
+  [[nodiscard]] bool is_fenced(const wire::Message& message) const {
+    return by_turn_.is_fenced(message);
+  }
+
+  void tick() { by_shard_.tick(); }
+  [[nodiscard]] Time next_deadline() const { return by_shard_.next_deadline(); }
+
+ private:
+  DataContext& context_;
+  Catalog& catalog_;
+  Sessions& sessions_;
+  AskTable& asks_;
+  EntityRuntime& entities_;
+  WorkerDirectory workers_;
+  TurnProtocol by_turn_;
+  ShardProtocol by_shard_;
+};
+
+}  // namespace shardbus::runtime

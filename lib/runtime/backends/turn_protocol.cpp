@@ -1,0 +1,130 @@
+#include "runtime/backends/turn_protocol.hpp"
+
+namespace shardbus::runtime {
+
+void TurnProtocol::start(const Worker& worker, const std::shared_ptr<Turn>& turn) {
+  std::uint64_t& activation = numbers_[turn->cell];
+  if (activation == 0) {
+    activation = ++last_activation_;
+    activations_[activation] = {worker.session, turn->shard, turn->cell};
+  }
+  Sent& sent = sent_[turn->number] = {turn, worker.session, activation};
+  const wire::TurnHead head{turn->number, activation, turn->shard->kind.info->name,
+                            turn->cell->id()};
+  if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, sent);
+  std::string envelope;
+  if (turn->kind == Turn::Kind::deactivate) {
+    wire::encode(envelope, wire::Deactivate{head, turn->reason});
+  } else {
+    wire::Activate activate{head, std::nullopt};
+    if (turn->state) activate.state = *turn->state;
+    wire::encode(envelope, activate);
+  }
+  sessions_.send_state(worker.session, envelope);
+}
+
+void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent) {
+  const std::shared_ptr<Turn> turn = sent.turn;
+  wire::Invoke order{head, turn->concurrent};
+  for (std::uint32_t left = turn->letters.size(); left > 0; --left) {
+    std::unique_ptr<Letter> letter = turn->letters.pop();
+    const wire::Message& message = letter->message();
+    const wire::Correlation relay = workers_.open_relay(worker, *turn->shard, *letter);
+    if (relay.none() && letter->kept.asker() != kNoNode) {
+      entities_.table.recycle(std::move(letter));
+      continue;
+    }
+    if (!relay.none()) sent.relays.push_back(relay.slot);
+    order.calls.push_back(
+        {relay, message.method, workers_.time_left_ms(*letter), message.headers, message.payload});
+    turn->letters.push(std::move(letter));
+  }
+  if (order.calls.empty()) {
+    sent_.erase(turn->number);
+    return entities_.turns.complete(*turn, TurnOutcome::skipped);
+  }
+  std::string envelope;
+  wire::encode(envelope, order);
+  sessions_.send_on_credit(worker.session, envelope);
+}
+
+void TurnProtocol::cancel(const Cell& cell, bool discard) {
+  const auto found = numbers_.find(&cell);
+  if (found == numbers_.end()) return;
+  std::string envelope;
+  wire::encode(envelope, wire::Cancel{found->second, discard});
+  sessions_.send_state(activations_.at(found->second).session, envelope);
+}
+
+void TurnProtocol::forget(const Cell& cell) {
+  const auto taken = numbers_.extract(&cell);
+  if (!taken.empty()) activations_.erase(taken.mapped());
+}
+
+void TurnProtocol::abandon(const Turn& turn) {
+  Sent& sent = sent_.at(turn.number);
+  for (const std::uint64_t slot : sent.relays) asks_.close_relay(slot);
+  sent.turn.reset();
+  ++fenced_[sent.activation];
+}
+
+void TurnProtocol::unfence(std::uint64_t activation) {
+  if (--fenced_[activation] == 0) fenced_.erase(activation);
+}
+
+bool TurnProtocol::is_fenced(const wire::Message& message) const {
+  return !fenced_.empty() && fenced_.contains(wire::parse_headers(message.headers).activation);
+}
+
+void TurnProtocol::on_worker_gone(std::uint64_t session) {
+  std::erase_if(sent_, [&](const auto& entry) {
+    if (entry.second.session == session) unfence(entry.second.activation);
+    return entry.second.session == session;
+  });
+}
+
+void TurnProtocol::on_completed(std::uint64_t session, const wire::Completed& completed) {
+  for (const wire::Completed::Entry& report : completed.entries) {
+    const auto found = sent_.find(report.turn);
+    if (found == sent_.end() || found->second.session != session) {
+      context_.count(Count::late_answers);
+      continue;
+    }
+    const Sent sent = std::move(sent_.extract(found).mapped());
+    sent.turn == nullptr ? unfence(sent.activation) : complete(sent, report);
+  }
+}
+
+void TurnProtocol::complete(const Sent& sent, const wire::Completed::Entry& report) {
+  Turn& turn = *sent.turn;
+  TurnOutcome outcome = report.outcome;
+  // An outcome that does not fit its turn counts as a failure, so that nothing is retried forever.
+  if (turn.kind == Turn::Kind::deactivate) {
+    forget(*turn.cell);
+    if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
+    if (outcome == TurnOutcome::done && report.data) {
+      turn.state = std::make_shared<const std::string>(*report.data);
+    }
+  } else if (outcome == TurnOutcome::skipped) {
+    turn.cell->work->details.interrupted = true;
+    entities_.activations.request_stop(*turn.shard, *turn.cell, StopReason::moved);
+  } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
+    outcome = TurnOutcome::inactive;
+  }
+  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed) {
+    for (const std::uint64_t slot : sent.relays) asks_.close_relay(slot);
+  }
+  entities_.turns.complete(turn, outcome, report.data.value_or("").substr(0, wire::kTextBytesMax));
+}
+
+void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {
+  const auto found = activations_.find(request.activation);
+  if (found == activations_.end() || found->second.session != session) {
+    return context_.count(Count::stale_messages);
+  }
+  Cell& cell = *found->second.cell;
+  entities_.activations.apply(*found->second.shard, cell, std::move(request.effect),
+                              cell.phase == core::Phase::starting);
+}
+
+}  // namespace shardbus::runtime

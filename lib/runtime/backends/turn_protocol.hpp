@@ -1,0 +1,63 @@
+// The node's side of lib/wire/LIFECYCLE.md: turns for workers that have the feature.
+#pragma once
+
+#include <memory>
+#include <unordered_map>
+#include <vector>
+
+#include "runtime/backends/worker_directory.hpp"
+#include "wire/lifecycle_codec.hpp"
+
+namespace shardbus::runtime {
+
+class TurnProtocol {
+ public:
+  TurnProtocol(DataContext& context, Sessions& sessions, AskTable& asks, EntityRuntime& entities,
+               WorkerDirectory& workers)
+      : context_(context),
+        sessions_(sessions),
+        asks_(asks),
+        entities_(entities),
+        workers_(workers) {}
+
+  void start(const Worker& worker, const std::shared_ptr<Turn>& turn);
+  void cancel(const Cell& cell, bool discard);
+  void forget(const Cell& cell);
+  void abandon(const Turn& turn);
+
+  void on_completed(std::uint64_t session, const wire::Completed& completed);
+  void on_effect(std::uint64_t session, wire::EffectRequest request);
+  // Whether a message comes from an activation that was discarded while its handler ran.
+  [[nodiscard]] bool is_fenced(const wire::Message& message) const;
+  void on_worker_gone(std::uint64_t session);
+
+ private:
+  struct Activation {
+    std::uint64_t session = 0;
+    EntityShard* shard = nullptr;
+    Cell* cell = nullptr;
+  };
+  struct Sent {
+    std::shared_ptr<Turn> turn;  // null once abandoned
+    std::uint64_t session = 0;
+    std::uint64_t activation = 0;
+    std::vector<std::uint64_t> relays{};
+  };
+
+  void invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent);
+  void complete(const Sent& sent, const wire::Completed::Entry& report);
+  void unfence(std::uint64_t activation);
+
+  DataContext& context_;
+  Sessions& sessions_;
+  AskTable& asks_;
+  EntityRuntime& entities_;
+  WorkerDirectory& workers_;
+  std::unordered_map<const Cell*, std::uint64_t> numbers_;
+  std::unordered_map<std::uint64_t, Activation> activations_;
+  std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
+  std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
+  std::uint64_t last_activation_ = 0;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,172 @@
+#include "runtime/backends/worker_directory.hpp"
+
+#include "core/delivery/refusals.hpp"
+
+namespace shardbus::runtime {
+
+std::string WorkerDirectory::objection(const HostedType& offered,
+                                       const std::map<std::string, Behaviour>* behaviours) {
+  if (std::string text = catalog_.mismatch(offered); !text.empty()) return text;
+  if (behaviours != nullptr) {
+    const auto found = behaviours->find(offered.name);
+    const Status valid = found == behaviours->end() ? Status() : check_behaviour(found->second);
+    return valid ? "" : "type " + offered.name + ": " + valid.text();
+  }
+  const TypeInfo* const type = catalog_.find(offered.name);
+  if (type == nullptr || !type->attached || entities_.table.kind(*type).behaviour == Behaviour{}) {
+    return {};
+  }
+  return "the other workers of type " + offered.name +
+         " use lifecycle options that this one lacks; upgrade it";
+}
+
+Worker& WorkerDirectory::add(const FrontSession& session,
+                             std::map<std::string, Behaviour> behaviours) {
+  Worker& worker = workers_[session.number];
+  worker.session = session.number;
+  worker.label = session.label;
+  worker.lifecycle = session.lifecycle;
+  if (worker.lifecycle) worker.behaviours = std::move(behaviours);
+  resize_backlog();
+  return worker;
+}
+
+// The backlog includes what workers with the feature have in progress, so they get a double share.
+void WorkerDirectory::resize_backlog() {
+  std::size_t shares = 0;
+  bool tracked = false;
+  for (const auto& [session, worker] : workers_) {
+    shares += worker.lifecycle ? 2 : 1;
+    tracked |= worker.lifecycle;
+  }
+  Backlog& backlog = entities_.table.remote_backlog();
+  backlog.message_limit = context_.config.buffered_messages * std::max<std::size_t>(shares, 1);
+  backlog.byte_limit = context_.config.buffered_bytes * (tracked ? 2 : 1);
+}
+
+void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& offered) {
+  if (!worker.types.insert(type.index).second) return;
+  worker.leaving = false;
+  hosts_[type.index].push_back(&worker);
+  catalog_.attach(type, offered);
+  entities_.activations.configure(entities_.table.kind(type), worker.behaviours[type.name]);
+  entities_.table.unpause(Pause::no_host);
+}
+
+void WorkerDirectory::withdraw_types(Worker& worker) {
+  for (const std::uint32_t type : std::exchange(worker.types, {})) {
+    std::erase(hosts_[type], &worker);
+    catalog_.at(type).attached = !hosts_[type].empty();
+  }
+  catalog_.announce();
+}
+
+void WorkerDirectory::retire(Worker& worker) {
+  worker.leaving = true;
+  withdraw_types(worker);
+  for (const auto& [key, shard] : std::map(worker.shards)) {
+    if (shard->backend != nullptr) entities_.moves.drain(*shard, EntityShard::Mode::rehosting);
+  }
+  say_goodbye_if_done(worker);
+}
+
+void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
+  if (!worker.shards.empty() || !std::exchange(worker.leaving, false)) return;
+  std::string envelope;
+  wire::encode_empty(envelope, wire::Kind::goodbye);
+  sessions_.send_raw(worker.session, envelope);
+}
+
+void WorkerDirectory::remove(Worker& worker) {
+  withdraw_types(worker);
+  workers_.erase(std::uint64_t{worker.session});
+  resize_backlog();
+}
+
+Worker* WorkerDirectory::find(std::uint64_t session) {
+  const auto found = workers_.find(session);
+  return found == workers_.end() ? nullptr : &found->second;
+}
+
+std::vector<Worker*> WorkerDirectory::hosts_of(const TypeInfo& type) {
+  return hosts_[type.index];
+}
+
+Worker* WorkerDirectory::assigned(const EntityShard& shard) const {
+  const auto found = assigned_.find(shard.key());
+  return found == assigned_.end() ? nullptr : found->second;
+}
+
+Worker* WorkerDirectory::assign(EntityShard& shard) {
+  constexpr std::uint32_t kPipeline = 256;
+  if (Worker* const known = assigned(shard)) return known;
+  const std::vector<Worker*>& hosts = hosts_[shard.kind.info->index];
+  if (hosts.empty() || shard.draining()) return nullptr;
+  const std::uint64_t first = shard.key() - shard.id.value;
+  Worker* const chosen = *std::ranges::min_element(hosts, {}, [&](const Worker* worker) {
+    return std::distance(worker->shards.lower_bound(first),
+                         worker->shards.lower_bound(first + wire::kShardCountMax));
+  });
+  chosen->shards[shard.key()] = &shard;
+  shard.untracked = !chosen->lifecycle;
+  shard.pipeline = std::min(kPipeline, shard.kind.behaviour.mailbox_messages);
+  return assigned_[shard.key()] = chosen;
+}
+
+void WorkerDirectory::unassign(EntityShard& shard) {
+  const auto taken = assigned_.extract(shard.key());
+  if (taken.empty()) return;
+  shard.untracked = false;
+  taken.mapped()->shards.erase(shard.key());
+  say_goodbye_if_done(*taken.mapped());
+  entities_.table.unpause(shard);
+}
+
+wire::Correlation WorkerDirectory::open_relay(const Worker& worker, const EntityShard& shard,
+                                              const Letter& letter) {
+  const ReplyAddress caller = letter.reply_address(context_.self());
+  if (!caller.valid()) return {};
+  AskOrigin origin;
+  origin.node = NodeKey{caller.node};
+  origin.slot = caller.slot;
+  origin.type = shard.kind.info->index;
+  origin.shard = shard.id;
+  origin.opaque = letter.message().id;
+  Time until = std::min(letter.kept.deadline(), context_.now + milliseconds(wire::kTimeLeftMsMax));
+  if (letter.traits.has_operation) until += Operations::kReplyWait;
+  const std::uint64_t slot = asks_.open_relay(std::move(origin), worker.key(), until);
+  if (slot != 0) return {{}, context_.self(), slot};
+  asks_.answer(caller, {Errc::overloaded, core::kAsksFull, {}});
+  return {};
+}
+
+std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
+  if (letter.kept.deadline() == kNever || letter.kept.asker() == kNoNode) return 0;
+  const auto left = std::chrono::ceil<milliseconds>(letter.kept.deadline() - context_.recent());
+  return static_cast<std::uint32_t>(
+      std::clamp<std::int64_t>(left.count(), 1, wire::kTimeLeftMsMax));
+}
+
+void WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& shard) {
+  constexpr std::size_t kNamed = 8;
+  std::set<std::string> running =
+      asks_.fail_relays(worker.key(), shard.kind.info->index, shard.id, kMovedFromWorker);
+  std::size_t saved = 0;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->phase != core::Phase::inactive) running.emplace(cell->id());
+    if (cell->work == nullptr || !cell->work->details.saved) continue;
+    running.erase(std::string(cell->id()));
+    ++saved;
+  }
+  std::string names = running.empty() ? "unknown" : "";
+  std::size_t named = 0;
+  for (auto id = running.begin(); id != running.end() && named <= kNamed; ++id, ++named) {
+    names += (named == 0 ? "" : ",") + (named == kNamed ? "..." : *id);
+  }
+  context_.listener->log(LogLevel::warn, "worker.forced_stop",
+                         "worker=" + worker.label + " type=" + shard.kind.info->name +
+                             " shard=" + std::to_string(shard.id.value) +
+                             " saved=" + std::to_string(saved) + " running=" + names);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,80 @@
+// The workers attached to a node, and which of them has which shard.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "runtime/entity/entity_runtime.hpp"
+#include "runtime/net/sessions.hpp"
+
+namespace shardbus::runtime {
+
+struct Worker {
+  // Pending asks name the node that has them; a worker gets a number that no node can have.
+  [[nodiscard]] NodeKey key() const { return NodeKey{session | (std::uint64_t{1} << 63)}; }
+
+  std::uint64_t session = 0;
+  std::string label;
+  bool lifecycle = false;
+  bool leaving = false;  // until it has our GOODBYE
+  std::map<std::string, Behaviour> behaviours;
+  std::set<std::uint32_t> types;                 // by TypeInfo::index
+  std::map<std::uint64_t, EntityShard*> shards;  // by EntityShard::key
+};
+
+class WorkerDirectory {
+ public:
+  WorkerDirectory(DataContext& context, Catalog& catalog, Sessions& sessions, AskTable& asks,
+                  EntityRuntime& entities)
+      : context_(context),
+        catalog_(catalog),
+        sessions_(sessions),
+        asks_(asks),
+        entities_(entities) {}
+
+  // Why a worker may not host this type; empty if it may. `behaviours`: null without the feature.
+  [[nodiscard]] std::string objection(const HostedType& offered,
+                                      const std::map<std::string, Behaviour>* behaviours);
+  Worker& add(const FrontSession& session, std::map<std::string, Behaviour> behaviours);
+  void host(Worker& worker, TypeInfo& type, const HostedType& offered);
+  // It gets no new shards, and those that it has are drained. GOODBYE follows the last.
+  void retire(Worker& worker);
+  // It must have no shards.
+  void remove(Worker& worker);
+  [[nodiscard]] Worker* find(std::uint64_t session);
+  [[nodiscard]] std::vector<Worker*> hosts_of(const TypeInfo& type);
+
+  [[nodiscard]] Worker* assigned(const EntityShard& shard) const;
+  // Assigns the least loaded host if the shard has none. Null: there is no host.
+  Worker* assign(EntityShard& shard);
+  void unassign(EntityShard& shard);
+
+  // A worker replies to a slot of this node, so that its end can fail the ask. None for a tell, and
+  // for an ask that was refused because no slot is free.
+  wire::Correlation open_relay(const Worker& worker, const EntityShard& shard,
+                               const Letter& letter);
+  [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
+  // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
+  void report_timeout(const Worker& worker, const EntityShard& shard);
+
+ private:
+  void withdraw_types(Worker& worker);
+  void say_goodbye_if_done(Worker& worker);
+  void resize_backlog();
+
+  DataContext& context_;
+  Catalog& catalog_;
+  Sessions& sessions_;
+  AskTable& asks_;
+  EntityRuntime& entities_;
+  std::map<std::uint64_t, Worker> workers_;
+  std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
+  std::map<std::uint64_t, Worker*> assigned_;
+};
+
+inline constexpr std::string_view kMovedFromWorker =
+    "the shard moved on while the worker had the message";
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,1 @@
+shardbus_module(runtime_catalog SOURCES catalog.cpp)

@@ -1,0 +1,112 @@
+#include "runtime/catalog/catalog.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "base/model/text.hpp"
+#include "base/model/type_settings.hpp"
+
+namespace shardbus::runtime {
+
+HostedType hosted_type(const EntityType& definition) {
+  static constexpr std::array kStrategies{"least-shards", "rendezvous", "weighted", "ring"};
+  const TypeOptions& options = definition.options;
+  return {definition.name,
+          options.shard_count,
+          {kStrategies.at(static_cast<std::size_t>(options.placement)), options.role,
+           options.spread_zones, options.consistency == Consistency::strict}};
+}
+
+TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
+  if (!has_room(shard_count)) return nullptr;
+  shards_ += shard_count;
+  types_.push_back({std::string(name), static_cast<std::uint32_t>(types_.size()), shard_count});
+  return &types_.back();
+}
+
+bool Catalog::resize(TypeInfo& type, std::uint32_t shard_count) {
+  const std::uint32_t total = shards_ - type.shard_count + shard_count;
+  if (total > wire::kShardsMax) return false;
+  shards_ = total;
+  type.shard_count = shard_count;
+  return true;
+}
+
+const TypeInfo* Catalog::find(std::string_view name) const {
+  const auto found = std::ranges::find(types_, name, &TypeInfo::name);
+  return found == types_.end() ? nullptr : &*found;
+}
+
+Errc Catalog::host(TypeInfo& type, const HostedType& settings) {
+  if (!differs(settings, "").empty()) return Errc::config_mismatch;
+  if (!may_run(settings.placement)) {
+    context_.listener->log(LogLevel::info, "host.only_routes", "type=" + type.name);
+    return Errc::ok;
+  }
+  if (std::exchange(type.local, true)) return Errc::invalid_argument;
+  type.placement = settings.placement;
+  announce();
+  return Errc::ok;
+}
+
+void Catalog::attach(TypeInfo& type, const HostedType& offered) {
+  if (!type.hosted()) type.placement = offered.placement;
+  type.attached = true;
+}
+
+void Catalog::announce() {
+  std::vector<HostedType> hosted;
+  for (const TypeInfo& type : types_) {
+    if (type.hosted()) hosted.push_back({type.name, type.shard_count, type.placement, !type.local});
+  }
+  std::ranges::sort(hosted, {}, &HostedType::name);
+  context_.listener->on_hosted_types(std::move(hosted));
+}
+
+std::string Catalog::mismatch(const HostedType& offered) const {
+  const std::string& name = offered.name;
+  if (name.starts_with('$')) return "the type " + name + " is reserved";
+  if (offered.placement.strict) return "the type " + name + " is strict: a node has to host it";
+  const TypeInfo* const type = find(name);
+  if (type == nullptr && !has_room(offered.shard_count)) {
+    return "with type " + name + " there would be more than " + std::to_string(wire::kTypesMax) +
+           " types or " + std::to_string(wire::kShardsMax) + " shards";
+  }
+  if (type != nullptr && type->local) {
+    return "the node itself hosts the type " + name + ", and would run all its entities";
+  }
+  std::string text = differs(offered, "the worker");
+  if (text.empty() && !may_run(offered.placement)) {
+    text = "this node runs no entities of type " + name +
+           (context_.config.proxy ? ": it is a proxy"
+                                  : ": it lacks the role " + offered.placement.role);
+  }
+  if (!text.empty()) context_.listener->log(LogLevel::error, "worker.config_mismatch", text);
+  return text;
+}
+
+std::string Catalog::differs(const HostedType& asked, const std::string& who) const {
+  const TypeInfo* const type = find(asked.name);
+  if (type != nullptr && type->shard_count != asked.shard_count) {
+    return differing_shard_count(who, asked, type->shard_count);
+  }
+  const HostedType* const known = find_hosted(known_types_, asked.name);
+  HostedType placed = known == nullptr ? asked : *known;
+  if (type != nullptr && type->hosted()) placed.placement = type->placement;
+  return differing_type(who, placed, asked);
+}
+
+std::vector<Catalog::Conflict> Catalog::set_known_types(std::vector<HostedType> types) {
+  known_types_ = std::move(types);
+  std::vector<Conflict> conflicts;
+  for (const HostedType& known : known_types_) {
+    const TypeInfo* const type = find(known.name);
+    if (type == nullptr || type->local || !type->attached) continue;
+    std::string why =
+        differing_type("the worker", known, {known.name, type->shard_count, type->placement});
+    if (!why.empty()) conflicts.push_back({type, std::move(why)});
+  }
+  return conflicts;
+}
+
+}  // namespace shardbus::runtime

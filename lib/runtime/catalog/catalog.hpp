@@ -1,0 +1,77 @@
+// The entity types that a node knows: their settings, who hosts them here, and the shard of an id.
+#pragma once
+
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/hash.hpp"
+#include "runtime/shared/context.hpp"
+#include "shardbus/entity.hpp"
+
+namespace shardbus::runtime {
+
+struct TypeInfo {
+  [[nodiscard]] ShardId shard_of(std::string_view id) const {
+    return shardbus::shard_of(id, shard_count);
+  }
+  [[nodiscard]] bool hosted() const { return local || attached; }
+
+  std::string name;
+  std::uint32_t index = 0;
+  std::uint32_t shard_count = 0;
+  PlacementSettings placement{};  // meaningful while it is hosted
+  bool local = false;             // hosted by this process
+  bool attached = false;          // hosted by workers of this node
+};
+
+// What a node tells others of a type.
+HostedType hosted_type(const EntityType& definition);
+
+class Catalog {
+ public:
+  explicit Catalog(DataContext& context) : context_(context) {}
+
+  // For a new name; addresses are stable. Null: too many types, or shards in all.
+  TypeInfo* add(std::string_view name, std::uint32_t shard_count);
+  // False: too many shards in all.
+  bool resize(TypeInfo& type, std::uint32_t shard_count);
+  [[nodiscard]] const TypeInfo* find(std::string_view name) const;
+  [[nodiscard]] TypeInfo& at(std::uint32_t index) { return types_[index]; }
+
+  // Errors: config_mismatch, invalid_argument (hosted already). A type that this node may not run
+  // does not become `local`; its messages are only routed.
+  Errc host(TypeInfo& type, const HostedType& settings);
+  // For a worker, after `mismatch` found nothing.
+  void attach(TypeInfo& type, const HostedType& offered);
+  // Tells the control plane what is hosted here.
+  void announce();
+
+  // Why a worker may not host the type as offered; empty if it may.
+  [[nodiscard]] std::string mismatch(const HostedType& offered) const;
+  // The first setting that differs from the known ones; empty if none does.
+  [[nodiscard]] std::string differs(const HostedType& asked, const std::string& who) const;
+
+  // What the cluster hosts. Returns the types whose workers attached earlier with other settings.
+  struct Conflict {
+    const TypeInfo* type = nullptr;
+    std::string why;
+  };
+  std::vector<Conflict> set_known_types(std::vector<HostedType> types);
+
+ private:
+  [[nodiscard]] bool has_room(std::uint32_t shard_count) const {
+    return types_.size() < wire::kTypesMax && shard_count <= wire::kShardsMax - shards_;
+  }
+  [[nodiscard]] bool may_run(const PlacementSettings& settings) const {
+    return !context_.config.proxy && has_role(context_.config.traits, settings.role);
+  }
+
+  DataContext& context_;
+  std::deque<TypeInfo> types_;
+  std::uint32_t shards_ = 0;
+  std::vector<HostedType> known_types_;
+};
+
+}  // namespace shardbus::runtime

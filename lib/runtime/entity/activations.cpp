@@ -1,0 +1,163 @@
+#include "runtime/entity/activations.hpp"
+
+#include <array>
+
+namespace shardbus::runtime {
+
+void Activations::configure(EntityKind& kind, Behaviour behaviour) {
+  kind.behaviour = std::move(behaviour);
+  const LifecycleOptions& options = kind.options();
+  kind.passivates = options.max_active > 0 || options.idle_timeout.count() > 0;
+  kind.overlaps = std::ranges::any_of(kind.behaviour.methods, [](const MethodOptions& method) {
+    return method.access != MethodAccess::exclusive;
+  });
+  const bool segmented = options.eviction == Eviction::segmented_lru;
+  kind.usage.protect_up_to(segmented ? std::size_t{options.max_active} * 4 / 5 : 0);
+  std::erase(idling_, &kind);
+  if (options.idle_timeout.count() > 0) idling_.push_back(&kind);
+  for (Work& work : table_.works()) {  // messages may have arrived before their host
+    if (work.cell == nullptr || &work.shard->kind != &kind) continue;
+    for (Letter& letter : work.mailbox) {
+      letter.traits = traits_of(kind, letter.message());
+      letter.progress.give_up = {};
+      EntityTable::note(work, letter);
+    }
+  }
+}
+
+void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
+  cell.phase = phase;
+  ++shard.active;
+  ++shard.kind.totals.activations;
+  if (context_.now >= trace_until_) return;
+  context_.listener->log(LogLevel::debug, "entity.activated", describe(shard, cell));
+}
+
+void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason) {
+  if (std::exchange(cell.phase, core::Phase::inactive) == core::Phase::inactive) return;
+  --shard.active;
+  shard.backend->forget(cell);
+  if (cell.usage != 0) shard.kind.usage.remove(std::exchange(cell.usage, 0));
+  if (cell.work != nullptr) {
+    Work::Details& details = cell.work->details;
+    details.stop = details.stop_when_idle = std::nullopt;
+    details.interrupted = false;
+  }
+  if (reason && *reason != StopReason::moved) {
+    timers_.cancel_all(shard.key(), cell.id());
+    const bool failed = *reason == StopReason::failed;
+    ++(failed ? shard.kind.totals.restarts : shard.kind.totals.passivations);
+    context_.count(failed ? Count::restarts : Count::passivations);
+  }
+  if (context_.now >= trace_until_) return;
+  static constexpr std::array kReasons{"moved", "idle", "evicted", "requested", "failed"};
+  const char* const why = reason ? kReasons.at(static_cast<std::size_t>(*reason)) : "lost";
+  context_.listener->log(LogLevel::debug, "entity.deactivated",
+                         describe(shard, cell) + " reason=" + why);
+}
+
+Work* Activations::use(EntityShard& shard, Cell& cell) {
+  EntityKind& kind = shard.kind;
+  if (cell.usage != 0) {
+    if (cell.work != nullptr && std::exchange(cell.work->details.use_counted, false))
+      return nullptr;
+    kind.usage.use(cell.usage, context_.recent());
+    return nullptr;
+  }
+  if (kind.is_singleton(cell.id())) return nullptr;
+  if (cell.work != nullptr) cell.work->details.stop_when_idle.reset();
+  Work* evicted = nullptr;
+  const std::uint32_t limit = kind.options().max_active;
+  while (limit > 0 && kind.usage.size() >= limit) {
+    if (evicted != nullptr) table_.schedule(*evicted);  // the limit was lowered
+    evicted = &doom(kind, *kind.usage.victim(), StopReason::evicted);
+  }
+  cell.usage = kind.usage.add(&cell, context_.recent());
+  return evicted;
+}
+
+Work& Activations::doom(EntityKind& kind, Cell& cell, StopReason reason) {
+  kind.usage.remove(std::exchange(cell.usage, 0));
+  Work& work = table_.work(*kind.shards[kind.info->shard_of(cell.id()).value], cell);
+  work.details.stop_when_idle = reason;
+  return work;
+}
+
+void Activations::expire_idle() {
+  // More than a pass can deactivate would only take memory.
+  constexpr int kPerTick = 4096;
+  const auto has_message = [](const std::shared_ptr<Turn>& turn) {
+    return turn->letters.empty() || turn->letters.front()->progress.tick == 0;
+  };
+  for (EntityKind* const kind : idling_) {
+    const Time before = context_.now - kind->options().idle_timeout;
+    for (int i = 0; i < kPerTick && kind->usage.idlest_since() <= before; ++i) {
+      Cell& cell = *kind->usage.idlest();
+      if (cell.work != nullptr && std::ranges::any_of(cell.work->turns, has_message)) {
+        kind->usage.refresh(cell.usage, context_.recent());
+      } else {
+        table_.schedule(doom(*kind, cell, StopReason::idle));
+      }
+    }
+  }
+}
+
+Time Activations::next_idle() const {
+  Time next = kNever;
+  for (const EntityKind* const kind : idling_) {
+    if (kind->usage.size() == 0) continue;
+    next = std::min(next, kind->usage.idlest_since() + kind->options().idle_timeout);
+  }
+  return next;
+}
+
+void Activations::request_stop(EntityShard& shard, Cell& cell, StopReason reason) {
+  if (cell.phase == core::Phase::inactive) return;
+  Work& work = table_.work(shard, cell);
+  work.details.stop = std::max(work.details.stop.value_or(reason), reason);
+  table_.schedule(work);
+}
+
+void Activations::apply(EntityShard& shard, Cell& cell, Effect effect, bool restoring) {
+  if (effect.kind == Effect::Kind::passivate) {
+    return request_stop(shard, cell, StopReason::requested);
+  }
+  const std::string& name = effect.timer.name;
+  const bool sets = effect.kind == Effect::Kind::set_timer;
+  if (sets && restoring && timers_.has(shard.key(), cell.id(), name)) return;
+  timers_.cancel(shard.key(), cell.id(), name);
+  if (!sets) return;
+  if (timers_.bytes() < kTimerBytesMax) {
+    return timers_.set(shard.key(), cell.id(), std::move(effect.timer), context_.config.clock());
+  }
+  context_.count(Count::timers_refused);
+  context_.listener->log(LogLevel::error, "entity.timer_refused",
+                         describe(shard, cell) + " timer=" + name +
+                             " reason=this node's timers take 512 MiB; use fewer or add nodes");
+}
+
+void Activations::handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
+                                 std::string_view error) {
+  context_.count(Count::handler_failures);
+  context_.listener->log(
+      LogLevel::warn, "entity.handler_failed",
+      describe(shard, cell) + " method=" + std::string(method) + " error=" + std::string(error));
+  const LifecycleOptions& options = shard.kind.options();
+  const bool retried = cell.phase == core::Phase::inactive && shard.kind.is_singleton(cell.id());
+  if (options.on_failure != OnFailure::restart && !retried) return;
+  if (cell.failures < UINT8_MAX) ++cell.failures;
+  const Time restart_at = context_.recent() + core::restart_delay(options, cell.failures);
+  table_.work(shard, cell).details.restart_at = restart_at;
+  table_.sweep_by(restart_at);
+  request_stop(shard, cell, StopReason::failed);
+}
+
+void Activations::log_slow(const EntityShard& shard, const Cell& cell, std::string_view method,
+                           Duration took) {
+  context_.count(Count::slow_handlers);
+  context_.listener->log(LogLevel::warn, "entity.slow_handler",
+                         describe(shard, cell) + " method=" + std::string(method) +
+                             " ms=" + std::to_string(took / milliseconds(1)));
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,51 @@
+// Tracks which entities are active, and applies the policies that end an activation: idle timeout,
+// eviction, supervision and the entity's own request. Timers end with it.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "core/shard/timer_table.hpp"
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+class Activations {
+ public:
+  Activations(DataContext& context, EntityTable& table) : context_(context), table_(table) {}
+
+  void configure(EntityKind& kind, Behaviour behaviour);
+
+  void begin(EntityShard& shard, Cell& cell, core::Phase phase);
+  // Without a reason, it failed to start or was abandoned; its timers then stay.
+  void end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason);
+  // Counts a message for a type that passivates. Returns the entity that must make room, if any;
+  // the caller advances it.
+  [[nodiscard]] Work* use(EntityShard& shard, Cell& cell);
+
+  // `restoring`: timers that moved here win over those that the new object sets.
+  void apply(EntityShard& shard, Cell& cell, Effect effect, bool restoring);
+  void request_stop(EntityShard& shard, Cell& cell, StopReason reason);
+  void handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
+                      std::string_view error);
+  void log_slow(const EntityShard& shard, const Cell& cell, std::string_view method, Duration took);
+
+  void expire_idle();
+  [[nodiscard]] Time next_idle() const;
+
+  [[nodiscard]] core::TimerTable& timers() { return timers_; }
+  static constexpr std::size_t kTimerBytesMax = std::size_t{512} << 20;
+  // Until then, every activation and deactivation is logged.
+  void trace_until(Time until) { trace_until_ = until; }
+
+ private:
+  Work& doom(EntityKind& kind, Cell& cell, StopReason reason);
+
+  DataContext& context_;
+  EntityTable& table_;
+  core::TimerTable timers_;
+  std::vector<EntityKind*> idling_;  // with an idle timeout
+  Time trace_until_{};
+};
+
+}  // namespace shardbus::runtime

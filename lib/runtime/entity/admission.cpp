@@ -1,0 +1,132 @@
+#include "runtime/entity/admission.hpp"
+
+#include "base/raised.hpp"
+#include "wire/outgoing.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+constexpr std::string_view kBacklogFull =
+    "too many messages wait on this node; send more slowly or raise buffered_messages";
+
+}  // namespace
+
+// Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
+void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
+                        Time deadline) {
+  context_.count(Count::delivered);
+  if (!shard.direct || shard.strict || !message.headers.empty() ||
+      !shard.kind.behaviour.methods.empty() || message.method.starts_with('$')) {
+    return deliver_any(shard, sender, message, deadline);
+  }
+  Cell* const cell = shard.cells.find(message.id);
+  if (cell == nullptr) return deliver_any(shard, sender, message, deadline);
+  if (may_run_now()) {
+    if (cell->work != nullptr || deadline <= context_.pulse()) {
+      return deliver_any(shard, sender, message, deadline);
+    }
+    const Raised queue_only(context_.in_user_code);
+    return scheduler_.call(shard, *cell, sender, message);
+  }
+  if (!fits(*shard.backlog, message, 1)) return deliver_any(shard, sender, message, deadline);
+  std::unique_ptr<Letter> letter = table_.make_letter(shard, sender, message, deadline);
+  letter->traits = {};
+  Work& work = table_.plain_work(shard, *cell);
+  work.mailbox.push(std::move(letter));
+  table_.schedule(work);
+}
+
+[[gnu::noinline]] void Admission::deliver_any(EntityShard& shard, std::uint64_t sender,
+                                              const wire::Message& message, Time deadline) {
+  const bool now = may_run_now();
+  if (!has_room(shard, message)) return refuse(message, Errc::overloaded, kBacklogFull);
+  const Raised queue_only(context_.in_user_code);
+  LetterTraits traits;
+  if (!classify(shard, message, traits)) return;
+  Cell& cell = shard.cell(message.id);
+  if (cell.work == nullptr) {
+    if (now && !traits.special && deadline > context_.pulse() && scheduler_.may_call(shard, cell)) {
+      return scheduler_.call(shard, cell, sender, message);
+    }
+  } else if (cell.work->mailbox.size() >= shard.kind.behaviour.mailbox_messages) {
+    const bool pooled = shard.local() && table_.pooled() && shard.pause == Pause::none;
+    if (now && pooled && message.kind == wire::Kind::ask) {
+      return refuse(message, Errc::mailbox_full, message.id);
+    }
+    std::shared_ptr<Congestion>& congestion = cell.work->details.congestion;
+    if (congestion == nullptr) congestion = std::make_shared<Congestion>(Congestion{shard.backlog});
+    context_.congestion = congestion;
+  }
+  const bool first = shard.ready.empty();
+  queue(shard, cell, table_.make_letter(shard, sender, message, deadline), traits);
+  // A batch waits for the end of the pass, to take in the rest of the input.
+  if (now && first && traits.batch == 0) scheduler_.step(shard);
+}
+
+void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
+  context_.count(Count::delivered);
+  const Raised queue_only(context_.in_user_code);
+  const wire::Message message = wire::own_envelope(parked.envelope).message;
+  if (!fits(*shard.backlog, message, kWithReserve) && !is_exempt(shard, message)) {
+    return refuse(message, Errc::overloaded, kBacklogFull);
+  }
+  LetterTraits traits;
+  if (!classify(shard, message, traits)) return;
+  queue(shard, shard.cell(message.id),
+        table_.make_letter(shard, parked.sender, message, parked.deadline), traits);
+}
+
+void Admission::post(EntityShard& shard, const Outgoing& message, std::uint64_t tick) {
+  const wire::Message tell = wire::message_of(message, wire::Kind::tell);
+  std::unique_ptr<Letter> letter = table_.make_letter(shard, context_.self().value, tell, kNever);
+  letter->progress.tick = tick;
+  queue(shard, shard.cell(message.id), std::move(letter), traits_of(shard.kind, tell));
+}
+
+// Entities that keep up must not be refused because others have filled the node's backlog.
+bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message) const {
+  if (context_.accepted) return true;
+  if (!shard.local() || shard.pause != Pause::none) return false;
+  const Cell* const cell = shard.cells.find(message.id);
+  const Work* const work = cell == nullptr ? nullptr : cell->work;
+  const bool at_once = work == nullptr && shard.direct && !shard.strict && may_run_now();
+  if (at_once && !shard.kind.behaviour.hooks && !traits_of(shard.kind, message).waits) return true;
+  const Backlog& backlog = *shard.backlog;
+  if (backlog.bytes + message.bytes() + kLetterOverhead > backlog.byte_limit) return false;
+  if ((shard.strict || !table_.pooled()) && !fits(backlog, message, kWithReserve)) return false;
+  if (!table_.pooled()) {  // what a waiting handler needs helps to empty the backlog
+    return at_once || (!message.headers.empty() && traits_of(shard.kind, message).chained);
+  }
+  return work == nullptr || work->mailbox.size() < shard.kind.behaviour.mailbox_messages;
+}
+
+// False: the message was refused, or was for the runtime itself.
+bool Admission::classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
+  traits = traits_of(shard.kind, message);
+  if (message.headers.empty()) return true;
+  if (!traits.has_operation && wire::parse_headers(message.headers).bad_operation) {
+    refuse(message, Errc::invalid_argument, "the operation id must be a string of 1 to 64 bytes");
+    return false;
+  }
+  return !cycles_.take_probe(shard, message) &&
+         (!traits.chained || cycles_.admit(shard, message, traits));
+}
+
+void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> letter,
+                      LetterTraits traits) {
+  Work& work = table_.plain_work(shard, cell);
+  letter->traits = traits;
+  EntityTable::note(work, *letter);
+  work.mailbox.push(std::move(letter));
+  table_.schedule(work);
+  if (traits.chained && work.details.executing) shard.backend->expedite(cell);
+  const bool stalled = shard.pause == Pause::no_lease || shard.pause == Pause::no_host;
+  if (stalled || (traits.chained && shard.draining())) table_.sweep_by(context_.now);
+}
+
+void Admission::refuse(const wire::Message& message, Errc code, std::string_view text) {
+  asks_.refuse(message.correlation.node, message.correlation.slot, code, text);
+}
+
+}  // namespace shardbus::runtime

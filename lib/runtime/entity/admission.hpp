@@ -1,0 +1,52 @@
+// Accepts messages for the entities of owned shards: runs them at once, queues or refuses them.
+#pragma once
+
+#include "runtime/entity/call_cycles.hpp"
+#include "runtime/entity/scheduler.hpp"
+
+namespace shardbus::runtime {
+
+class Admission {
+ public:
+  // A backlog may reach this multiple of its limits, with messages that must not be refused: a
+  // former owner's backlog, what was buffered during the move, and calls of waiting handlers.
+  static constexpr std::size_t kWithReserve = 4;
+
+  Admission(DataContext& context, AskTable& asks, EntityTable& table, Scheduler& scheduler,
+            CallCycles& cycles)
+      : context_(context), asks_(asks), table_(table), scheduler_(scheduler), cycles_(cycles) {}
+
+  void deliver(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
+               Time deadline);
+  // For a message that was accepted before its shard came here. It never runs during this call.
+  void deliver_moved(EntityShard& shard, const core::Parked& parked);
+  // Queues a tell of the runtime itself; `tick` is its timer's serial, or 0.
+  void post(EntityShard& shard, const Outgoing& message, std::uint64_t tick);
+
+  [[nodiscard]] bool has_room(const EntityShard& shard, const wire::Message& message) const {
+    return fits(*shard.backlog, message, 1) || is_exempt(shard, message);
+  }
+
+ private:
+  static bool fits(const Backlog& backlog, const wire::Message& message, std::size_t share) {
+    return backlog.messages < share * backlog.message_limit &&
+           backlog.bytes + message.bytes() + kLetterOverhead <= share * backlog.byte_limit;
+  }
+  [[nodiscard]] bool is_exempt(const EntityShard& shard, const wire::Message& message) const;
+  [[nodiscard]] bool may_run_now() const {
+    return !context_.in_user_code && !context_.held && !context_.accepted;
+  }
+  bool classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits);
+  void deliver_any(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
+                   Time deadline);
+  void queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> letter, LetterTraits traits);
+  void refuse(const wire::Message& message, Errc code, std::string_view text);
+
+  DataContext& context_;
+  AskTable& asks_;
+  EntityTable& table_;
+  Scheduler& scheduler_;
+  CallCycles& cycles_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,60 @@
+#include "runtime/entity/entity_runtime.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+void EntityRuntime::host(const TypeInfo& type, EntityType definition) {
+  EntityKind& kind = table.kind(type);
+  activations.configure(kind, {definition.options.lifecycle, definition.options.mailbox_messages,
+                               definition.methods, definition.hooks});
+  kind.local = std::make_shared<const LocalType>(LocalType{
+      std::move(definition), context.config.self.name, context.self(), context.config.clock});
+  for (EntityShard* const shard : table.shards()) {  // workers had them so far
+    if (&shard->kind == &kind) moves.drain(*shard, EntityShard::Mode::rehosting);
+  }
+}
+
+void EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
+  if (shard.draining() || shard.untracked) return;
+  const Cell* const cell = shard.cells.find(id);
+  if (cell == nullptr || (cell->phase == core::Phase::inactive && cell->work->mailbox.empty())) {
+    admission.post(shard, {{}, id, kActivateMethod, {}}, 0);
+  }
+}
+
+void EntityRuntime::fire_timers() {
+  // Timers that are due together must not fill the backlog within one pass.
+  constexpr int kPerPass = 1024;
+  for (int i = 0; i < kPerPass; ++i) {
+    const auto tick = activations.timers().fire(context.now);
+    if (!tick) return;
+    EntityShard& shard = *table.kinds()[tick->shard >> 32].shards[tick->shard & UINT32_MAX];
+    admission.post(shard, {{}, tick->entity, tick->timer->method, tick->timer->payload},
+                   tick->serial);
+  }
+}
+
+// Nothing is answered or sent: the node's asks and sessions have ended already.
+void EntityRuntime::shut_down() {
+  context.in_user_code = true;
+  for (Work& work : table.works()) {
+    if (work.turns.empty()) continue;
+    work.wakes.clear();
+    const std::shared_ptr<Cell> cell = work.shard->cells.take(*work.cell);
+    for (const std::shared_ptr<Turn>& turn : std::exchange(work.turns, {})) {
+      turn->closed = true;
+      if (work.shard->local()) work.shard->backend->abandon(*turn, cell);
+    }
+  }
+  for (EntityKind& kind : table.kinds()) {
+    for (const std::unique_ptr<EntityShard>& shard : kind.shards) {
+      if (shard == nullptr) continue;
+      shard->cells = CellMap(0);
+      shard->environment.reset();
+      shard->gate.reset();
+    }
+  }
+}
+
+}  // namespace shardbus::runtime

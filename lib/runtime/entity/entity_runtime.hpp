@@ -1,0 +1,50 @@
+// The entity runtime of one node: its parts, each of which uses only those above it.
+//
+// While any part works, `DataContext::in_user_code` is set. A message sent by application code is
+// then only queued, so no handler starts and no cell is removed underneath the caller.
+#pragma once
+
+#include <memory>
+
+#include "runtime/entity/admission.hpp"
+#include "runtime/entity/shard_moves.hpp"
+#include "runtime/entity/watchdog.hpp"
+
+namespace shardbus::runtime {
+
+struct EntityRuntime {
+  EntityRuntime(DataContext& data, AskTable& asks, std::weak_ptr<NodeMessenger> node, bool pooled)
+      : context(data),
+        replies(data, asks),
+        table(data, std::move(node), pooled),
+        activations(data, table),
+        operations(data, asks),
+        turns(data, asks, table, activations, operations),
+        scheduler(data, table, activations, operations, turns),
+        cycles(data, asks, table, turns),
+        admission(data, asks, table, scheduler, cycles),
+        watchdog(data, table, activations, turns, cycles),
+        moves(data, {table, activations, operations, turns, scheduler, replies}) {}
+
+  // This process runs the type from now on.
+  void host(const TypeInfo& type, EntityType definition);
+  // Starts a singleton of an owned shard unless it is active or about to be.
+  void keep_alive(EntityShard& shard, std::string_view id);
+  void fire_timers();
+  // Destroys the entities and the gates, which keep the node alive.
+  void shut_down();
+
+  DataContext& context;
+  HeldReplies replies;
+  EntityTable table;
+  Activations activations;
+  Operations operations;
+  Turns turns;
+  Scheduler scheduler;
+  CallCycles cycles;
+  Admission admission;
+  Watchdog watchdog;
+  ShardMoves moves;
+};
+
+}  // namespace shardbus::runtime

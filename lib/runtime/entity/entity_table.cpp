@@ -1,0 +1,153 @@
+#include "runtime/entity/entity_table.hpp"
+
+#include "wire/headers.hpp"
+
+namespace shardbus::runtime {
+
+std::string describe(const EntityShard& shard, const Cell& cell) {
+  return "type=" + shard.kind.info->name + " id=" + std::string(cell.id());
+}
+
+LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
+  LetterTraits traits;
+  if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;
+  if (message.method == kPassivateMethod) traits.kind = LetterTraits::Kind::passivate;
+  for (const MethodOptions& method : kind.behaviour.methods) {
+    if (method.name != message.method) continue;
+    traits.access = method.access;
+    traits.batch = static_cast<std::uint16_t>(method.batch);
+    traits.waits = method.waits || method.batch > 0;
+    break;
+  }
+  if (!message.headers.empty()) {
+    const wire::Headers headers = wire::parse_headers(message.headers);
+    traits.has_operation = headers.operation.has_value();
+    traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
+  }
+  traits.special =
+      traits.waits || traits.has_operation || traits.kind != LetterTraits::Kind::message;
+  return traits;
+}
+
+EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled)
+    : context_(context),
+      node_(std::move(node)),
+      pooled_(pooled),
+      local_backlog_{context.config.buffered_messages, context.config.buffered_bytes},
+      remote_backlog_(local_backlog_) {}
+
+EntityKind& EntityTable::kind(const TypeInfo& type) {
+  while (kinds_.size() <= type.index) kinds_.emplace_back();
+  EntityKind& found = kinds_[type.index];
+  found.info = &type;
+  if (found.shards.size() < type.shard_count) found.shards.resize(type.shard_count);
+  return found;
+}
+
+EntityShard& EntityTable::shard(const TypeInfo& type, ShardId id) {
+  EntityKind& of = kind(type);
+  std::unique_ptr<EntityShard>& found = of.shards[id.value];
+  if (found == nullptr) found = std::make_unique<EntityShard>(of, id, context_.config.id_secret);
+  if (found->backend == nullptr) bind(*found);
+  return *found;
+}
+
+void EntityTable::bind(EntityShard& shard) {
+  const LocalType* const type = shard.kind.local.get();
+  shard.mode = EntityShard::Mode::serving;
+  shard.backend = type != nullptr ? local_ : remote_;
+  shard.backlog = type != nullptr ? &local_backlog_ : &remote_backlog_;
+  shard.direct = type != nullptr && !pooled_;
+  shard.strict = type != nullptr && shard.kind.info->placement.strict;
+  shard.untracked = false;
+  shard.pipeline = 1;
+  if (type == nullptr || (shard.gate != nullptr && shard.gate->is_open())) return;
+  shard.gate =
+      std::make_shared<OutputGate>(node_.lock(), shard.strict ? context_.strict_right : nullptr);
+  shard.environment = std::make_unique<HandlerEnvironment>(
+      HandlerEnvironment{shard.gate, {shard.gate, type->definition.name, {}, type->node_name}});
+}
+
+std::vector<EntityShard*> EntityTable::shards() {
+  std::vector<EntityShard*> bound;
+  for (const EntityKind& of : kinds_) {
+    for (const auto& one : of.shards) {
+      if (one != nullptr && one->backend != nullptr) bound.push_back(one.get());
+    }
+  }
+  return bound;
+}
+
+void EntityTable::tidy(Work& work) {
+  const Work::Details& details = work.details;
+  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || details.saved) return;
+  EntityShard& shard = *work.shard;
+  Cell& cell = *work.cell;
+  if (cell.phase != core::Phase::inactive) return release(work);
+  // The failure count must outlast the backoff, or the backoff would never grow.
+  const Time forgiven = details.restart_at + shard.kind.options().restart_backoff_max;
+  if (cell.failures > 0 && context_.now < forgiven) return;
+  release(work);
+  (void)shard.cells.take(cell);
+}
+
+void EntityTable::shrink() {
+  if (std::exchange(used_, false)) return;
+  free_work_ = nullptr;
+  works_.clear();
+  free_letters_.clear();
+}
+
+std::unique_ptr<Letter> EntityTable::make_letter(EntityShard& shard, std::uint64_t sender,
+                                                 const wire::Message& message, Time deadline) {
+  if (free_letters_.empty()) free_letters_.push_back(std::make_unique<Letter>());
+  std::unique_ptr<Letter> letter = std::move(free_letters_.back());
+  free_letters_.pop_back();
+  letter->sequence = ++sequence_;
+  letter->backlog = shard.backlog;
+  letter->bytes = message.bytes() + kLetterOverhead;
+  letter->queued = context_.now;
+  letter->progress = {};
+  letter->kept.keep(sender, message, deadline);
+  ++shard.backlog->messages;
+  shard.backlog->bytes += letter->bytes;
+  return letter;
+}
+
+void EntityTable::recycle(std::unique_ptr<Letter> letter) {
+  constexpr std::size_t kSpareLettersMax = 16384;
+  uncount(*letter);
+  letter->kept.end();
+  if (free_letters_.size() < kSpareLettersMax) free_letters_.push_back(std::move(letter));
+}
+
+void EntityTable::note(Work& work, const Letter& letter) {
+  work.involved = true;
+  work.details.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
+  work.details.may_have_chained |= letter.traits.chained;
+  work.details.may_have_admitted |= letter.progress.admitted;
+}
+
+void EntityTable::pause(EntityShard& shard, Pause why) {
+  if (shard.pause == why) return;
+  shard.paused_since = context_.now;
+  if (std::exchange(shard.pause, why) == Pause::none) paused_.push_back(&shard);
+  if (why != Pause::no_credit) sweep_by(context_.now);
+}
+
+void EntityTable::unpause(EntityShard& shard) {
+  if (std::exchange(shard.pause, Pause::none) == Pause::none) return;
+  std::erase(paused_, &shard);
+  schedule(shard);
+}
+
+void EntityTable::unpause(Pause why) {
+  std::erase_if(paused_, [&](EntityShard* shard) {
+    if (shard->pause != why) return false;
+    shard->pause = Pause::none;
+    schedule(*shard);
+    return true;
+  });
+}
+
+}  // namespace shardbus::runtime

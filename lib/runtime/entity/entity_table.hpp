@@ -1,0 +1,236 @@
+// The state of the entity runtime: types, shards, entities, their mailboxes, and which are ready.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/shard/usage_order.hpp"
+#include "runtime/catalog/catalog.hpp"
+#include "runtime/entity/cell_map.hpp"
+#include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/output_gate.hpp"
+#include "runtime/entity/turn.hpp"
+
+namespace shardbus::runtime {
+
+// What a busy entity needs. Reused, so that a steady flow of messages allocates nothing.
+struct Work {
+  struct Wake {
+    std::shared_ptr<Turn> turn;
+    std::coroutine_handle<> task;
+  };
+  // Only an entity that is `involved` has any of this.
+  struct Details {
+    core::TurnLoad load;
+    bool executing = false;    // its code is running, or waits for a thread
+    bool interrupted = false;  // its worker skips every turn until it is deactivated
+    bool load_failed = false;
+    bool use_counted = false;  // its activation counted as the use by the next message
+    bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
+    std::optional<StopReason> stop;            // before the next message
+    std::optional<StopReason> stop_when_idle;  // unless a message comes first
+    std::shared_ptr<const std::string> saved;  // until it is loaded or moves on
+    std::shared_ptr<Congestion> congestion;
+    Time restart_at{};
+    Time probed{};
+  };
+
+  Work* next = nullptr;
+  EntityShard* shard = nullptr;
+  Cell* cell = nullptr;  // null while unused
+  bool ready = false;
+  bool involved = false;  // in more than plain inline messages
+  Letters mailbox;
+  std::vector<std::shared_ptr<Turn>> turns;  // in progress, oldest first
+  std::vector<Wake> wakes;
+  Details details;
+};
+
+// What handler threads need of a type. They may outlive the data plane.
+struct LocalType {
+  EntityType definition;
+  std::string node_name;
+  NodeKey node;
+  std::function<Time()> clock;
+};
+
+struct TypeStats {
+  std::string type;
+  std::uint64_t active = 0;
+  std::uint64_t queued = 0;   // messages
+  std::uint64_t running = 0;  // turns
+  std::uint64_t activations = 0;
+  std::uint64_t passivations = 0;
+  std::uint64_t restarts = 0;
+};
+
+struct EntityKind {
+  [[nodiscard]] const LifecycleOptions& options() const { return behaviour.lifecycle; }
+  [[nodiscard]] bool is_singleton(std::string_view id) const {
+    return std::ranges::find(options().singletons, id) != options().singletons.end();
+  }
+
+  const TypeInfo* info = nullptr;
+  std::shared_ptr<const LocalType> local;  // null: hosted by workers, if at all
+  Behaviour behaviour;
+  bool passivates = false;
+  bool overlaps = false;                             // has methods that are not exclusive
+  std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
+  core::UsageOrder<Cell*> usage;
+  TypeStats totals;
+};
+
+struct EntityShard {
+  // All but the first drain it. Then it moves to another node, changes its host on this one, or
+  // ends with nowhere to go.
+  enum class Mode : std::uint8_t { serving, moving, rehosting, closing };
+
+  EntityShard(EntityKind& of, ShardId number, std::uint64_t secret)
+      : kind(of), id(number), cells(secret) {}
+
+  [[nodiscard]] std::uint64_t key() const {
+    return std::uint64_t{kind.info->index} << 32 | id.value;
+  }
+  [[nodiscard]] bool draining() const { return mode != Mode::serving; }
+  [[nodiscard]] bool local() const { return gate != nullptr; }
+  Cell& cell(std::string_view entity) {
+    Cell* const known = cells.find(entity);
+    return known != nullptr ? *known : cells.add(Cell::make(entity));
+  }
+
+  EntityKind& kind;
+  ShardId id;
+  Mode mode = Mode::serving;
+  Pause pause = Pause::none;
+  bool direct = false;  // serving, with handlers that run inside the pass
+  bool strict = false;
+  bool scheduled = false;
+  bool untracked = false;      // its worker speaks protocol 1.0 and manages the entities itself
+  bool releasing = false;      // such a worker has yet to return it
+  std::uint32_t pipeline = 1;  // consecutive turns of an entity that may be in flight
+  std::size_t active = 0;
+  std::size_t turns = 0;
+  Time draining_since{};
+  Time paused_since{};
+  Backend* backend = nullptr;  // null while the shard is not on this node
+  Backlog* backlog = nullptr;
+  EntityShard* next = nullptr;
+  LinkedQueue<Work> ready;
+  std::shared_ptr<OutputGate> gate;
+  std::unique_ptr<HandlerEnvironment> environment;  // of inline calls
+  CellMap cells;                                    // last: destructors may use the gate
+};
+
+// "type=... id=...", for logs.
+std::string describe(const EntityShard& shard, const Cell& cell);
+LetterTraits traits_of(const EntityKind& kind, const wire::Message& message);
+
+class EntityTable {
+ public:
+  // `pooled`: local handlers run on other threads.
+  EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled);
+
+  void set_backends(Backend& local, Backend& remote) {
+    local_ = &local;
+    remote_ = &remote;
+  }
+  [[nodiscard]] bool pooled() const { return pooled_; }
+
+  // --- types and shards ---
+  EntityKind& kind(const TypeInfo& type);
+  [[nodiscard]] std::deque<EntityKind>& kinds() { return kinds_; }
+  // Binds it to a backend if it has none.
+  EntityShard& shard(const TypeInfo& type, ShardId id);
+  void bind(EntityShard& shard);
+  // Those that are bound.
+  [[nodiscard]] std::vector<EntityShard*> shards();
+
+  // --- entities ---
+  // Marks it as involved.
+  Work& work(EntityShard& shard, Cell& cell) {
+    Work& found = plain_work(shard, cell);
+    found.involved = true;
+    return found;
+  }
+  Work& plain_work(EntityShard& shard, Cell& cell) {
+    if (cell.work != nullptr) return *cell.work;
+    if (free_work_ == nullptr) free_work_ = &works_.emplace_back();
+    cell.work = std::exchange(free_work_, free_work_->next);
+    cell.work->shard = &shard;
+    cell.work->cell = &cell;
+    used_ = true;
+    return *cell.work;
+  }
+  // It must have no messages or turns, and must not be ready.
+  void release(Work& work) {
+    if (std::exchange(work.involved, false)) work.details = {};
+    std::exchange(work.cell, nullptr)->work = nullptr;
+    work.next = std::exchange(free_work_, &work);
+  }
+  // Frees what an entity no longer needs, including the cell of an inactive one.
+  void tidy(Work& work);
+  // Includes unused ones. References stay valid until `shrink`.
+  [[nodiscard]] std::deque<Work>& works() { return works_; }
+  // Returns spare memory if nothing used it since the last call. No entity may be busy.
+  void shrink();
+
+  // --- messages ---
+  std::unique_ptr<Letter> make_letter(EntityShard& shard, std::uint64_t sender,
+                                      const wire::Message& message, Time deadline);
+  static void uncount(Letter& letter) {
+    --letter.backlog->messages;
+    letter.backlog->bytes -= letter.bytes;
+  }
+  void recycle(std::unique_ptr<Letter> letter);
+  // Records what the scheduler must know about a special message in this mailbox.
+  static void note(Work& work, const Letter& letter);
+  [[nodiscard]] Backlog& local_backlog() { return local_backlog_; }
+  [[nodiscard]] Backlog& remote_backlog() { return remote_backlog_; }
+  [[nodiscard]] bool full() const { return local_backlog_.full() || remote_backlog_.full(); }
+
+  // --- round robin over shards, and over the entities of each ---
+  void schedule(Work& work) {
+    if (std::exchange(work.ready, true)) return;
+    work.shard->ready.push(work);
+    schedule(*work.shard);
+  }
+  void schedule(EntityShard& shard) {
+    if (shard.pause == Pause::none && !std::exchange(shard.scheduled, true)) ready_.push(shard);
+  }
+  [[nodiscard]] LinkedQueue<EntityShard>& ready() { return ready_; }
+  void pause(EntityShard& shard, Pause why);
+  void unpause(EntityShard& shard);
+  void unpause(Pause why);
+
+  // --- the Watchdog's next look at busy entities ---
+  void sweep_by(Time time) { next_sweep_ = std::min(next_sweep_, time); }
+  void set_next_sweep(Time time) { next_sweep_ = time; }
+  [[nodiscard]] Time next_sweep() const { return works_.empty() ? kNever : next_sweep_; }
+
+ private:
+  DataContext& context_;
+  std::weak_ptr<NodeMessenger> node_;
+  bool pooled_;
+  bool used_ = false;
+  Backend* local_ = nullptr;
+  Backend* remote_ = nullptr;
+  Backlog local_backlog_, remote_backlog_;
+  std::deque<EntityKind> kinds_;  // by TypeInfo::index
+  std::deque<Work> works_;
+  Work* free_work_ = nullptr;
+  std::vector<std::unique_ptr<Letter>> free_letters_;
+  std::uint64_t sequence_ = 0;
+  LinkedQueue<EntityShard> ready_;
+  std::vector<EntityShard*> paused_;
+  Time next_sweep_{};
+};
+
+// Empty messages count too, so that a limit on bytes also limits their number.
+inline constexpr std::size_t kLetterOverhead = 32;
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,65 @@
+#include "runtime/entity/inspection.hpp"
+
+#include <set>
+
+#include "runtime/shared/user_code.hpp"
+
+namespace shardbus::runtime {
+
+std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only) {
+  constexpr std::size_t kSample = 4;
+  std::vector<ShardLoad> loads;
+  for (const EntityShard* const shard : table.shards()) {
+    const std::string& type = shard->kind.info->name;
+    if (!shard->local() || shard->active == 0 || (!only.empty() && type != only)) continue;
+    std::vector<Entity*> sample;
+    for (const Cell::Owner& cell : shard->cells) {
+      const bool idle = cell->work == nullptr || cell->work->turns.empty();
+      if (idle && cell->entity != nullptr) sample.push_back(cell->entity.get());
+      if (sample.size() == kSample) break;
+    }
+    std::uint64_t bytes = 0;
+    for (Entity* const entity : sample) {
+      std::string state;
+      if (failure_of([&] { (void)entity->save(state); }).empty()) bytes += state.size();
+    }
+    loads.push_back({{type, shard->id},
+                     shard->active,
+                     sample.empty() ? 0 : bytes * shard->active / sample.size()});
+  }
+  return loads;
+}
+
+std::vector<TypeStats> stats_by_type(EntityTable& table) {
+  std::vector<TypeStats> all;
+  for (const EntityKind& kind : table.kinds()) {
+    all.push_back(kind.totals);
+    if (kind.info != nullptr) all.back().type = kind.info->name;
+  }
+  for (const EntityShard* const shard : table.shards()) {
+    all[shard->kind.info->index].active += shard->active;
+    all[shard->kind.info->index].running += shard->turns;
+  }
+  for (const Work& work : table.works()) {
+    if (work.cell != nullptr) all[work.shard->kind.info->index].queued += work.mailbox.size();
+  }
+  std::erase_if(all, [](const TypeStats& stats) { return stats.type.empty(); });
+  return all;
+}
+
+std::vector<std::string> active_ids(EntityTable& table, std::string_view type,
+                                    std::optional<std::string_view> after, std::size_t limit) {
+  std::set<std::string_view> page;
+  for (const EntityShard* const shard : table.shards()) {
+    if (limit == 0 || shard->kind.info->name != type) continue;
+    for (const Cell::Owner& cell : shard->cells) {
+      if (cell->phase == core::Phase::inactive || (after && cell->id() <= *after)) continue;
+      if (page.size() == limit && cell->id() > *page.rbegin()) continue;
+      page.insert(cell->id());
+      if (page.size() > limit) page.erase(std::prev(page.end()));
+    }
+  }
+  return {page.begin(), page.end()};
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,27 @@
+// What operators can see of a node's entities.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+// What a move of a shard would take along. `bytes`: of saved state, from a few of its entities.
+struct ShardLoad {
+  ShardName shard;
+  std::uint64_t entities = 0;
+  std::uint64_t bytes = 0;
+};
+
+// Shards with entities in this process; of all types if `only` is empty. Calls `save`.
+std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only);
+// Of the types that this node hosts or has hosted.
+std::vector<TypeStats> stats_by_type(EntityTable& table);
+// The first `limit` active ids after `after`, in byte order.
+std::vector<std::string> active_ids(EntityTable& table, std::string_view type,
+                                    std::optional<std::string_view> after, std::size_t limit);
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,57 @@
+#include "runtime/entity/output_gate.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+constexpr const char* kFenced = "the entity's shard has moved, or its node's lease has ended";
+
+Outgoing from_entity(Outgoing message) {
+  message.from_entity = true;
+  return message;
+}
+
+}  // namespace
+
+Status OutputGate::tell(const Outgoing& message) {
+  return is_open() ? node_->tell(from_entity(message)) : Status(Errc::not_ready, kFenced);
+}
+
+void OutputGate::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+  if (!is_open()) return done({Errc::not_ready, kFenced, {}});
+  node_->ask(from_entity(message), timeout, std::move(done));
+}
+
+Result<std::string> OutputGate::ask_and_wait(const Outgoing& message, milliseconds timeout) {
+  if (!is_open()) return Status(Errc::not_ready, kFenced);
+  return node_->ask_and_wait(from_entity(message), timeout);
+}
+
+Status OutputGate::answer(const ReplyAddress& to, const ReplyView& reply) {
+  return lease_ == nullptr && is_open() ? node_->answer(to, reply) : answer_checked(to, reply);
+}
+
+[[gnu::noinline]] Status OutputGate::answer_checked(const ReplyAddress& to,
+                                                    const ReplyView& reply) {
+  if (!is_open()) return node_->answer(to, {Errc::unknown_outcome, kFenced, {}});
+  return node_->answer_by_right(to, reply);
+}
+
+void HeldReplies::hold(const ReplyAddress& to, const ReplyView& reply) {
+  constexpr std::size_t kHeldBytesMax = std::size_t{1} << 20;
+  held_.push_back({to, reply.error, std::string(reply.text), std::string(reply.payload)});
+  bytes_ += reply.text.size() + reply.payload.size();
+  if (bytes_ > kHeldBytesMax) release_all();
+}
+
+bool HeldReplies::release_all() {
+  bytes_ = 0;
+  const bool leased = context_.strict_right->holds();
+  for (const Held& one : std::exchange(held_, {})) {
+    const ReplyView late{Errc::unknown_outcome, kFenced, {}};
+    asks_.answer(one.to, leased ? ReplyView{one.error, one.text, one.payload} : late);
+  }
+  return true;
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,251 @@
+#include "runtime/entity/scheduler.hpp"
+
+#include "base/raised.hpp"
+#include "runtime/shared/user_code.hpp"
+
+namespace shardbus::runtime {
+
+void Scheduler::call(EntityShard& shard, Cell& cell, std::uint64_t sender,
+                     const wire::Message& message) {
+  if (cell.phase != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
+  if (shard.kind.passivates) use(shard, cell);
+  HandlerEnvironment& environment = *shard.environment;
+  environment.context.serve(cell.id(), sender);
+  const Time pulse = context_.pulse();
+  const HandlerScope scope(environment);
+  const ReplyAddress caller{message.correlation.node.value, message.correlation.slot};
+  Delivery delivery{message.method,
+                    message.payload,
+                    {environment.via, shard.gate.get(), caller},
+                    &environment.context};
+  const std::string failure = failure_of([&] {
+    if (cell.entity == nullptr) [[unlikely]] {
+      cell.entity = create_entity(shard.kind.local->definition, environment.context);
+    }
+    cell.entity->handle(delivery);
+  });
+  if (failure.empty()) [[likely]] {
+    cell.failures = 0;
+    if (environment.effects.empty() && context_.pulse() == pulse) [[likely]]
+      return;
+  } else if (delivery.port.valid()) {
+    (void)delivery.port.fail(Errc::handler_failed, failure);
+  }
+  after_call(shard, cell, message.method, failure, std::max(pulse, context_.now));
+}
+
+[[gnu::noinline]] void Scheduler::after_call(EntityShard& shard, Cell& cell,
+                                             std::string_view method, const std::string& failure,
+                                             Time began) {
+  const Duration limit = shard.kind.options().slow_handler;
+  const Duration took = context_.recent() - began;
+  if (took >= limit && limit.count() > 0) activations_.log_slow(shard, cell, method, took);
+  if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.recent());
+  for (Effect& effect : std::exchange(shard.environment->effects, {})) {
+    if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect), false);
+  }
+  if (cell.entity == nullptr) {
+    activations_.end(shard, cell, std::nullopt);
+    table_.schedule(table_.work(shard, cell));  // to be removed
+  }
+  if (!failure.empty()) activations_.handler_failed(shard, cell, method, failure);
+}
+
+// Evicts at once where it can, or a flood of new ids would outrun the passivation.
+[[gnu::noinline]] void Scheduler::use(EntityShard& shard, Cell& cell) {
+  Work* const evicted = activations_.use(shard, cell);
+  if (evicted == nullptr) return;
+  evicted->mailbox.empty() && evicted->turns.empty() ? advance(*evicted)
+                                                     : table_.schedule(*evicted);
+}
+
+void Scheduler::run(std::size_t& budget) {
+  const Raised queue_only(context_.in_user_code);
+  for (; !table_.ready().empty() && budget > 0; --budget) {
+    EntityShard& shard = table_.ready().pop();
+    if (!shard.ready.empty()) step(shard);
+    shard.scheduled = false;
+    if (!shard.ready.empty()) table_.schedule(shard);
+  }
+}
+
+void Scheduler::step(EntityShard& shard) {
+  Work& work = shard.ready.pop();
+  work.ready = false;
+  Cell& cell = *work.cell;
+  const Letter* const first = work.mailbox.front();
+  if (work.involved || first == nullptr || !may_call(shard, cell) ||
+      first->expired(context_.recent())) {
+    return advance(work);
+  }
+  std::unique_ptr<Letter> letter = work.mailbox.pop();
+  work.mailbox.empty() ? table_.release(work) : table_.schedule(work);
+  call(shard, cell, letter->kept.sender(), letter->message());
+  table_.recycle(std::move(letter));
+}
+
+[[gnu::noinline]] void Scheduler::advance(Work& work) {
+  EntityShard& shard = *work.shard;
+  Work::Details& details = work.details;
+  const core::Phase phase = work.cell->phase;
+  if (work.mailbox.size() <= shard.kind.behaviour.mailbox_messages) details.congestion.reset();
+  if (details.executing) return;
+  if (!work.wakes.empty()) {
+    const Work::Wake wake = std::move(work.wakes.front());
+    work.wakes.erase(work.wakes.begin());
+    return shard.backend->resume(wake.turn, wake.task);
+  }
+  Letter* const letter = pick(work);
+  if (letter != nullptr && !can_start(work, letter)) return;
+  std::optional<StopReason> stop = details.stop;
+  if (!stop && !shard.draining() &&
+      (letter == nullptr || (letter->progress.tick != 0 && letter->next == nullptr))) {
+    stop = details.stop_when_idle;
+  }
+  const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
+  const bool separate = shard.kind.behaviour.hooks || (shard.kind.overlaps && !shard.untracked);
+  switch (core::next_step({.phase = phase,
+                           .busy = !work.turns.empty(),
+                           .has_message = letter != nullptr,
+                           .must_stop = stop.has_value(),
+                           .draining = shard.draining(),
+                           .backing_off = context_.now < details.restart_at,
+                           .restorable = details.saved && !details.load_failed,
+                           .separate_activation = !is_control && (details.saved || separate)})) {
+    case core::Step::wait:
+      return table_.tidy(work);
+    case core::Step::activate:
+      if (letter != nullptr || can_start(work, nullptr)) start(work, Turn::Kind::activate, {});
+      return;
+    case core::Step::invoke:
+      return is_control ? control(work, *letter) : invoke(work, *letter);
+    case core::Step::deactivate:
+      return start(work, Turn::Kind::deactivate, {}, stop.value_or(StopReason::moved));
+  }
+}
+
+// The message that the entity's turns in progress allow to start, if any.
+Letter* Scheduler::pick(Work& work) {
+  Work::Details& details = work.details;
+  const bool draining = work.shard->draining();
+  if (draining && !details.may_have_admitted) return nullptr;
+  const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
+  Letter* const first = work.mailbox.find(eligible);
+  if (first == nullptr) return nullptr;
+  if (!details.stop && (work.turns.empty() || may_follow(work, *first))) return first;
+  if (work.turns.empty() || !details.may_have_reentrant || details.interrupted) return nullptr;
+  Letter* const overtaking = work.mailbox.find([&](const Letter& letter) {
+    // An entity that is about to stop only takes calls that its own handlers may be waiting for.
+    return eligible(letter) && letter.traits.access == MethodAccess::reentrant &&
+           (!details.stop || letter.traits.chained);
+  });
+  if (overtaking == nullptr && !draining && !details.stop) details.may_have_reentrant = false;
+  return overtaking;
+}
+
+bool Scheduler::may_follow(Work& work, const Letter& letter) {
+  const EntityShard& shard = *work.shard;
+  const LetterTraits& traits = letter.traits;
+  if (traits.kind == LetterTraits::Kind::passivate) return false;
+  if (work.details.load.admits(traits.access)) return true;
+  // Pipelining. A message stays here if what happens to it depends on the turns before it.
+  if (work.turns.size() >= shard.pipeline || shard.kind.overlaps) return false;
+  if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained)
+    return false;
+  return letter.progress.tick == 0 &&
+         !(traits.has_operation && operations_.is_repeat(shard, letter));
+}
+
+// If not, it arranges for the entity to be advanced again.
+bool Scheduler::can_start(Work& work, const Letter* letter) {
+  EntityShard& shard = *work.shard;
+  const bool unleased = shard.strict && !context_.strict_right->holds();
+  const Pause why = unleased ? Pause::no_lease
+                             : shard.backend->check(shard, letter == nullptr ? 0 : letter->bytes);
+  if (why == Pause::none) return true;
+  if (shard.draining()) {
+    work.details.may_have_admitted = false;  // until the next probe; a drain must not pause
+  } else {
+    table_.pause(shard, why);
+  }
+  table_.schedule(work);
+  return false;
+}
+
+// False: the message ended without needing the entity.
+bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
+  std::unique_ptr<Letter> taken = work.mailbox.take(letter);
+  if (letter.expired(context_.recent())) {
+    turns_.drop_expired(std::move(taken));
+    return false;
+  }
+  const std::uint64_t tick = letter.progress.tick;
+  if ((tick != 0 && !activations_.timers().is_fired(tick)) ||
+      (letter.traits.has_operation && !operations_.begin(*work.shard, letter))) {
+    table_.recycle(std::move(taken));
+    return false;
+  }
+  if (tick != 0) activations_.timers().consume(tick, context_.recent());
+  into.push(std::move(taken));
+  return true;
+}
+
+void Scheduler::control(Work& work, Letter& letter) {
+  EntityShard& shard = *work.shard;
+  table_.schedule(work);
+  Letters letters;
+  if (!take(work, letter, letters)) return;
+  if (shard.untracked) {
+    return turns_.refuse(letters.pop(), Errc::config_mismatch,
+                         "the entity's worker lacks the lifecycle feature; upgrade the worker");
+  }
+  const bool active = work.cell->phase == core::Phase::active;
+  if (letter.traits.kind == LetterTraits::Kind::passivate) {
+    if (active)
+      return start(work, Turn::Kind::deactivate, std::move(letters), StopReason::requested);
+    activations_.timers().cancel_all(shard.key(), work.cell->id());
+    work.details.load_failed = false;
+    return turns_.answer_control(letters.pop(), std::exchange(work.details.saved, {}) != nullptr);
+  }
+  if (!active) return start(work, Turn::Kind::activate, std::move(letters));
+  if (shard.kind.passivates) use(shard, *work.cell);
+  turns_.answer_control(letters.pop(), false);
+}
+
+void Scheduler::invoke(Work& work, Letter& letter) {
+  EntityShard& shard = *work.shard;
+  const bool batches = letter.traits.batch > 1 && &letter == work.mailbox.front() &&
+                       !shard.draining() && !shard.untracked;
+  Letters letters;
+  if (!take(work, letter, letters)) return table_.schedule(work);
+  std::size_t bytes = letter.bytes;
+  while (batches && letters.size() < letter.traits.batch && !work.mailbox.empty()) {
+    Letter& next = *work.mailbox.front();
+    bytes += next.bytes + kLetterOverhead;
+    if (next.message().method != letter.message().method) break;
+    if (next.traits.has_operation && operations_.is_repeat(shard, next)) break;
+    if (!shard.local() && bytes > wire::kPayloadBytesMax) break;
+    if (shard.backend->check(shard, bytes) != Pause::none) break;
+    take(work, next, letters);
+  }
+  if (!letter.traits.special && letter.progress.tick == 0 && may_call(shard, *work.cell)) {
+    table_.schedule(work);
+    call(shard, *work.cell, letter.kept.sender(), letter.message());
+    return table_.recycle(letters.pop());
+  }
+  if (!work.mailbox.empty() && !shard.local()) table_.schedule(work);
+  start(work, Turn::Kind::invoke, std::move(letters));
+}
+
+void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason reason) {
+  EntityShard& shard = *work.shard;
+  const std::shared_ptr<Turn> turn = turns_.open(work, kind, std::move(letters));
+  turn->reason = reason;
+  if (shard.kind.passivates && kind != Turn::Kind::deactivate && !shard.untracked) {
+    const bool tick = kind == Turn::Kind::invoke && turn->letters.front()->progress.tick != 0;
+    if (turn->activates || !tick) use(shard, *work.cell);
+  }
+  shard.backend->start(turn);
+}
+
+}  // namespace shardbus::runtime

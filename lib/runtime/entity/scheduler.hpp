@@ -1,0 +1,51 @@
+// Chooses the next turn of each ready entity. Entities get one turn each, in rotation.
+#pragma once
+
+#include "runtime/entity/turns.hpp"
+
+namespace shardbus::runtime {
+
+class Scheduler {
+ public:
+  Scheduler(DataContext& context, EntityTable& table, Activations& activations,
+            Operations& operations, Turns& turns)
+      : context_(context),
+        table_(table),
+        activations_(activations),
+        operations_(operations),
+        turns_(turns) {}
+
+  // Whether a plain message for this entity, which has no turn in progress, needs none either.
+  [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
+    return shard.direct && (cell.phase == core::Phase::active || !shard.kind.behaviour.hooks) &&
+           (!shard.strict || context_.strict_right->holds());
+  }
+  // Runs the handler on the borrowed message. The caller sets `in_user_code`.
+  void call(EntityShard& shard, Cell& cell, std::uint64_t sender, const wire::Message& message);
+
+  // Takes up to `budget` steps, and counts it down.
+  void run(std::size_t& budget);
+  // Takes one step for the shard's first ready entity. The caller sets `in_user_code`.
+  void step(EntityShard& shard);
+
+ private:
+  void after_call(EntityShard& shard, Cell& cell, std::string_view method,
+                  const std::string& failure, Time began);
+  void advance(Work& work);
+  Letter* pick(Work& work);
+  bool may_follow(Work& work, const Letter& letter);
+  bool can_start(Work& work, const Letter* letter);
+  bool take(Work& work, Letter& letter, Letters& into);
+  void control(Work& work, Letter& letter);
+  void invoke(Work& work, Letter& letter);
+  void start(Work& work, Turn::Kind kind, Letters letters, StopReason reason = {});
+  void use(EntityShard& shard, Cell& cell);
+
+  DataContext& context_;
+  EntityTable& table_;
+  Activations& activations_;
+  Operations& operations_;
+  Turns& turns_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,278 @@
+#include "runtime/entity/shard_moves.hpp"
+
+#include "base/raised.hpp"
+#include "wire/lifecycle_codec.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+using Mode = EntityShard::Mode;
+
+constexpr std::string_view kMovedWhileRunning = "the shard moved on while the message was handled";
+
+// Application code may add cells while these are visited.
+std::vector<Cell*> cells_of(const EntityShard& shard) {
+  std::vector<Cell*> cells;
+  cells.reserve(shard.cells.size());
+  for (const Cell::Owner& cell : shard.cells) cells.push_back(cell.get());
+  return cells;
+}
+
+}  // namespace
+
+void ShardMoves::drain(EntityShard& shard, Mode mode) {
+  if (shard.draining()) {
+    if (mode != Mode::rehosting) shard.mode = mode;
+    return;
+  }
+  const bool may_run = !context_.in_user_code && !context_.held;
+  const Raised queue_only(context_.in_user_code);
+  shard.mode = mode;
+  shard.direct = false;
+  shard.draining_since = context_.now;
+  draining_.push_back(&shard);
+  parts_.table.unpause(shard);
+  shard.backend->drain(shard);
+  for (const Cell::Owner& cell : shard.cells)
+    parts_.table.schedule(parts_.table.work(shard, *cell));
+  // A worker that leaves finishes what it was sent: there may be no other host.
+  if (mode != Mode::rehosting) cancel_unstarted(shard);
+  if (shard.turns > 0) parts_.table.sweep_by(context_.now);
+  // Shards that stop in the same pass should not wait for each other.
+  for (auto left = shard.cells.size(); may_run && left > 0 && !shard.ready.empty(); --left) {
+    parts_.scheduler.step(shard);
+  }
+}
+
+void ShardMoves::cancel_unstarted(EntityShard& shard) {
+  if (shard.turns == 0) return;
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->work != nullptr && !cell->work->turns.empty()) shard.backend->cancel(*cell);
+  }
+}
+
+std::optional<StoppedShard> ShardMoves::take_stopped() {
+  if (context_.in_user_code) return std::nullopt;
+  const Raised queue_only(context_.in_user_code);
+  for (std::size_t i = 0; i < draining_.size();) {
+    EntityShard& shard = *draining_[i];
+    if (shard.active > 0 || shard.turns > 0 || shard.releasing) {
+      ++i;
+      continue;
+    }
+    std::erase(draining_, &shard);
+    shard.backend->detach(shard, Backend::Ending::drained);
+    if (shard.mode != Mode::moving) {
+      serve_again(shard);
+      continue;
+    }
+    if (shard.strict) {
+      if (!context_.held) parts_.replies.release();  // into the operation window
+      shard.gate->close();
+    }
+    return vacate(shard);
+  }
+  return std::nullopt;
+}
+
+void ShardMoves::serve_again(EntityShard& shard) {
+  if (shard.mode == Mode::closing) {
+    lose_saved(shard);
+    (void)parts_.activations.timers().take_shard(shard.key(), context_.now);
+    (void)parts_.operations.take(shard);
+  }
+  parts_.table.bind(shard);
+  for (const Cell::Owner& cell : shard.cells) parts_.table.schedule(*cell->work);
+}
+
+// No entity of the shard is active.
+StoppedShard ShardMoves::vacate(EntityShard& shard) {
+  const TypeInfo& type = *shard.kind.info;
+  StoppedShard stopped{&type, shard.id};
+  const ShardRecords records{parts_.activations.timers().take_shard(shard.key(), context_.recent()),
+                             parts_.operations.take(shard)};
+  for (std::string& chunk : wire::encode_records(records)) {
+    stopped.states.push_back({{}, std::move(chunk), true});
+  }
+  while (!shard.ready.empty()) shard.ready.pop().ready = false;
+  for (const Cell::Owner& cell : shard.cells) {
+    Work& work = *cell->work;
+    if (work.details.saved)
+      stopped.states.push_back({std::string(cell->id()), *work.details.saved});
+    while (!work.mailbox.empty()) {
+      std::unique_ptr<Letter> letter = work.mailbox.pop();
+      if (letter->progress.tick == 0 && !letter->expired(context_.now)) {
+        stopped.unstarted.push_back(letter->kept.parked(type.name));
+      }
+      parts_.table.recycle(std::move(letter));
+    }
+    parts_.table.release(work);
+  }
+  shard.cells = CellMap(context_.config.id_secret);
+  shard.backend = nullptr;
+  shard.mode = Mode::serving;
+  parts_.table.unpause(shard);
+  return stopped;
+}
+
+void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
+  if (shard.mode == Mode::closing &&
+      !shard.untracked) {  // it is back before its last stay has ended
+    const Raised queue_only(context_.in_user_code);
+    force(shard);
+    std::erase(draining_, &shard);
+    serve_again(shard);
+  }
+  if (!saved.records) {
+    Work& work = parts_.table.work(shard, shard.cell(saved.id));
+    work.details.saved = std::make_shared<const std::string>(std::move(saved.state));
+    return parts_.table.schedule(work);
+  }
+  ShardRecords records;
+  if (wire::decode_records(saved.state, records) != Errc::ok) {
+    return context_.count(Count::malformed_frames);
+  }
+  parts_.operations.restore(shard, std::move(records.operations));
+  for (SavedTimer& one : records.timers) {
+    parts_.activations.timers().set(shard.key(), one.entity, std::move(one.timer), context_.now);
+  }
+}
+
+// Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
+// cell.
+void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
+  if (cell.phase == core::Phase::inactive) return;
+  Work& work = parts_.table.work(shard, cell);
+  parts_.activations.end(shard, cell, std::nullopt);
+  const std::shared_ptr<Cell> old = shard.cells.take(cell);
+  work.cell = &shard.cell(old->id());
+  work.cell->work = std::exchange(old->work, nullptr);
+  parts_.table.schedule(work);
+  parts_.turns.abandon(work, old, why);
+}
+
+void ShardMoves::force(EntityShard& shard) {
+  cancel_unstarted(shard);
+  if (shard.local()) shard.gate->close();
+  shard.backend->detach(shard, Backend::Ending::timed_out);
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->phase == core::Phase::inactive) continue;
+    Work& work = parts_.table.work(shard, *cell);
+    const bool kept =
+        work.details.saved || shard.backend->salvage(shard, *cell, work.details.saved);
+    const std::string_view method = work.turns.empty() ? "(deactivation)" : work.turns[0]->method();
+    context_.count(Count::forced_stops);
+    context_.listener->log(LogLevel::warn, "entity.forced_stop",
+                           describe(shard, *cell) + " shard=" + std::to_string(shard.id.value) +
+                               " method=" + std::string(method) +
+                               (kept ? " state=kept" : " state=lost") +
+                               " reason=its handler did not end in time");
+    if (!kept) parts_.activations.timers().cancel_all(shard.key(), cell->id());
+    discard(shard, *cell, kMovedWhileRunning);
+  }
+}
+
+void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
+  const bool hosted = shard.kind.info->hosted();
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->work == nullptr) continue;
+    for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
+      parts_.turns.refuse(letters.pop(), hosted ? Errc::stale_owner : Errc::no_such_type,
+                          hosted ? why : "nobody here hosts it any more");
+    }
+  }
+}
+
+void ShardMoves::lose_saved(EntityShard& shard) {
+  std::size_t states = 0;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work != nullptr && std::exchange(cell->work->details.saved, {})) ++states;
+  }
+  lost_.add(*shard.kind.info, shard.id, states);
+}
+
+void ShardMoves::drop(EntityShard& shard, bool fenced) {
+  const Raised queue_only(context_.in_user_code);
+  if (shard.local()) cancel_unstarted(shard);
+  // With no other owner to fence against, handlers and hooks may finish.
+  const bool graceful = shard.local() ? shard.kind.behaviour.hooks : shard.active > 0;
+  if (!fenced && graceful) {
+    drain(shard, Mode::closing);
+    return refuse_queued(shard, "the shard moved on");
+  }
+  for (Cell* const cell : cells_of(shard)) {
+    std::shared_ptr<const std::string> state;
+    if (!fenced && shard.backend->salvage(shard, *cell, state) && state) {
+      lost_.add(*shard.kind.info, shard.id, 1);
+    }
+  }
+  lose_saved(shard);
+  discard_all(shard, fenced ? Backend::Ending::fenced : Backend::Ending::unhosted,
+              "the shard moved on");
+}
+
+void ShardMoves::discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why) {
+  std::erase(draining_, &shard);
+  // References that inline entities handed to the application keep working.
+  if (shard.local() && (shard.strict || shard.turns > 0 || parts_.table.pooled())) {
+    shard.gate->close();
+  }
+  shard.backend->detach(shard, ending);
+  refuse_queued(shard, why);
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->work != nullptr) {
+      discard(shard, *cell, kMovedWhileRunning);
+    } else {  // most are idle, and need no Work just to be destroyed
+      parts_.activations.end(shard, *cell, std::nullopt);
+      (void)shard.cells.take(*cell);
+    }
+  }
+  refuse_queued(shard, why);  // what destructors sent
+  (void)vacate(shard);
+}
+
+void ShardMoves::drop_all(std::string_view why) {
+  const Raised queue_only(context_.in_user_code);
+  for (EntityShard* const shard : parts_.table.shards()) {
+    if (shard->local()) cancel_unstarted(*shard);
+    discard_all(*shard, Backend::Ending::fenced, why);
+  }
+}
+
+void ShardMoves::host_lost(EntityShard& shard) {
+  const Raised queue_only(context_.in_user_code);
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->phase == core::Phase::active) {
+      parts_.activations.timers().cancel_all(shard.key(), cell->id());
+    }
+    discard(shard, *cell, "the worker that had the message is gone");
+  }
+  parts_.table.unpause(shard);
+}
+
+void ShardMoves::give_up_states() {
+  for (EntityShard* const shard : parts_.table.shards()) {
+    if (shard->mode == Mode::moving) continue;
+    lose_saved(*shard);
+    if (shard->kind.behaviour.hooks) drain(*shard, Mode::closing);
+  }
+  lost_.log();
+}
+
+void ShardMoves::tick() {
+  const Raised queue_only(context_.in_user_code);
+  for (std::size_t i = 0; i < draining_.size(); ++i) {
+    EntityShard& shard = *draining_[i];
+    if (context_.now - shard.draining_since >= context_.config.handoff_timeout) force(shard);
+  }
+  lost_.log();
+}
+
+Time ShardMoves::next_deadline() const {
+  if (lost_.unlogged()) return context_.now;
+  if (draining_.empty()) return kNever;
+  return draining_.front()->draining_since + context_.config.handoff_timeout;
+}
+
+}  // namespace shardbus::runtime

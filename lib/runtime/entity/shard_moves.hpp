@@ -1,0 +1,70 @@
+// Takes whole shards in and out of service. A draining shard starts no further messages, and each
+// entity is deactivated as soon as it is idle, so a stuck one affects no other.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "runtime/entity/lost_states.hpp"
+#include "runtime/entity/scheduler.hpp"
+
+namespace shardbus::runtime {
+
+// Everything that moves to the next owner.
+struct StoppedShard {
+  const TypeInfo* type = nullptr;
+  ShardId id;
+  std::vector<core::SavedEntity> states{};  // timers and operations come first
+  std::vector<core::Parked> unstarted{};
+};
+
+class ShardMoves {
+ public:
+  struct Parts {
+    EntityTable& table;
+    Activations& activations;
+    Operations& operations;
+    Turns& turns;
+    Scheduler& scheduler;
+    HeldReplies& replies;
+  };
+  ShardMoves(DataContext& context, Parts parts)
+      : context_(context), parts_(parts), lost_(context) {}
+
+  void drain(EntityShard& shard, EntityShard::Mode mode);
+  // Finishes drains that are complete, and returns the next shard that is ready to move.
+  std::optional<StoppedShard> take_stopped();
+  [[nodiscard]] bool any_draining() const { return !draining_.empty(); }
+  void restore(EntityShard& shard, core::SavedEntity saved);
+
+  // The shard has another owner already (`fenced`), or none.
+  void drop(EntityShard& shard, bool fenced);
+  // Its worker is gone with the active entities. Queued messages and saved states stay.
+  void host_lost(EntityShard& shard);
+  // Ends every shard at once.
+  void drop_all(std::string_view why);
+  // The node has left: counts the states that nobody took, and runs the remaining hooks.
+  void give_up_states();
+
+  // Ends drains that have taken handoff_timeout.
+  void tick();
+  [[nodiscard]] Time next_deadline() const;
+  [[nodiscard]] LostStates& lost() { return lost_; }
+
+ private:
+  void cancel_unstarted(EntityShard& shard);
+  void force(EntityShard& shard);
+  void discard(EntityShard& shard, Cell& cell, std::string_view why);
+  void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
+  void refuse_queued(EntityShard& shard, std::string_view why);
+  void lose_saved(EntityShard& shard);
+  void serve_again(EntityShard& shard);
+  StoppedShard vacate(EntityShard& shard);
+
+  DataContext& context_;
+  Parts parts_;
+  LostStates lost_;
+  std::vector<EntityShard*> draining_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,129 @@
+// Queued messages, the turns that handle them, and the backends that run turns.
+#pragma once
+
+#include <coroutine>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/model/behaviour.hpp"
+#include "core/shard/mailbox.hpp"
+#include "runtime/entity/cell.hpp"
+#include "runtime/entity/kept_message.hpp"
+#include "runtime/shared/backlog.hpp"
+
+namespace shardbus::runtime {
+
+struct EntityShard;
+
+struct LetterTraits {
+  enum class Kind : std::uint8_t { message, activate, passivate };
+  Kind kind = Kind::message;
+  MethodAccess access = MethodAccess::exclusive;
+  bool special = false;  // the method or a header rules out a plain inline call
+  bool waits = false;
+  bool chained = false;  // a handler is waiting for the reply
+  bool has_operation = false;
+  std::uint16_t batch = 0;
+};
+
+// An accepted message, until its turn ends.
+struct Letter {
+  // What happened to it since it was accepted.
+  struct Progress {
+    std::uint64_t tick = 0;            // serial of the timer that sent it
+    std::uint64_t operation_slot = 0;  // the reply goes here, to be cached
+    Time give_up{};                    // set while its shard is paused
+    bool admitted = false;             // runs although its shard is draining
+  };
+
+  [[nodiscard]] const wire::Message& message() const { return kept.message(); }
+  [[nodiscard]] ReplyAddress reply_address(NodeKey self) const {
+    if (progress.operation_slot != 0) return {self.value, progress.operation_slot};
+    return {kept.asker().value, kept.slot()};
+  }
+  [[nodiscard]] bool expired(Time now) const {
+    return kept.deadline() <= now && kept.asker() != kNoNode;
+  }
+
+  Letter* next = nullptr;
+  std::uint64_t sequence = 0;
+  Backlog* backlog = nullptr;
+  std::size_t bytes = 0;  // as counted there
+  Time queued{};
+  LetterTraits traits;
+  Progress progress;
+  KeptMessage kept;
+};
+using Letters = core::Mailbox<Letter>;
+
+// Backends derive from it. A backend may keep it after it is closed, but must then not use `shard`.
+struct Turn {
+  enum class Kind : std::uint8_t { activate, invoke, deactivate };
+
+  Turn() = default;
+  Turn(const Turn&) = delete;
+  Turn& operator=(const Turn&) = delete;
+  virtual ~Turn() = default;
+
+  // False while it is known to be waiting for a thread.
+  [[nodiscard]] virtual bool started() const { return true; }
+  // For logs.
+  [[nodiscard]] std::string_view method() const {
+    if (kind == Kind::invoke) return letters.front()->message().method;
+    return kind == Kind::activate ? "(activation)" : "(deactivation)";
+  }
+
+  Kind kind = Kind::invoke;
+  MethodAccess access = MethodAccess::exclusive;
+  StopReason reason = StopReason::moved;
+  bool concurrent = false;  // overlaps with the entity's other turns instead of following them
+  bool activates = false;
+  bool expedited = false;
+  bool logged_slow = false;
+  bool closed = false;  // completed or abandoned
+  std::uint64_t number = 0;
+  EntityShard* shard = nullptr;
+  Cell* cell = nullptr;
+  Letters letters;
+  std::shared_ptr<const std::string> state;  // to load, or as saved
+  Time since{};
+};
+
+// Why a shard cannot start a turn.
+enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host };
+
+// Runs turns, and reports each to Turns::complete, during `start` or later.
+class Backend {
+ public:
+  virtual ~Backend() = default;
+
+  // Whether a turn with so many bytes of messages could start now; 0 for a turn without any.
+  virtual Pause check(EntityShard& shard, std::size_t bytes) = 0;
+  virtual std::shared_ptr<Turn> make_turn(EntityShard& shard) = 0;
+  virtual void start(const std::shared_ptr<Turn>& turn) = 0;
+  // Completes the entity's turns that have not started as skipped, now or later.
+  virtual void cancel(Cell& cell) = 0;
+  // The runtime no longer waits for the turn. Its code may still be using `cell`.
+  virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
+
+  virtual void resume(const std::shared_ptr<Turn>& /*turn*/, std::coroutine_handle<> /*task*/) {}
+  // Another handler is waiting for this entity.
+  virtual void expedite(Cell& /*cell*/) {}
+  // Saves a state without a turn, where that is safe. False: it is not.
+  virtual bool salvage(EntityShard& /*shard*/, Cell& /*cell*/,
+                       std::shared_ptr<const std::string>& /*state*/) {
+    return false;
+  }
+  // The entity is no longer active.
+  virtual void forget(Cell& /*cell*/) {}
+
+  // The shard starts to drain; see EntityShard::releasing.
+  virtual void drain(EntityShard& /*shard*/) {}
+  enum class Ending : std::uint8_t { drained, timed_out, fenced, unhosted };
+  // The shard leaves its host.
+  virtual void detach(EntityShard& /*shard*/, Ending /*ending*/) {}
+};
+
+}  // namespace shardbus::runtime

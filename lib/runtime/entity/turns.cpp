@@ -1,0 +1,187 @@
+#include "runtime/entity/turns.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+Turns::Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
+             Operations& operations)
+    : context_(context),
+      asks_(asks),
+      table_(table),
+      activations_(activations),
+      operations_(operations),
+      numbers_(context.self().value / 2) {}  // a hash, so call chains can compare across nodes
+
+std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) {
+  EntityShard& shard = *work.shard;
+  std::shared_ptr<Turn> turn = shard.backend->make_turn(shard);
+  turn->kind = kind;
+  turn->number = ++numbers_;
+  turn->shard = &shard;
+  turn->cell = work.cell;
+  turn->since = context_.recent();
+  turn->letters = std::move(letters);
+  if (kind == Turn::Kind::invoke) turn->access = turn->letters.front()->traits.access;
+  if (kind == Turn::Kind::activate) turn->state = work.details.saved;
+  if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
+  turn->concurrent = !work.turns.empty() && work.details.load.admits(turn->access);
+  turn->activates = work.cell->phase == core::Phase::inactive && !shard.untracked;
+  if (turn->activates) {
+    const bool separate = kind == Turn::Kind::activate;
+    activations_.begin(shard, *work.cell, separate ? core::Phase::starting : core::Phase::active);
+  }
+  work.involved = true;
+  work.details.load.add(turn->access);
+  work.turns.push_back(turn);
+  ++shard.turns;
+  return turn;
+}
+
+void Turns::close(Work& work, Turn& turn) {
+  turn.closed = true;
+  --work.shard->turns;
+  work.details.load.remove(turn.access);
+  const auto next =
+      work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
+  if (next != work.turns.end() && !(*next)->concurrent) (*next)->since = context_.recent();
+}
+
+void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
+  const Raised queue_only(context_.in_user_code);
+  Work& work = *turn.cell->work;
+  close(work, turn);
+  if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
+    ran(work, turn, outcome == TurnOutcome::failed, error);
+  } else {
+    did_not_run(work, turn, outcome, error);
+  }
+  const Work::Details& details = work.details;
+  const bool draining = work.shard->draining();
+  const bool more = !work.mailbox.empty() || !work.wakes.empty() || details.stop ||
+                    details.stop_when_idle ||
+                    (draining ? work.cell->phase == core::Phase::active : details.saved != nullptr);
+  more ? table_.schedule(work) : table_.tidy(work);
+}
+
+void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
+  EntityShard& shard = *work.shard;
+  Cell& cell = *work.cell;
+  const Duration limit = shard.kind.options().slow_handler;
+  const Duration took = context_.recent() - turn.since;
+  if (took >= limit && limit.count() > 0 && !turn.logged_slow) {
+    activations_.log_slow(shard, cell, turn.method(), took);
+  }
+  if (turn.kind == Turn::Kind::invoke) {
+    if (cell.usage != 0 && turn.letters.front()->progress.tick == 0) {
+      shard.kind.usage.refresh(cell.usage, context_.recent());
+    }
+    if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
+    if (!failed && !work.details.stop) cell.failures = 0;
+    while (!turn.letters.empty()) table_.recycle(turn.letters.pop());
+    return;
+  }
+  if (turn.kind == Turn::Kind::activate) {
+    if (turn.activates) cell.phase = core::Phase::active;
+    work.details.saved.reset();
+    work.details.load_failed = false;
+    work.details.use_counted = turn.letters.empty();
+    // Otherwise the message that it was activated for would activate it again, without end.
+    if (work.details.stop && !work.mailbox.empty() && turn.letters.empty()) {
+      refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
+    }
+  } else {
+    activations_.end(shard, cell, turn.reason);
+    if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
+    if (failed && turn.reason == StopReason::moved) {
+      context_.count(Count::states_lost);
+      context_.listener->log(LogLevel::error, "entity.save_failed",
+                             describe(shard, cell) + " error=" + std::string(error));
+    }
+  }
+  if (!turn.letters.empty()) answer_control(turn.letters.pop(), true);
+}
+
+void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
+  EntityShard& shard = *work.shard;
+  const bool inactive = outcome == TurnOutcome::inactive;
+  if (turn.kind == Turn::Kind::deactivate) {
+    work.cell->phase = core::Phase::active;
+  } else if (work.turns.empty() && (inactive || turn.activates)) {
+    activations_.end(shard, *work.cell, std::nullopt);
+  }
+  for (Letter& letter : turn.letters) {
+    if (letter.traits.has_operation) operations_.abort(shard, letter.message());
+    letter.progress.operation_slot = 0;
+    letter.progress.tick = 0;  // its timer is consumed, so it is an ordinary message now
+  }
+  const std::string text = inactive ? activation_failed(work, turn, error) : std::string();
+  while (!turn.letters.empty()) {
+    std::unique_ptr<Letter> letter = turn.letters.pop();
+    if (inactive) {
+      refuse(std::move(letter), Errc::handler_failed, text);
+    } else if (outcome == TurnOutcome::expired) {
+      drop_expired(std::move(letter));
+    } else {
+      EntityTable::note(work, *letter);
+      work.mailbox.put_back(std::move(letter));
+    }
+  }
+}
+
+// Each failed attempt costs one message. Returns the text for its caller.
+std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view error) {
+  const Letter* const first = work.mailbox.front();
+  if (turn.letters.empty() && first != nullptr &&
+      first->traits.kind != LetterTraits::Kind::passivate) {
+    turn.letters.push(work.mailbox.pop());
+  }
+  activations_.handler_failed(*work.shard, *work.cell, turn.method(), error);
+  if (!work.details.saved) {
+    activations_.timers().cancel_all(work.shard->key(), work.cell->id());
+    return std::string(error);
+  }
+  if (!std::exchange(work.details.load_failed, true)) {
+    context_.listener->log(LogLevel::error, "entity.load_failed",
+                           describe(*work.shard, *work.cell) + " error=" + std::string(error));
+  }
+  return "the entity could not load its state: " + std::string(error) +
+         "; each message retries, and passivating it discards the state";
+}
+
+void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
+  work.wakes.clear();
+  work.details.executing = false;
+  while (!work.turns.empty()) {
+    const std::shared_ptr<Turn> turn = work.turns.front();
+    close(work, *turn);
+    work.shard->backend->abandon(*turn, cell);
+    for (Letter& letter : turn->letters) {  // its handler may still read them
+      EntityTable::uncount(letter);
+      const ReplyAddress caller = letter.reply_address(context_.self());
+      if (caller.valid() || !work.shard->local()) {
+        asks_.answer(caller, {Errc::unknown_outcome, why, {}});
+      }
+    }
+  }
+}
+
+void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
+  if (letter->progress.tick != 0)
+    activations_.timers().consume(letter->progress.tick, context_.now);
+  asks_.answer(letter->reply_address(context_.self()), {code, text, {}});
+  table_.recycle(std::move(letter));
+}
+
+// The caller's own node reports the timeout.
+void Turns::drop_expired(std::unique_ptr<Letter> letter) {
+  context_.count(Count::expired_unstarted);
+  table_.recycle(std::move(letter));
+}
+
+void Turns::answer_control(std::unique_ptr<Letter> letter, bool changed) {
+  asks_.answer(letter->reply_address(context_.self()), {Errc::ok, {}, changed ? "\xc3" : "\xc2"});
+  table_.recycle(std::move(letter));
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,43 @@
+// Opens turns, and applies what backends report about them.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "runtime/entity/activations.hpp"
+#include "runtime/entity/operations.hpp"
+
+namespace shardbus::runtime {
+
+class Turns {
+ public:
+  Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
+        Operations& operations);
+
+  // The caller passes it to Backend::start.
+  std::shared_ptr<Turn> open(Work& work, Turn::Kind kind, Letters letters);
+  // The caller keeps `turn` alive. Its cell may be gone afterwards.
+  void complete(Turn& turn, TurnOutcome outcome, std::string_view error = {});
+  // Closes all turns of an entity whose shard cannot wait; their messages end in unknown_outcome.
+  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why);
+
+  // These end a message that has not run.
+  void refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text);
+  void drop_expired(std::unique_ptr<Letter> letter);
+  void answer_control(std::unique_ptr<Letter> letter, bool changed);
+
+ private:
+  void close(Work& work, Turn& turn);
+  void ran(Work& work, Turn& turn, bool failed, std::string_view error);
+  void did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error);
+  std::string activation_failed(Work& work, Turn& turn, std::string_view error);
+
+  DataContext& context_;
+  AskTable& asks_;
+  EntityTable& table_;
+  Activations& activations_;
+  Operations& operations_;
+  std::uint64_t numbers_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,77 @@
+#include "runtime/entity/watchdog.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+void Watchdog::sweep() {
+  const Raised queue_only(context_.in_user_code);
+  table_.set_next_sweep(context_.now + milliseconds(50));
+  bool busy = false;
+  for (std::size_t i = 0; i < table_.works().size(); ++i) {  // callbacks may add to it
+    Work& work = table_.works()[i];
+    if (work.cell == nullptr) continue;
+    busy = true;
+    const Pause pause = work.shard->pause;
+    if (pause == Pause::no_lease || pause == Pause::no_host) expire_stalled(work, pause);
+    while (!work.mailbox.empty() && work.mailbox.front()->expired(context_.now)) {
+      turns_.drop_expired(work.mailbox.pop());
+      table_.schedule(work);
+    }
+    if (work.details.restart_at > context_.now) {
+      table_.sweep_by(work.details.restart_at);
+    } else if (work.cell->failures > 0) {
+      table_.schedule(work);
+    }
+    check_turns(work);
+    if (work.details.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);
+  }
+  if (std::exchange(emptied_, false)) {  // so that the scheduler removes empty cells
+    table_.unpause(Pause::no_host);
+    table_.unpause(Pause::no_lease);
+  }
+  if (!busy) table_.shrink();
+}
+
+void Watchdog::check_turns(Work& work) {
+  const Duration limit = work.shard->kind.options().slow_handler;
+  for (const std::shared_ptr<Turn>& turn : work.turns) {
+    if (turn != work.turns.front() && !turn->concurrent) break;  // pipelined behind the first
+    if (!turn->started()) turn->since = context_.now;
+    const Duration took = context_.now - turn->since;
+    if (limit.count() == 0 || took < limit || std::exchange(turn->logged_slow, true)) continue;
+    activations_.log_slow(*work.shard, *work.cell, turn->method(), took);
+  }
+}
+
+Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) const {
+  const Pause why = shard.pause;
+  const Time since = std::max(letter.queued, shard.paused_since);
+  const Time deadline = letter.kept.deadline();
+  if (why == Pause::no_host && leaving_) return deadline;
+  if (letter.progress.tick != 0) return kNever;
+  if (letter.progress.give_up != Time{}) return letter.progress.give_up;
+  if (why == Pause::no_host) return since + context_.config.unknown_type_wait;
+  // A caller on another node should hear the reason before its own timeout, which tells nothing.
+  const bool remote = letter.kept.asker() != kNoNode && letter.kept.asker() != context_.self();
+  return remote && deadline != kNever ? since + (deadline - since) * 3 / 4 : deadline;
+}
+
+void Watchdog::expire_stalled(Work& work, Pause why) {
+  Letters late = work.mailbox.take_if([&](Letter& letter) {
+    letter.progress.give_up = give_up_time(letter, *work.shard);
+    table_.sweep_by(letter.progress.give_up);
+    return letter.progress.give_up <= context_.now;
+  });
+  if (late.empty()) return;
+  work.details.congestion.reset();
+  const bool no_host = why == Pause::no_host;
+  const std::string text = no_host ? "no host of " + work.shard->kind.info->name + " is left"
+                                   : "the node of a strict entity has no majority";
+  while (!late.empty()) {
+    turns_.refuse(late.pop(), no_host && !leaving_ ? Errc::no_such_type : Errc::expired, text);
+  }
+  emptied_ = true;
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,216 @@
+#include "runtime/net/sessions.hpp"
+
+#include <algorithm>
+
+#include "runtime/net/lost_tells.hpp"
+#include "runtime/net/unsent_states.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+constexpr Duration kBacklogPatience = milliseconds(5);
+constexpr Duration kRetry = milliseconds(10);
+// Longer, a node that stands still would keep its clients and workers from all others.
+constexpr Duration kSlowPatience = milliseconds(100);
+constexpr Duration kTableDelay = std::chrono::milliseconds(10);
+// While changes go on, as in a drain: a client that reads nothing but tables answers nobody.
+constexpr Duration kTableEvery = std::chrono::milliseconds(100);
+
+}  // namespace
+
+FrontSession* Sessions::find(std::uint64_t number) {
+  if (last_ != nullptr && last_->number == number) return last_;
+  const auto found = by_number_.find(number);
+  if (found == by_number_.end()) return nullptr;
+  last_ = found->second;
+  return last_;
+}
+
+FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
+  auto& slot = sessions_[connection];
+  slot = std::make_unique<FrontSession>();
+  slot->connection = connection;
+  slot->delimited = delimited;
+  slot->number = context_.random_number();
+  slot->heard = context_.now;
+  by_number_[slot->number] = slot.get();
+  return *slot;
+}
+
+void Sessions::answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply) {
+  FrontSession* session = find(number);
+  if (session == nullptr) return context_.count(Count::late_answers);
+  if (session->in_flight > 0) --session->in_flight;
+  (void)begin(*session);
+  wire::encode(session->batch, wire::Reply{{opaque, kNoNode, 0},
+                                           static_cast<std::uint16_t>(reply.error),
+                                           reply.text,
+                                           reply.payload});
+  commit(*session);
+}
+
+void Sessions::on_fence_ok(const wire::FenceOk& answer) {
+  const auto found = by_sender_.find(answer.sender);
+  if (found == by_sender_.end()) return;
+  (void)begin(*found->second);
+  wire::encode(found->second->batch, answer);
+  commit(*found->second);
+}
+
+void Sessions::send_raw(std::uint64_t number, std::string_view envelope) {
+  FrontSession* session = find(number);
+  if (session == nullptr) return;
+  (void)begin(*session);
+  session->batch.append(envelope);
+  commit(*session);
+}
+
+void Sessions::send_state(std::uint64_t number, std::string_view envelope) {
+  FrontSession* session = find(number);
+  if (session == nullptr) return;
+  (void)begin(*session);
+  session->batch.append(envelope);
+  session->batch_states += envelope.size();
+  commit(*session);
+}
+
+std::vector<wire::Restore> Sessions::take_back_states(
+    std::uint64_t number, const std::function<bool(const wire::Restore&)>& wanted) {
+  std::vector<wire::Restore> states;
+  FrontSession* session = find(number);
+  if (session == nullptr) return states;
+  for (FrontSession::Unsent& unsent : session->unsent) {
+    const std::size_t before = unsent.frame.size();
+    for (wire::Restore& state : take_unsent_states(unsent.frame, wanted)) {
+      states.push_back(std::move(state));
+    }
+    unsent.states -= before - unsent.frame.size();
+  }
+  std::erase_if(session->unsent, [](const auto& unsent) { return unsent.frame.empty(); });
+  return states;
+}
+
+void Sessions::commit(FrontSession& session) {
+  if (session.batch.size() > wire::kFrameBytesMax && session.batch_count > 0) {  // one too many
+    std::string last = session.batch.substr(session.last_begin);
+    session.batch.resize(session.last_begin);
+    const std::size_t states = std::min(session.batch_states, session.batch.size());
+    const std::size_t more = session.batch_states - states;  // of the last one, if it is one
+    session.batch_states = states;
+    flush_session(session);
+    session.batch = std::move(last);
+    session.batch_states = more;
+  }
+  ++session.batch_count;
+  if (session.batch_count >= session.max_batch || session.batch.size() >= wire::kFlushBytes) {
+    flush_session(session);
+  }
+}
+
+void Sessions::flush_session(FrontSession& session) {
+  if (session.batch_count > 0) {
+    const bool taken =
+        session.unsent.empty() &&
+        context_.wire->send_front(session.connection, session.delimited, session.batch);
+    if (!taken) {
+      session.unsent_bytes += session.batch.size() - session.batch_states;
+      session.unsent.push_back({session.batch, session.batch_states});
+    }
+    session.batch.clear();
+    session.batch_count = 0;
+    session.batch_states = 0;
+  }
+  while (!session.unsent.empty() && context_.wire->send_front(session.connection, session.delimited,
+                                                              session.unsent.front().frame)) {
+    const FrontSession::Unsent& sent = session.unsent.front();
+    session.unsent_bytes -= sent.frame.size() - sent.states;
+    session.unsent.pop_front();
+  }
+}
+
+void Sessions::flush() {
+  std::vector<std::uint64_t> later;
+  for (std::size_t i = 0; i < dirty_.size(); ++i) {
+    const auto found = by_number_.find(dirty_[i]);
+    if (found == by_number_.end()) continue;
+    FrontSession& session = *found->second;
+    const bool renewed = renew_credit(session);
+    flush_session(session);
+    session.dirty = !renewed || !session.unsent.empty();
+    if (session.dirty) later.push_back(session.number);
+  }
+  dirty_ = std::move(later);
+  retry_ = dirty_.empty() ? kNever : context_.now + kRetry;
+}
+
+// Asks that are still open keep their share of the window, which bounds what one client has here.
+// Only at the end of a pass, and later while input is left: what waits in the socket was sent on
+// the credit of before. Renewed with every envelope, credit would never refuse a flood. False:
+// later.
+bool Sessions::renew_credit(FrontSession& session) {
+  if (session.implicit || !session.credit.due(session.in_flight)) return true;
+  if (!session.unsent.empty()) return false;  // who does not read gets nothing more to ask
+  const bool patient = context_.now - session.renewed < kSlowPatience;
+  if (patient && links_.is_slow(session.slow_way)) return false;
+  session.slow_way = kNoNode;
+  // A full mailbox slows its senders, and stops them only before their tells would be refused.
+  const std::shared_ptr<Congestion> congestion = session.congestion.lock();
+  if (congestion != nullptr && (patient || congestion->backlog->nearly_full())) return false;
+  if (backlog_ && context_.now - session.renewed < kBacklogPatience) return false;
+  session.renewed = context_.now;
+  session.credit.renew(session.in_flight);
+  (void)begin(session);
+  wire::encode(session.batch,
+               wire::Credit{session.credit.told_envelopes(), session.credit.told_bytes()});
+  commit(session);
+  return true;
+}
+
+void Sessions::on_table() {
+  if (table_due_ != kNever) return;
+  table_due_ = std::max(context_.now + kTableDelay, tables_sent_ + kTableEvery);
+}
+
+bool Sessions::take_table_due() {
+  if (table_due_ > context_.now) return false;
+  table_due_ = kNever;
+  tables_sent_ = context_.now;
+  return true;
+}
+
+FrontSession* Sessions::on_connection(std::uint32_t connection) {
+  const auto found = sessions_.find(connection);
+  return found == sessions_.end() ? nullptr : found->second.get();
+}
+
+void Sessions::set_sender(FrontSession& session, std::uint64_t sender) {
+  session.sender = sender;
+  if (sender != 0) by_sender_[sender] = &session;
+}
+
+std::vector<std::string> Sessions::close(FrontSession& session) {
+  std::vector<std::string> unsent;
+  for (FrontSession::Unsent& one : session.unsent) unsent.push_back(std::move(one.frame));
+  unsent.push_back(std::move(session.batch));
+  for (const std::string& frame : unsent) count_lost_tells(context_, frame);
+  last_ = nullptr;
+  std::erase(dirty_, session.number);
+  const auto named = by_sender_.find(session.sender);
+  if (named != by_sender_.end() && named->second == &session) by_sender_.erase(named);
+  by_number_.erase(session.number);
+  sessions_.erase(sessions_.find(session.connection));
+  return unsent;
+}
+
+bool Sessions::has_credit(std::uint64_t number, std::size_t bytes) {
+  const FrontSession* const session = find(number);
+  return session != nullptr && session->grant.covers(bytes);
+}
+
+void Sessions::send_on_credit(std::uint64_t number, std::string_view envelope) {
+  if (FrontSession* const session = find(number)) session->grant.use(envelope.size());
+  send_raw(number, envelope);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,111 @@
+// The sessions of clients and workers, and everything that is sent to them: batches and credit.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "core/delivery/credit.hpp"
+#include "runtime/net/links.hpp"
+
+namespace shardbus::runtime {
+
+struct FrontSession {
+  std::uint32_t connection = 0;
+  std::uint64_t number = 0;
+  wire::Role role = wire::Role::client;
+  std::uint64_t sender = 0;  // client's own number; 0 for implicit sessions
+  std::string label;
+  bool implicit = false;
+  bool delimited = false;  // speaks with an empty frame first (REQ)
+  bool wants_table = false;
+  bool lifecycle = false;
+  std::uint32_t max_batch = 1;
+  core::CreditGrant credit{0, 0};
+  core::CreditUse grant;  // what a worker granted us
+  std::uint32_t in_flight = 0;
+  std::uint32_t strikes = 0;  // envelopes over credit
+  std::string batch;
+  std::uint32_t batch_count = 0;
+  std::size_t last_begin = 0;  // where the newest envelope of the batch begins
+  bool dirty = false;
+  std::size_t batch_states = 0;  // bytes of entity states in the batch
+  struct Unsent {
+    std::string frame;
+    std::size_t states = 0;  // bytes of entity states in it
+  };
+  std::list<Unsent> unsent;      // what the socket did not take
+  std::size_t unsent_bytes = 0;  // without states: their shards bound those
+  Time heard{};
+  Time renewed{};    // its credit
+  NodeKey slow_way;  // where its tells wait; asks keep their share of the credit by themselves
+  std::weak_ptr<Congestion> congestion;  // of the last full mailbox that it told
+};
+
+class Sessions {
+ public:
+  Sessions(DataContext& context, Links& links) : context_(context), links_(links) {}
+
+  FrontSession& open(std::uint32_t connection, bool delimited);
+  void set_sender(FrontSession& session, std::uint64_t sender);
+  // Returns the frames that its socket did not take.
+  std::vector<std::string> close(FrontSession& session);
+  [[nodiscard]] FrontSession* find(std::uint64_t number);
+  [[nodiscard]] FrontSession* on_connection(std::uint32_t connection);
+  [[nodiscard]] bool has_sender(std::uint64_t sender) const { return by_sender_.contains(sender); }
+  [[nodiscard]] const std::map<std::uint64_t, FrontSession*>& all() const { return by_number_; }
+  [[nodiscard]] std::size_t size() const { return sessions_.size(); }
+
+  // Append one envelope to `session.batch` between these. `begin` alone has the credit renewed.
+  std::size_t begin(FrontSession& session) {
+    if (!std::exchange(session.dirty, true)) dirty_.push_back(session.number);
+    session.last_begin = session.batch.size();
+    return session.last_begin;
+  }
+  void commit(FrontSession& session);
+
+  // --- by session number; nothing happens if it has ended ---
+  void answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply);
+  void on_fence_ok(const wire::FenceOk& answer);
+  void send_raw(std::uint64_t number, std::string_view envelope);
+  [[nodiscard]] bool has_credit(std::uint64_t number, std::size_t bytes);
+  void send_on_credit(std::uint64_t number, std::string_view envelope);
+  // For what a shard's size bounds, so that a worker does not lose its session for the amount.
+  void send_state(std::uint64_t number, std::string_view envelope);
+  // Takes back RESTOREs that the socket has not taken.
+  std::vector<wire::Restore> take_back_states(
+      std::uint64_t number, const std::function<bool(const wire::Restore&)>& wanted);
+
+  // Smart clients need a new table. Changes are coalesced.
+  void on_table();
+  // True once, when the table should be sent.
+  bool take_table_due();
+
+  // Whether this pass leaves messages in the socket.
+  void set_backlog(bool backlog) { backlog_ = backlog; }
+  void flush();
+  [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
+
+ private:
+  bool renew_credit(FrontSession& session);
+  void flush_session(FrontSession& session);
+
+  DataContext& context_;
+  Links& links_;
+  std::unordered_map<std::uint32_t, std::unique_ptr<FrontSession>> sessions_;  // by connection
+  std::map<std::uint64_t, FrontSession*> by_number_;
+  std::map<std::uint64_t, FrontSession*> by_sender_;
+  FrontSession* last_ = nullptr;
+  std::vector<std::uint64_t> dirty_;
+  bool backlog_ = false;
+  Time retry_ = kNever;
+  Time table_due_ = kNever;
+  Time tables_sent_{};
+};
+
+}  // namespace shardbus::runtime

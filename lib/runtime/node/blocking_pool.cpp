@@ -1,0 +1,58 @@
+#include "runtime/node/blocking_pool.hpp"
+
+#include <system_error>
+#include <utility>
+
+#include "transport/threads.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+thread_local bool inside_blocking_pool = false;
+
+}  // namespace
+
+bool BlockingPool::inside() {
+  return inside_blocking_pool;
+}
+
+void BlockingPool::post(UniqueFunction<void()> work) {
+  const std::lock_guard lock(mutex_);
+  if (stopping_) return;
+  queue_.push_back(std::move(work));
+  signal_.notify_one();
+  if (busy_ + queue_.size() <= threads_.size() || threads_.size() >= threads_max_) return;
+  try {
+    threads_.push_back(transport::start_thread("sb-blocking", [this] { run(); }));
+  } catch (const std::system_error&) {  // the work waits for an existing thread, or the next post
+  }
+}
+
+void BlockingPool::stop() {
+  std::unique_lock lock(mutex_);
+  stopping_ = true;
+  const auto dropped = std::exchange(queue_, {});
+  auto threads = std::exchange(threads_, {});
+  lock.unlock();
+  signal_.notify_all();
+  for (std::thread& thread : threads) thread.join();
+}
+
+void BlockingPool::run() {
+  inside_blocking_pool = true;
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    signal_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+    if (stopping_) return;
+    UniqueFunction<void()> work = std::move(queue_.front());
+    queue_.pop_front();
+    ++busy_;
+    lock.unlock();
+    std::exchange(work, {})();
+    lock.lock();
+    --busy_;
+  }
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,40 @@
+// Threads for Context::blocking. They start on demand and stay until the node stops.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "shardbus/function.hpp"
+
+namespace shardbus::runtime {
+
+// Threads: any. The queue is bounded by the handlers that wait for it.
+class BlockingPool {
+ public:
+  explicit BlockingPool(std::size_t threads_max) : threads_max_(threads_max) {}
+  ~BlockingPool() { stop(); }
+  BlockingPool(const BlockingPool&) = delete;
+  BlockingPool& operator=(const BlockingPool&) = delete;
+
+  void post(UniqueFunction<void()> work);
+  // Finishes what runs and drops what waits. Not from one of its threads.
+  void stop();
+  // True on a thread of any such pool.
+  [[nodiscard]] static bool inside();
+
+ private:
+  void run();
+
+  const std::size_t threads_max_;
+  std::mutex mutex_;  // guards the rest
+  std::condition_variable signal_;
+  std::deque<UniqueFunction<void()>> queue_;
+  std::vector<std::thread> threads_;
+  std::size_t busy_ = 0;
+  bool stopping_ = false;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,178 @@
+#include "runtime/routing/held_queues.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <utility>
+
+namespace shardbus::runtime {
+
+Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot,
+                      Time deadline, Errc ends_in) {
+  const DataConfig& config = context_.config;
+  Duration wait = config.held_wait;
+  if (ends_in == Errc::no_such_type) {
+    wait = config.unknown_type_wait;
+    // So that whoever asks hears why before its own deadline, which says nothing.
+    if (deadline != kNever) wait = std::min(wait, (deadline - context_.now) * 3 / 4);
+  }
+  HeldMessage held{{}, slot, deadline, std::min(deadline, context_.now + wait), ends_in};
+  wire::encode(held.envelope, message);
+  return hold_bytes(queue, std::move(held));
+}
+
+Errc HeldQueues::hold_bytes(HeldMessages& queue, HeldMessage held) {
+  if (!take_room(held)) return Errc::overloaded;
+  queue.push_back(std::move(held));
+  return Errc::ok;
+}
+
+Errc HeldQueues::wait_for_type(const wire::Message& message, std::uint64_t slot, Time deadline,
+                               std::uint64_t client) {
+  HeldMessages& queue = unknown_[std::string(message.type)];
+  const Errc outcome = hold(queue, message, slot, deadline, Errc::no_such_type);
+  if (outcome == Errc::ok) queue.back().client = client;
+  return outcome;
+}
+
+bool HeldQueues::take_room(const HeldMessage& held) {
+  const DataConfig& config = context_.config;
+  const bool full = held_total_ >= config.buffered_messages ||
+                    held_bytes_ + held.envelope.size() > config.buffered_bytes;
+  if (full && !context_.accepted) return false;
+  ++held_total_;
+  held_bytes_ += held.envelope.size();
+  return true;
+}
+
+void HeldQueues::took_out(const HeldMessage& held) {
+  --held_total_;
+  held_bytes_ -= held.envelope.size();
+}
+
+// Holds again what a link that is no more did not send, ahead of what has come since.
+void HeldQueues::put_back(const std::vector<std::string>& unsent) {
+  std::map<Shard*, HeldMessages> ahead;
+  std::vector<HeldMessage> refused;
+  const Time until = context_.now + context_.config.held_wait;
+  context_.rare.hit_if(!unsent.empty(), Mark::unsent_put_back);
+  for (const std::string& envelope : unsent) {
+    const wire::Message message = wire::own_envelope(envelope).message;
+    Type* type = shards_.find_type(message.type);
+    if (type == nullptr) continue;  // for the node itself
+    HeldMessage held{envelope, 0, kNever, until, Errc::expired};
+    if (message.kind == wire::Kind::ask) {
+      Asks::Ask* ask = asks_.slots().find(message.correlation.slot);
+      if (ask == nullptr) continue;  // ended meanwhile
+      ask->target = kNoNode;
+      held = {envelope, message.correlation.slot, ask->deadline, std::min(until, ask->deadline),
+              Errc::expired};
+    }
+    Shard& shard = type->shards[type->info->shard_of(message.id).value];
+    if (!take_room(held)) {
+      held.ends_in = Errc::overloaded;
+      refused.push_back(std::move(held));
+    } else {
+      ahead[&shard].push_back(std::move(held));
+    }
+  }
+  for (auto& [shard, messages] : ahead) {
+    std::move(shard->held.begin(), shard->held.end(), std::back_inserter(messages));
+    shard->held = std::move(messages);
+  }
+  end(refused);
+}
+
+// What waited for its type waits for its owner from now on.
+void HeldQueues::adopt(Type& type, HeldMessages queue) {
+  for (HeldMessage& held : queue) {
+    const wire::Envelope envelope = wire::own_envelope(held.envelope);
+    if (envelope.kind == wire::Kind::fence) {  // of a shard by its number; it is sent again
+      took_out(held);
+      continue;
+    }
+    const wire::Message& message = envelope.message;
+    Shard& shard = type.shards[type.info->shard_of(message.id).value];
+    shards_.note_client(shard, held.client);
+    held.until = std::min(held.deadline, context_.now + context_.config.held_wait);
+    held.ends_in = shards_.ends_in(type, shard);
+    shard.held.push_back(std::move(held));
+  }
+}
+
+// What is told of an end may come back with a new message at once: first everything is taken out.
+void HeldQueues::expire_held() {
+  std::vector<HeldMessage> over;
+  const auto take = [&](HeldMessages& queue) {
+    std::erase_if(queue, [&](HeldMessage& held) {
+      const bool ended = held.slot != 0 && asks_.slots().find(held.slot) == nullptr;
+      if (!ended && held.until > context_.now) return false;
+      took_out(held);
+      over.push_back(std::move(held));
+      return true;
+    });
+  };
+  for (auto& [name, queue] : unknown_) take(queue);
+  std::erase_if(unknown_, [](const auto& entry) { return entry.second.empty(); });
+  for (Type& type : shards_.types()) {
+    for (Shard& shard : type.shards) {
+      if (!shard.held.empty()) take(shard.held);
+    }
+  }
+  end(over);
+}
+
+// Nobody waits for these: what becomes of them is counted and written down.
+void HeldQueues::drop_held_tells(Errc code) {
+  std::vector<HeldMessage> over;
+  const auto take = [&](HeldMessages& queue) {
+    for (HeldMessage& held : std::exchange(queue, {})) {
+      took_out(held);
+      held.ends_in = code;
+      if (held.slot == 0) over.push_back(std::move(held));
+    }
+  };
+  for (auto& [type, queue] : unknown_) take(queue);
+  for (Type& type : shards_.types()) {
+    for (Shard& shard : type.shards) take(shard.held);
+  }
+  end(over);
+}
+
+void HeldQueues::end(const std::vector<HeldMessage>& over) {
+  for (const HeldMessage& held : over) {
+    const wire::Envelope envelope = wire::own_envelope(held.envelope);
+    const std::string type(envelope.message.type);
+    if (held.slot == 0) {
+      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, held.ends_in, type);
+    } else if (auto ask = asks_.slots().close(held.slot)) {
+      asks_.fail(std::move(*ask), held.ends_in, asks_.why_unsent(type));
+    }
+  }
+}
+
+void HeldQueues::on_new_type(Type& type) {
+  if (auto waiting = unknown_.extract(type.name)) adopt(type, std::move(waiting.mapped()));
+}
+
+void HeldQueues::reshard(Type& type) {
+  HeldMessages waiting;
+  std::set<std::uint64_t> clients;  // that sent something of it
+  for (Shard& shard : type.shards) {
+    std::move(shard.held.begin(), shard.held.end(), std::back_inserter(waiting));
+    std::erase_if(shards_.proxied(), [&](const auto& one) {
+      if (one.first.first != &shard) return false;
+      clients.insert(one.first.second);
+      return true;
+    });
+  }
+  shards_.fill(type);
+  adopt(type, std::move(waiting));
+  // Whose messages are where is not known any more: each goes straight to owners only behind all.
+  for (Shard& shard : type.shards) {
+    if (shard.held.empty()) continue;
+    for (const std::uint64_t client : clients) shards_.note_client(shard, client);
+  }
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,53 @@
+// Buffers messages that cannot be routed yet, within the node's limits, and expires them.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "runtime/asks/ask_table.hpp"
+#include "runtime/routing/shard_table.hpp"
+
+namespace shardbus::runtime {
+
+class HeldQueues {
+ public:
+  HeldQueues(DataContext& context, ShardTable& shards, AskTable& asks)
+      : context_(context), shards_(shards), asks_(asks) {}
+
+  // --- errors: overloaded ---
+  Errc hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot, Time deadline,
+            Errc ends_in);
+  Errc hold_bytes(HeldMessages& queue, HeldMessage held);
+  Errc wait_for_type(const wire::Message& message, std::uint64_t slot, Time deadline,
+                     std::uint64_t client);
+
+  void took_out(const HeldMessage& held);
+  void put_back(const std::vector<std::string>& unsent);
+  void on_new_type(Type& type);
+  // The catalog has changed its number of shards.
+  void reshard(Type& type);
+  void expire_held();
+  void drop_held_tells(Errc code);
+
+  [[nodiscard]] std::size_t size() const { return held_total_; }
+  [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
+  [[nodiscard]] bool full() const {
+    return held_total_ >= context_.config.buffered_messages ||
+           held_bytes_ >= context_.config.buffered_bytes;
+  }
+
+ private:
+  void adopt(Type& type, HeldMessages queue);
+  bool take_room(const HeldMessage& held);
+  void end(const std::vector<HeldMessage>& over);  // each in its `ends_in`
+
+  DataContext& context_;
+  ShardTable& shards_;
+  AskTable& asks_;
+  std::map<std::string, HeldMessages, std::less<>> unknown_;  // no such type yet
+  std::size_t held_total_ = 0;
+  std::size_t held_bytes_ = 0;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,304 @@
+#include "runtime/routing/regions.hpp"
+
+#include <utility>
+
+#include "base/overloaded.hpp"
+#include "runtime/routing/stream_items.hpp"
+
+namespace shardbus::runtime {
+
+void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
+                     Time deadline) {
+  const auto verdict = type.shards[id.value].region.arrive(sender, message.generation);
+  if (verdict == core::Region::Verdict::deliver && !carrying_) [[likely]] {
+    return entities_.admission.deliver(entities_of(type, id), sender, message, deadline);
+  }
+  const wire::Correlation& port = message.correlation;
+  divert(verdict, type, id, {sender, message.generation, {}, deadline, port.node, port.slot},
+         message);
+}
+
+[[gnu::noinline]] void Regions::divert(core::Region::Verdict verdict, Type& type, ShardId id,
+                                       core::Parked parked, const wire::Message& message) {
+  Shard& shard = type.shards[id.value];
+  const wire::Correlation& port = message.correlation;
+  wire::encode(parked.envelope, message);
+  switch (verdict) {
+    case core::Region::Verdict::deliver:  // behind the messages that a region has just released
+      return outbox_.push_back({&type, id, core::DeliverParked{std::move(parked)}});
+    case core::Region::Verdict::park: {
+      // What a forwarder passes on is bounded by nothing but its link.
+      if (shard.region.passes() && links_.stream_is_full(shard.region.other())) {
+        return asks_.refuse(port.node, port.slot, Errc::overloaded,
+                            "the way to the new owner is full");
+      }
+      const std::size_t bytes = parked.envelope.size();
+      if (context_.parked_bytes + bytes > context_.config.buffered_bytes) {
+        return asks_.refuse(port.node, port.slot, Errc::overloaded,
+                            "moving shards have too many bytes");
+      }
+      parked.room = std::make_shared<const ByteLease>(context_.parked_bytes, bytes);
+      core::Region::Outputs outputs;
+      shard.region.park(std::move(parked), outputs);
+      carry_out(type, id, outputs);
+      if (!message.headers.empty()) release_to_drain(type, id);
+      return;
+    }
+    case core::Region::Verdict::overflow:
+      return asks_.refuse(port.node, port.slot, Errc::overloaded,
+                          "the shard's hand-over buffer is full");
+    case core::Region::Verdict::stale:
+      context_.count(Count::stale_messages);
+      return asks_.refuse(port.node, port.slot, Errc::stale_owner, "overtaken by a newer route");
+    case core::Region::Verdict::not_here:
+      return asks_.refuse(port.node, port.slot, Errc::stale_owner, "the shard is not on this node");
+  }
+}
+
+// A handler that delays a stop may be waiting for one of the messages that the region holds.
+void Regions::release_to_drain(Type& type, ShardId id) {
+  Shard& shard = type.shards[id.value];
+  if (shard.entities == nullptr || shard.entities->mode != EntityShard::Mode::moving) return;
+  core::Region::Outputs outputs;
+  shard.region.release_while_stopping(outputs);
+  carry_out(type, id, outputs);
+}
+
+void Regions::carry_out(Type& type, ShardId id, core::Region::Outputs& outputs) {
+  for (core::RegionOutput& output : outputs) outbox_.push_back({&type, id, std::move(output)});
+  outputs.clear();
+  finish_moves();
+}
+
+// Carrying out one output may make a region decide again. Those decisions queue behind the earlier
+// ones, because the items of a stream must leave in order.
+void Regions::finish_moves() {
+  if (std::exchange(carrying_, true)) return;
+  do {
+    while (!outbox_.empty()) {
+      Decision next = std::move(outbox_.front());
+      outbox_.pop_front();
+      carry_out_one(*next.type, next.shard, next.output);
+    }
+  } while (take_stopped() || !outbox_.empty());
+  carrying_ = false;
+}
+
+bool Regions::take_stopped() {
+  std::optional<StoppedShard> stopped = entities_.moves.take_stopped();
+  if (!stopped) return false;
+  Type& type = shards_.types()[stopped->type->index];
+  core::Region& region = type.shards[stopped->id.value].region;
+  const auto is_records = [](const core::SavedEntity& saved) { return saved.records; };
+  if (links_.lacks_lifecycle(region.next()) && std::erase_if(stopped->states, is_records) > 0) {
+    context_.listener->log(LogLevel::warn, "region.records_dropped",
+                           "type=" + type.name + " shard=" + std::to_string(stopped->id.value) +
+                               " reason=the next owner has no timers or operation ids; upgrade it");
+  }
+  core::Region::Outputs outputs;
+  region.on_stopped(std::move(stopped->states), std::move(stopped->unstarted), outputs);
+  carry_out(type, stopped->id, outputs);
+  return true;
+}
+
+bool Regions::keep_singletons_alive() {
+  bool any = false;
+  for (const EntityKind& kind : entities_.table.kinds()) {
+    if (kind.info == nullptr || !kind.info->hosted()) continue;
+    Type& type = shards_.types()[kind.info->index];
+    for (const std::string& id : kind.options().singletons) {
+      any = true;
+      const ShardId shard = kind.info->shard_of(id);
+      if (type.shards[shard.value].region.owns())
+        entities_.keep_alive(entities_of(type, shard), id);
+    }
+  }
+  return any;
+}
+
+void Regions::on_fence(NodeKey from, const wire::Fence& fence) {
+  Type* type = shards_.find_type(fence.shard.type);
+  if (type == nullptr || fence.shard.shard.value >= type->shard_count) {
+    wire::FenceOk answer{fence.shard,      fence.id,     fence.sender,
+                         fence.generation, fence.target, false};
+    if (from == context_.self()) return sender_->on_fence_ok(answer);
+    (void)links_.send(from, answer);
+    return;
+  }
+  core::Region::Outputs outputs;
+  type->shards[fence.shard.shard.value].region.on_fence(
+      {fence.id, fence.sender, fence.generation, fence.target,
+       fence.reply.is_port() ? fence.reply.node : from},
+      outputs);
+  carry_out(*type, fence.shard.shard, outputs);
+}
+
+void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
+  if (const auto* request = std::get_if<ReportRequest>(&command)) {
+    if (request->term < shards_.highest_term()) return context_.count(Count::stale_messages);
+    shards_.note_term(request->term);
+    coordinator_ = from;
+    RegionReport answer = shards_.report(request->term, request->claimant);
+    if (from == context_.self()) return context_.listener->on_control(from, std::move(answer));
+    (void)links_.send_control(from, answer);
+    return;
+  }
+  const auto run = [&](const ShardName& name, Generation generation, std::uint32_t shard_count,
+                       auto&& apply) {
+    // A FREEZE names the generation that it ends, which may be of an older term; it gives no right.
+    const bool freezes = std::holds_alternative<FreezeShard>(command);
+    if (!freezes && generation.term < shards_.highest_term()) {
+      return context_.count(Count::stale_messages);
+    }
+    shards_.note_term(generation.term);
+    coordinator_ = from;
+    Type* type =
+        shard_count > 0 ? sender_->add_type(name.type, shard_count) : shards_.find_type(name.type);
+    if (type == nullptr || name.shard.value >= type->shard_count) return;
+    core::Region::Outputs outputs;
+    apply(type->shards[name.shard.value].region, outputs);
+    carry_out(*type, name.shard, outputs);
+  };
+  std::visit(Overloaded{
+                 [&](const BeginHandoff& c) {
+                   run(c.shard, c.generation, 0,
+                       [&](auto& region, auto& out) { region.begin(c.generation, c.next, out); });
+                 },
+                 [&](const PrepareHandoff& c) {
+                   run(c.shard, c.generation, 0, [&](auto& region, auto& out) {
+                     region.prepare(c.generation, c.from, out);
+                     if (links_.gone().contains(c.from)) region.on_dead(c.from, out);
+                   });
+                 },
+                 [&](const FreezeShard& c) {
+                   run(c.shard, c.generation, 0,
+                       [&](auto& region, auto& out) { region.freeze(c.generation, out); });
+                 },
+                 [&](const RehomeShard& c) {
+                   run(c.shard, c.generation, c.shard_count, [&](auto& region, auto& out) {
+                     region.rehome(c.generation, c.frozen, out);
+                   });
+                 },
+                 [](const auto&) {},
+             },
+             command);
+}
+
+void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) {
+  std::visit(
+      Overloaded{
+          [&](core::StopEntities&) {
+            entities_.moves.drain(entities_of(type, id), EntityShard::Mode::moving);
+          },
+          [&](core::SendItem& o) { send_item(type, id, o); },
+          [&](core::AckStream& o) {
+            wire::StreamEnd ack{{type.name, id}, o.generation, o.index, context_.self()};
+            std::string envelope;
+            wire::encode(envelope, ack, wire::Kind::stream_ack);
+            links_.send_ack(o.to, envelope);
+          },
+          [&](core::AnswerCoordinator& o) { answer_coordinator(type, id, o); },
+          [&](core::AnswerFence& o) {
+            const wire::FenceOk answer{{type.name, id}, o.fence.id, o.fence.sender,
+                                       o.generation,    o.node,     o.lost};
+            if (o.fence.origin == context_.self()) return sender_->on_fence_ok(answer);
+            (void)links_.send(o.fence.origin, answer);
+          },
+          [&](core::SendOwnFence& o) {
+            sender_->check_fence_later(type, id);
+            pass_fence(type, id, o.via, o.fence);
+          },
+          [&](core::PassFence& o) { pass_fence(type, id, o.to, o.fence); },
+          [&](core::RestoreEntity& o) {
+            entities_.moves.restore(entities_of(type, id), std::move(o.entity));
+          },
+          [&](core::DeliverParked& o) {
+            entities_.admission.deliver_moved(entities_of(type, id), o.message);
+          },
+          [&](core::FailParked& o) { asks_.refuse(o.message.asker, o.message.slot, o.code, ""); },
+          [&](core::DropEntities& o) {
+            if (o.fenced) context_.count(Count::shards_fenced);
+            context_.listener->log(o.fenced ? LogLevel::warn : LogLevel::debug,
+                                   o.fenced ? "region.fenced" : "region.dropped",
+                                   "type=" + type.name + " shard=" + std::to_string(id.value));
+            entities_.moves.drop(entities_of(type, id), o.fenced);
+          },
+      },
+      output);
+}
+
+// A fence that goes on keeps the node to which the answer is due.
+void Regions::pass_fence(Type& type, ShardId id, NodeKey to, const core::PassingFence& fence) {
+  wire::Fence envelope;
+  envelope.shard = {type.name, id};
+  envelope.id = fence.id;
+  envelope.sender = fence.sender;
+  envelope.generation = fence.generation;
+  envelope.target = fence.target;
+  envelope.reply = {{}, fence.origin, 0};
+  (void)links_.send(to, envelope);
+}
+
+void Regions::send_item(Type& type, ShardId id, core::SendItem& send) {
+  links_.send_stream(send.next, [&](std::string& envelope) {
+    write_stream_item(envelope, {type.name, id}, type.shard_count, send, context_);
+  });
+  // Other shards may stop in the same pass: the next owner must not wait for them as well. Answers
+  // of a strict owner leave at the end of the pass, and nothing may begin elsewhere before.
+  const bool tail = std::holds_alternative<core::StreamTail>(send.item);
+  if (tail && !context_.held && !type.info->placement.strict) links_.flush(send.next);
+  const auto* parked = std::get_if<core::Parked>(&send.item);
+  if (parked == nullptr) return;
+  // Whoever waits for the answer must hear of the next node's death, not of ours. The new owner
+  // is named only once it has acknowledged (rule 13).
+  const bool acknowledged = type.shards[id.value].region.state() == RegionState::forward;
+  tell_moved(parked->asker, parked->slot, type, id,
+             {send.next, acknowledged ? send.generation : Generation{}});
+}
+
+void Regions::on_stream_envelope(NodeKey from, const wire::Envelope& envelope) {
+  std::optional<StreamInput> input = read_stream_item(envelope, context_.now);
+  if (!input.has_value()) return context_.count(Count::malformed_frames);
+  Type* type = input->shard_count > 0 ? sender_->add_type(input->name.type, input->shard_count)
+                                      : shards_.find_type(input->name.type);
+  const ShardId id = input->name.shard;
+  if (type == nullptr || id.value >= type->shard_count) return;
+  core::Region& region = type->shards[id.value].region;
+  core::Region::Outputs outputs;
+  if (envelope.kind == wire::Kind::stream_ack) {
+    region.on_ack(from, input->generation);
+  } else {
+    region.on_item(from, input->generation, input->index, std::move(input->item), outputs);
+  }
+  carry_out(*type, id, outputs);
+  release_to_drain(*type, id);
+}
+
+void Regions::answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer) {
+  RegionAnswer message{answer.kind, {type.name, id}, answer.generation, context_.self()};
+  if (coordinator_ == context_.self()) {
+    return context_.listener->on_control(coordinator_, std::move(message));
+  }
+  if (coordinator_ != kNoNode) (void)links_.send_control(coordinator_, message);
+}
+
+void Regions::tell_moved(NodeKey asker, std::uint64_t slot, Type& type, ShardId id,
+                         const TableEntry& entry) {
+  const wire::Moved moved{{type.name, id}, entry, {}, slot};
+  if (asker == context_.self()) return sender_->on_moved(moved);
+  if (asker != kNoNode) (void)links_.send(asker, moved);
+}
+
+void Regions::sweep_regions() {
+  core::Region::Outputs outputs;
+  for (Type& type : shards_.types()) {
+    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+      if (type.shards[i].region.parked() == 0) continue;
+      type.shards[i].region.expire(context_.now, outputs);
+      carry_out(type, ShardId{i}, outputs);
+      outputs.clear();
+    }
+  }
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,84 @@
+// The owner's side of routing: feeds each shard's core::Region and carries out what it decides.
+#pragma once
+
+#include <deque>
+#include <string_view>
+
+#include "runtime/entity/entity_runtime.hpp"
+#include "runtime/routing/shard_table.hpp"
+
+namespace shardbus::runtime {
+
+// This node in its role as a sender. Regions tell it what they would tell any other node.
+class LocalSender {
+ public:
+  virtual ~LocalSender() = default;
+  // Null: the catalog is full.
+  virtual Type* add_type(std::string_view name, std::uint32_t shard_count) = 0;
+  virtual void on_fence_ok(const wire::FenceOk& answer) = 0;
+  virtual void on_moved(const wire::Moved& moved) = 0;
+  virtual void check_fence_later(const Type& type, ShardId id) = 0;
+};
+
+class Regions {
+ public:
+  Regions(DataContext& context, Links& links, AskTable& asks, ShardTable& shards,
+          EntityRuntime& entities)
+      : context_(context), links_(links), asks_(asks), shards_(shards), entities_(entities) {}
+
+  void set_sender(LocalSender& sender) { sender_ = &sender; }
+
+  void arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
+              Time deadline);
+  // Whether the entities could queue a message that arrived now.
+  [[nodiscard]] bool has_room(const Shard& shard, const wire::Message& message) const {
+    return shard.entities == nullptr || !shard.region.owns() || shard.region.stopping() ||
+           entities_.admission.has_room(*shard.entities, message);
+  }
+  void on_fence(NodeKey from, const wire::Fence& fence);
+  void on_stream_envelope(NodeKey from, const wire::Envelope& envelope);
+  void on_region_command(NodeKey from, const ControlMessage& command);
+  void carry_out(Type& type, ShardId id, core::Region::Outputs& outputs);
+
+  // Sends the shards whose entities have stopped to their next owners.
+  void finish_moves();
+  // Starts the singletons of owned shards. False: no hosted type has any.
+  bool keep_singletons_alive();
+  void sweep_regions();
+
+ private:
+  struct Decision {
+    Type* type = nullptr;
+    ShardId shard;
+    core::RegionOutput output;
+  };
+
+  EntityShard& entities_of(Type& type, ShardId id) {
+    EntityShard*& known = type.shards[id.value].entities;
+    if (known == nullptr || known->backend == nullptr)
+      known = &entities_.table.shard(*type.info, id);
+    return *known;
+  }
+  void divert(core::Region::Verdict verdict, Type& type, ShardId id, core::Parked parked,
+              const wire::Message& message);
+  void release_to_drain(Type& type, ShardId id);
+  bool take_stopped();
+  void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
+  void send_item(Type& type, ShardId id, core::SendItem& send);
+  void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);
+  void pass_fence(Type& type, ShardId id, NodeKey to, const core::PassingFence& fence);
+  void tell_moved(NodeKey asker, std::uint64_t slot, Type& type, ShardId id,
+                  const TableEntry& entry);
+
+  DataContext& context_;
+  Links& links_;
+  AskTable& asks_;
+  ShardTable& shards_;
+  EntityRuntime& entities_;
+  LocalSender* sender_ = nullptr;
+  std::deque<Decision> outbox_;
+  bool carrying_ = false;
+  NodeKey coordinator_;  // whoever commanded last
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,306 @@
+#include "runtime/routing/router.hpp"
+
+#include <algorithm>
+
+#include "base/raised.hpp"
+#include "core/delivery/refusals.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+constexpr std::string_view kAdminType = "$node";
+constexpr Duration kSweep = std::chrono::milliseconds(100);
+constexpr Duration kFenceRetry = std::chrono::milliseconds(100);
+
+}  // namespace
+
+Type* Router::add_type(std::string_view name, std::uint32_t shard_count) {
+  if (Type* known = shards_.find_type(name)) return known;
+  Type* const type = shards_.add(name, shard_count);
+  if (type != nullptr) held_.on_new_type(*type);
+  return type;
+}
+
+Errc Router::submit_tell(wire::Message& message, std::uint64_t client) {
+  if (message.type.starts_with('$')) return Errc::no_such_type;
+  Type* type = shards_.find_type(message.type);
+  if (type == nullptr) return held_.wait_for_type(message, 0, kNever, client);
+  Shard& shard = type->shards[type->info->shard_of(message.id).value];
+  shards_.note_client(shard, client);
+  return route(*type, shard, message, 0, kNever);
+}
+
+void Router::submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done) {
+  const std::uint64_t slot =
+      asks_.open_for(std::move(done), deadline, message.type.starts_with('$'));
+  if (slot != 0) route_ask(message, slot, deadline, 0);
+}
+
+void Router::submit_ask(wire::Message& message, Time deadline, const ClientAsk& ask,
+                        std::uint64_t client) {
+  const std::uint64_t slot = asks_.open_for(ask, kNoNode, deadline, message.type.starts_with('$'));
+  if (slot != 0) route_ask(message, slot, deadline, client);
+}
+
+void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline,
+                       std::uint64_t client) {
+  message.correlation = {{}, context_.self(), slot};
+  Errc outcome = Errc::ok;
+  if (message.type.starts_with('$')) {
+    outcome = route_admin(message, slot);
+  } else if (Type* type = shards_.find_type(message.type)) {
+    Shard& shard = type->shards[type->info->shard_of(message.id).value];
+    shards_.note_client(shard, client);
+    outcome = route(*type, shard, message, slot, deadline);
+  } else {
+    outcome = held_.wait_for_type(message, slot, deadline, client);
+  }
+  if (outcome == Errc::ok) return;
+  if (auto refused = asks_.slots().close(slot)) {
+    asks_.fail(std::move(*refused), outcome, core::reason_of(outcome, message.type));
+  }
+}
+
+// Sends now, or holds behind what is held already.
+Errc Router::route(Type& type, Shard& shard, wire::Message& message, std::uint64_t slot,
+                   Time deadline) {
+  if (!shard.held.empty() || !open(shard)) {
+    return held_.hold(shard.held, message, slot, deadline, shards_.ends_in(type, shard));
+  }
+  return pass_on(type, shard, message, slot, deadline);
+}
+
+Errc Router::pass_on(Type& type, Shard& shard, wire::Message& message, std::uint64_t slot,
+                     Time deadline) {
+  const NodeKey via = shard.route.via();
+  shard.route.sent();
+  message.generation = shard.route.generation();
+  if (slot != 0) asks_.slots().at(slot).target = via;
+  if (via == context_.self()) {
+    // An ask hears of it where it arrives; who tells, only here.
+    if (slot == 0 && !regions_.has_room(shard, message)) return Errc::overloaded;
+    const auto index = static_cast<std::uint32_t>(&shard - type.shards.data());
+    regions_.arrive(type, ShardId{index}, via.value, message, deadline);
+    return Errc::ok;
+  }
+  context_.count(Count::forwarded);
+  return links_.send(via, message) ? Errc::ok : Errc::overloaded;
+}
+
+// A table may name a node before the membership does, or after a goodbye was said to it: then the
+// message waits for the link, or for the next table.
+bool Router::open(const Shard& shard) const {
+  if (!shard.route.may_send()) return false;
+  const NodeKey via = shard.route.via();
+  return via == context_.self() || links_.takes(via);
+}
+
+void Router::on_node_message(NodeKey from, const wire::Message& message) {
+  const wire::Correlation& port = message.correlation;
+  if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
+  Type* type = shards_.find_type(message.type);
+  if (type == nullptr) {
+    return asks_.refuse(port.node, port.slot, Errc::stale_owner,
+                        "the type is not known on this node");
+  }
+  regions_.arrive(*type, type->info->shard_of(message.id), from.value, message,
+                  deadline_of(message));
+}
+
+Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& message, Time deadline,
+                                     const ClientAsk& ask, wire::Moved* moved) {
+  Type* type = shards_.find_type(message.type);
+  if (type == nullptr) return Direct::not_here;
+  const ShardId id = type->info->shard_of(message.id);
+  Shard& shard = type->shards[id.value];
+  const RegionState state = shard.region.state();
+  // One way for all that it sends before its next fence.
+  if (!shard.region.takes() || shards_.proxied().contains({&shard, sender})) {
+    if (moved != nullptr && shard.route.owner() != kNoNode) {
+      moved->shard = {type->name, id};
+      moved->entry = {shard.route.owner(), shard.route.generation()};
+    }
+    return Direct::not_here;
+  }
+  if (message.kind == wire::Kind::ask) {
+    const std::uint64_t slot = asks_.open_for(ask, context_.self(), deadline);
+    if (slot == 0) return Direct::taken;
+    message.correlation = {{}, context_.self(), slot};
+  }
+  if (state == RegionState::forward && moved != nullptr) {
+    moved->shard = {type->name, id};
+    moved->entry = {shard.region.other(), shard.region.generation()};
+  }
+  regions_.arrive(*type, id, sender, message, deadline);
+  return Direct::taken;
+}
+
+void Router::on_client_fence(const wire::Fence& fence) {
+  Type* type = shards_.find_type(fence.shard.type);
+  if (type == nullptr || fence.shard.shard.value >= type->shard_count) return;
+  Shard& shard = type->shards[fence.shard.shard.value];
+  // What the client sent in our own name waits here: its fence goes behind that.
+  const bool waits = !shard.held.empty() || !open(shard);
+  if (waits && shards_.proxied().contains({&shard, fence.sender})) {
+    HeldMessage held{{}, 0, kNever, context_.now + context_.config.held_wait, Errc::expired};
+    wire::encode(held.envelope, fence);
+    (void)held_.hold_bytes(shard.held, std::move(held));  // the client asks again
+    return;
+  }
+  pass_client_fence(shard, fence);
+}
+
+// The way that the client's messages took from here. It is one way, and may not be mistaken: a
+// region that takes its shard back holds what clients send, while our own messages still go to
+// whoever has the shard as yet. A fence that comes out there lets the client's next messages
+// overtake what is held.
+void Router::pass_client_fence(Shard& shard, const wire::Fence& fence) {
+  const auto ours = shards_.proxied().find({&shard, fence.sender});
+  if (ours == shards_.proxied().end()) return regions_.on_fence(context_.self(), fence);
+  ours->second = fence.id;
+  const bool leads_here = shard.route.via() == context_.self() || !shard.route.used();
+  if (leads_here) return regions_.on_fence(context_.self(), fence);
+  (void)links_.send(shard.route.via(), fence);
+}
+
+void Router::on_client_fence_ok(const Shard& shard, const wire::FenceOk& answer) {
+  const auto ours = shards_.proxied().find({&shard, answer.sender});
+  if (ours != shards_.proxied().end() && ours->second == answer.id) shards_.proxied().erase(ours);
+}
+
+void Router::act(Type& type, ShardId id, core::Route::Step step) {
+  if (step.send_fence) send_fence(type, id);
+  if (step.release) release(type, id);
+}
+
+// Each goes on while the route stays open. What a callback sends meanwhile waits behind the rest.
+void Router::release(Type& type, ShardId id) {
+  Shard& shard = type.shards[id.value];
+  while (!shard.held.empty() && open(shard)) {
+    const HeldMessage held = std::move(shard.held.front());
+    shard.held.pop_front();
+    held_.took_out(held);
+    send_held(type, shard, held);
+  }
+}
+
+void Router::send_held(Type& type, Shard& shard, const HeldMessage& held) {
+  if (held.slot != 0 && asks_.slots().find(held.slot) == nullptr) return;  // ended meanwhile
+  wire::Envelope envelope = wire::own_envelope(held.envelope);
+  if (envelope.kind == wire::Kind::fence) {
+    wire::Fence fence;
+    if (wire::decode(envelope, fence) == Errc::ok) pass_client_fence(shard, fence);
+    return;
+  }
+  wire::Message& message = envelope.message;
+  if (held.slot != 0 && held.deadline != kNever) {
+    const auto left = std::chrono::duration_cast<milliseconds>(held.deadline - context_.now);
+    message.time_left_ms = static_cast<std::uint32_t>(std::max<std::int64_t>(left.count(), 1));
+  }
+  // It was accepted before; entities here have their own limits.
+  const Raised accepted(context_.accepted, shard.route.via() != context_.self());
+  const Errc outcome = pass_on(type, shard, message, held.slot, held.deadline);
+  if (outcome == Errc::ok) return;
+  asks_.refuse(message.correlation.node, held.slot, outcome,
+               core::reason_of(outcome, message.type));
+}
+
+void Router::check_fence_later(const Type& type, ShardId id) {
+  fenced_.emplace_back(type.index, id);
+  next_fence_check_ = std::min(next_fence_check_, context_.now + kFenceRetry);
+}
+
+// A fence, or its answer, may have been lost with a link (rule 18).
+void Router::check_fences() {
+  next_fence_check_ = kNever;
+  std::vector<std::pair<std::uint32_t, ShardId>> fenced = std::exchange(fenced_, {});
+  std::sort(fenced.begin(), fenced.end());
+  fenced.erase(std::unique(fenced.begin(), fenced.end()), fenced.end());
+  core::Region::Outputs outputs;
+  for (const auto& [index, id] : fenced) {
+    Type& type = shards_.types()[index];
+    if (type.shards[id.value].route.fence_id() != 0) send_fence(type, id);
+    type.shards[id.value].region.resend_own_fence(outputs);
+    if (!outputs.empty()) regions_.carry_out(type, id, outputs);
+    outputs.clear();
+  }
+}
+
+void Router::send_fence(Type& type, ShardId id) {
+  Shard& shard = type.shards[id.value];
+  check_fence_later(type, id);
+  wire::Fence fence;
+  fence.shard = {type.name, id};
+  fence.id = shard.route.fence_id();
+  fence.sender = context_.self().value;
+  fence.generation = shard.route.generation();
+  fence.target = shard.route.owner();
+  if (shard.route.via() == context_.self()) return regions_.on_fence(context_.self(), fence);
+  (void)links_.send(shard.route.via(), fence);
+}
+
+void Router::on_fence_ok(const wire::FenceOk& answer) {
+  Type* type = shards_.find_type(answer.shard.type);
+  const ShardId id = answer.shard.shard;
+  const bool known = type != nullptr && id.value < type->shard_count;
+  if (answer.sender != context_.self().value) {
+    if (known) on_client_fence_ok(type->shards[id.value], answer);
+    return sessions_.on_fence_ok(answer);
+  }
+  if (!known) return;
+  Shard& shard = type->shards[id.value];
+  if (answer.id >= core::kOwnFenceIds) {
+    core::Region::Outputs outputs;
+    shard.region.on_own_fence(answer.id, outputs);
+    return regions_.carry_out(*type, id, outputs);
+  }
+  const bool there = answer.node == context_.self() || links_.takes(answer.node);
+  act(*type, id,
+      answer.lost || links_.gone().contains(answer.node)
+          ? shard.route.on_path_lost(answer.id)
+          : shard.route.on_fence_ok(answer.id, answer.node, answer.generation, there));
+}
+
+void Router::on_moved(const wire::Moved& moved) {
+  const NodeKey owner = moved.entry.owner;
+  if (links_.gone().contains(owner)) {
+    if (auto lost = asks_.slots().close(moved.slot)) {
+      asks_.fail(std::move(*lost), Errc::unknown_outcome, "the owner's node is gone");
+    }
+    return;
+  }
+  if (Asks::Ask* ask = asks_.slots().find(moved.slot)) ask->target = owner;
+  if (!moved.entry.generation.known()) return;
+  Type* type = shards_.find_type(moved.shard.type);
+  if (type == nullptr || moved.shard.shard.value >= type->shard_count) return;
+  act(*type, moved.shard.shard, type->shards[moved.shard.shard.value].route.on_entry(moved.entry));
+}
+
+Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
+  if (message.type != kAdminType) return Errc::no_such_type;
+  if (message.id.empty() || message.id == context_.config.self.name) {
+    if (Asks::Ask* ask = asks_.slots().find(slot)) ask->target = context_.self();
+    on_admin(message, context_.self(), slot);
+    return Errc::ok;
+  }
+  const NodeKey node = links_.find_by_name(message.id);
+  if (node == kNoNode) return Errc::no_such_node;
+  if (Asks::Ask* ask = asks_.slots().find(slot)) ask->target = node;
+  return links_.send(node, message) ? Errc::ok : Errc::overloaded;
+}
+
+void Router::on_admin(const wire::Message& message, NodeKey asker, std::uint64_t slot) {
+  context_.listener->on_admin(
+      {asker, slot, std::string(message.method), std::string(message.payload)});
+}
+
+void Router::tick() {
+  if (next_fence_check_ <= context_.now) check_fences();
+  if (context_.now < next_sweep_) return;
+  next_sweep_ = context_.now + kSweep;
+  if (held_.size() > 0) held_.expire_held();
+  regions_.sweep_regions();
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,73 @@
+// Applies changes of the cluster to all routes and regions: tables, links, departures and deaths.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "runtime/routing/router.hpp"
+
+namespace shardbus::runtime {
+
+class Topology final : public LinkEvents {
+ public:
+  // `gone`: called first for a node that is gone, so that nothing more is read from it.
+  Topology(DataContext& context, Catalog& catalog, const RoutingParts& parts, Router& router,
+           std::function<void(NodeKey)> gone)
+      : context_(context),
+        catalog_(catalog),
+        links_(parts.links),
+        sessions_(parts.sessions),
+        asks_(parts.asks),
+        shards_(parts.shards),
+        held_(parts.held),
+        regions_(parts.regions),
+        router_(router),
+        gone_(std::move(gone)) {}
+
+  void on_table(const AllocationTable& table);
+  // An incarnation is gone for good: proven dead, removed, or left.
+  void on_gone(NodeKey node, std::string_view why);
+  // A member leaves gracefully. It gets our GOODBYE once nothing of ours passes through it, and is
+  // gone after its own (PROTOCOL.md "Leaving").
+  void on_departing(NodeKey node);
+  void on_goodbye(NodeKey node);
+  void on_peer_session_replaced(NodeKey node);
+
+  void on_link_opened(NodeKey node) override;
+  void on_link_broken(NodeKey node) override;
+  void on_way_lost(NodeKey node, const std::vector<std::string>& unsent) override;
+  void resend_streams(NodeKey node) override;
+  void on_link_ready(NodeKey node) override;
+
+  void part_from_departed();
+  [[nodiscard]] Time next_deadline() const {
+    return departing_.empty() ? kNever : context_.now + milliseconds(5);
+  }
+
+ private:
+  struct Departure {
+    Time deadline{};
+    bool said = false;  // our goodbye
+  };
+
+  void take_count(Type& type, std::uint32_t shard_count);
+  void fail_sent(NodeKey node, std::string_view why);
+  [[nodiscard]] bool quiet(NodeKey node);
+  void go_past(NodeKey leaver);
+
+  DataContext& context_;
+  Catalog& catalog_;
+  Links& links_;
+  Sessions& sessions_;
+  AskTable& asks_;
+  ShardTable& shards_;
+  HeldQueues& held_;
+  Regions& regions_;
+  Router& router_;
+  std::function<void(NodeKey)> gone_;
+  std::map<NodeKey, Departure> departing_;
+};
+
+}  // namespace shardbus::runtime

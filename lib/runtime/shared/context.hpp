@@ -1,0 +1,154 @@
+// What the parts of one data plane share: settings, the time of the pass and counters.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/marks.hpp"
+#include "base/model/cluster.hpp"
+#include "base/random.hpp"
+#include "base/time.hpp"
+#include "runtime/shared/backlog.hpp"
+#include "runtime/shared/ports.hpp"
+#include "runtime/shared/strict_right.hpp"
+#include "wire/limits.hpp"
+
+namespace shardbus::runtime {
+
+inline const std::atomic<Time> kNoPulse{};
+
+struct DataConfig {
+  NodeInfo self;
+  std::string cluster;
+  NodeTraits traits = {};
+  bool proxy = false;  // runs nothing
+  std::uint64_t seed = 1;
+  std::uint64_t id_secret = 0;  // see CellMap; the simulator has none, so that its order stays
+  std::uint32_t client_credit = 4096;
+  std::uint32_t peer_credit = 16384;
+  std::uint32_t buffered_messages = 65536;
+  std::uint64_t buffered_bytes = std::uint64_t{64} << 20;
+  std::uint32_t sessions = 16384;
+  std::uint32_t pending_asks = 1U << 20;
+  Duration ping_interval = std::chrono::seconds(2);
+  // How long a worker that hears nothing of this node may begin handlers; 0: until it gives up.
+  Duration worker_lease{};
+  // States that are kept of one shard while a worker gives it back.
+  std::uint32_t release_entities = wire::kReleaseEntitiesMax;
+  std::uint64_t release_bytes = wire::kReleaseBytesMax;
+  // How long a message for a type that nobody hosts yet is kept before `no_such_type`.
+  Duration unknown_type_wait = std::chrono::seconds(2);
+  // How long a message waits at its sender for an owner; an ask at most until its own deadline.
+  Duration held_wait = std::chrono::seconds(30);
+  Duration handoff_timeout = std::chrono::seconds(5);
+  std::function<Time()> clock = [] { return Time::max(); };  // for strict types: none may run
+  // A coarse clock that another thread advances. Reading it for every handler costs one load.
+  const std::atomic<Time>* pulse = &kNoPulse;
+};
+
+// Reasons and outcomes that are counted; names are what operators see in `status`.
+enum class Count : std::uint8_t {
+  delivered,
+  forwarded,
+  replies,
+  errors_answered,
+  tells_dropped,
+  late_answers,
+  malformed_frames,
+  bad_frames,
+  unknown_kinds,
+  no_session,
+  rejected,
+  over_credit,
+  kicked,
+  stale_messages,
+  refused_sessions,
+  link_resets,
+  handler_failures,
+  shards_fenced,
+  forced_stops,
+  states_lost,
+  refused_releases,
+  passivations,
+  restarts,
+  slow_handlers,
+  expired_unstarted,
+  call_cycles,
+  operations_repeated,
+  timers_refused,
+  count_of_counts,
+};
+inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::count_of_counts)>
+    kCountNames{
+        "delivered",
+        "forwarded",
+        "replies",
+        "errors_answered",
+        "tells_dropped",
+        "late_answers",
+        "malformed_frames",
+        "bad_frames",
+        "unknown_kinds",
+        "no_session",
+        "rejected",
+        "over_credit",
+        "kicked",
+        "stale_messages",
+        "refused_sessions",
+        "link_resets",
+        "handler_failures",
+        "shards_fenced",
+        "forced_stops",
+        "states_lost",
+        "refused_releases",
+        "passivations",
+        "restarts",
+        "slow_handlers",
+        "expired_unstarted",
+        "call_cycles",
+        "operations_repeated",
+        "timers_refused",
+    };
+
+struct DataContext {
+  DataConfig config;
+  WirePort* wire = nullptr;
+  DataListener* listener = nullptr;
+  std::shared_ptr<StrictRight> strict_right;
+  Random random;
+  Time now{};
+  bool held = false;      // for this pass; see DataListener::awake
+  bool accepted = false;  // what is sent now was accepted before: no full queue refuses it
+  NodeKey slow_way;  // where a message had to wait behind many others; for who sends on to reset
+  std::uint64_t cluster_id = 0;  // set by the control loop once known
+  std::size_t parked_bytes = 0;  // of messages at shards that move
+  bool in_user_code = false;     // or in the entity runtime: messages for entities are only queued
+  std::weak_ptr<Congestion> congestion;  // of the last message's mailbox; reset by whoever asks
+  std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
+  Marks rare;
+
+  explicit DataContext(DataConfig c)
+      : config(std::move(c)),
+        strict_right(std::make_shared<StrictRight>(config.clock)),
+        random(config.seed) {}
+  [[nodiscard]] NodeKey self() const { return config.self.key; }
+  [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
+  // Unlike `now`, this advances during a slow inline handler.
+  [[nodiscard]] Time recent() const { return std::max(now, pulse()); }
+  void count(Count what, std::uint64_t times = 1) {
+    counts[static_cast<std::size_t>(what)] += times;
+  }
+  [[nodiscard]] std::uint64_t counted(Count what) const {
+    return counts[static_cast<std::size_t>(what)];
+  }
+  // Session numbers and the like: 53 bits, never 0.
+  std::uint64_t random_number() { return (random.next() & kMaxWireInteger) | 1U; }
+};
+
+}  // namespace shardbus::runtime
