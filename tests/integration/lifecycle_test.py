@@ -1,0 +1,349 @@
+"""One lifecycle suite for all three backends: inline, the handler pool and a Python worker."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import random
+import subprocess
+import sys
+import threading
+import time
+
+import pytest
+from daemons import BIN, PATIENCE, SOURCE, Daemon, ctl_json, environment, read_line
+
+sys.path.insert(0, str(SOURCE / "bindings/python"))
+import shardbus  # noqa: E402
+from lifecycle.entities import CLASSES  # noqa: E402
+
+NUMBERS = itertools.count()
+
+
+class Cluster:
+    def __init__(self, backend, stack, folder):
+        self.backend, self.stack, self.folder = backend, stack, folder
+        self.logs, self.addresses = [], []
+        self.add("a")
+        self.client = stack.enter_context(shardbus.connect(self.addresses[0]))
+
+    def add(self, name):
+        seed = self.addresses[:1]
+        if self.backend == "worker":
+            flags = ["--seeds", *seed] if seed else []
+            node = self.stack.enter_context(
+                Daemon("--name", name, "--handoff-timeout", "3s", *flags)).ready()
+            self.stack.enter_context(shardbus.Worker(node.address, CLASSES))
+            self.logs.append(lambda: "\n".join(node.lines()))
+            self.addresses.append(node.address)
+            return
+        log = self.folder / name
+        process = self.stack.enter_context(subprocess.Popen(
+            [BIN / "lifecycle_host", name, "0" if self.backend == "inline" else "2", *seed],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment(),
+            stderr=self.stack.enter_context(log.open("w"))))
+        self.stack.callback(process.kill)
+        self.logs.append(log.read_text)
+        self.addresses.append(read_line(process.stdout, "lifecycle_host"))
+
+    def log(self):
+        return "\n".join(read() for read in self.logs)
+
+    def new(self, type_name="plain"):
+        return self.client.entity(type_name, f"e{next(NUMBERS)}")
+
+    def admin(self, method, payload=None, node=""):
+        return self.client.entity("$node", node).ask(method, payload)
+
+    def counted(self, name):
+        return sum(self.admin("status", node=node)["counters"][name]
+                   for node in "ab"[:len(self.addresses)])
+
+    def move(self, entity):
+        where = self.admin("where", {"type": entity.type, "id": entity.id})
+        target = "a" if where["owner"] == "b" else "b"
+        ctl_json("--timeout", "30s", "move", f"{entity.type}:{where['shard']}", target,
+                 node=self.addresses[0])
+        eventually(lambda: self.admin("where", {"type": entity.type, "id": entity.id})["owner"]
+                   == target)
+
+
+def eventually(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+def send(entity, method="run", timeout=PATIENCE, operation=None, **payload):
+    return entity.ask_future(method, payload, timeout, operation=operation)
+
+
+def ask(entity, method="run", **payload):
+    return send(entity, method, **payload).result()
+
+
+def name_of(entity):
+    return entity.id.decode() if isinstance(entity.id, bytes) else entity.id
+
+
+@pytest.fixture(scope="module", params=["inline", "pool", "worker"])
+def backend(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def one(backend, tmp_path_factory):
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(backend, stack, tmp_path_factory.mktemp("one"))
+        eventually(lambda: ask(cluster.client.entity("plain", "starts")) == 1)
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def two(backend, tmp_path_factory):
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(backend, stack, tmp_path_factory.mktemp("two"))
+        cluster.add("b")
+        eventually(lambda: all({row[1] for row in rows["shards"]} == {"a", "b"}
+                               for rows in cluster.admin("shards")))
+        ctl_json("--timeout", "30s", "wait", "--members", "2", node=cluster.addresses[0])
+        cluster.admin("order", {"order": "suspend"})
+        yield cluster
+
+
+def test_a_waiting_handler_blocks_its_entity_and_no_other(one):
+    slow = one.new()
+    first, second = send(slow, add=1, sleep_ms=400), send(slow, "add", amount=1)
+    others = [send(one.new(), sleep_ms=400) for _ in range(500)]  # 200 s if they took turns
+    assert [first.result(), second.result()] == [1, 2]
+    assert [other.result() for other in others] == [0] * 500
+    eventually(lambda: "entity.slow_handler" in one.log() and "method=run" in one.log())
+
+
+def test_entities_await_each_other(two):
+    chain = [two.new() for _ in range(50)]
+    assert ask(chain[0], add=1, path=[name_of(entity) for entity in chain[1:]]) == 1
+    assert [ask(entity) for entity in chain] == [1] * 50
+
+
+def test_a_call_cycle_names_the_chain(two):
+    a, b, c = (name_of(two.new()) for _ in range(3))
+    with pytest.raises(shardbus.HandlerFailed) as failure:
+        ask(two.client.entity("plain", a), path=[b, c, a])
+    assert "call_cycle" in str(failure.value)
+    assert f"plain/{a} -> plain/{b} -> plain/{c} -> plain/{a}" in str(failure.value)
+
+
+@pytest.mark.parametrize("size", [2, 5])
+def test_a_deadlock_of_independent_calls_fails_one_of_them(two, size):
+    ring = [two.new() for _ in range(size)]
+    calls = [send(entity, sleep_ms=300, path=[name_of(ring[index - 1])], via="add")
+             for index, entity in enumerate(ring)]
+    errors = [str(call.exception()) for call in calls if call.exception()]
+    assert len(errors) == 1 and "call_cycle" in errors[0]
+    assert all(f"plain/{name_of(entity)} ->" in errors[0] for entity in ring)
+
+
+def test_read_only_handlers_overlap_but_not_with_a_writer(one):
+    entity = one.new("shared")
+    reads = [send(entity, "read", sleep_ms=300) for _ in range(200)]  # 60 s one by one
+    write, later = send(entity, add=1), send(entity, "read")
+    assert {read.result() for read in reads} == {0}
+    assert (write.result(), later.result()) == (1, 1)
+
+
+def test_a_reentrant_call_overtakes_blocked_messages(one):
+    a, b = one.new("shared"), one.new("shared")
+    outer = send(a, add=1, sleep_ms=50, path=[name_of(b), name_of(a)], via="reenter")
+    behind = send(a, add=10)
+    assert (outer.result(), behind.result()) == (2, 12)
+
+
+def test_expired_asks_do_not_start_even_when_nested(one):  # B8
+    entity, caller = one.new(), one.new()
+    slow = send(entity, sleep_ms=700)
+    late = [send(entity, add=1, timeout=0.1) for _ in range(10)]
+    late.append(send(caller, add=1, path=[name_of(entity)], timeout=0.1))
+    assert all(call.exception() for call in late)
+    assert (slow.result(), ask(entity)) == (0, 0)
+
+
+def test_h081_a_late_reply_is_not_taken_for_the_next(one):
+    entities = [one.new() for _ in range(50)]
+    first = [send(entity, add=n, sleep_ms=0 if n % 3 else 300, timeout=PATIENCE if n % 3 else 0.1)
+             for n, entity in enumerate(entities)]
+    for n, (entity, call) in enumerate(zip(entities, first)):
+        assert call.result() == n if n % 3 else isinstance(call.exception(), shardbus.Timeout)
+        assert ask(entity, add=1000) in (1000, 1000 + n)
+
+
+def test_batches_keep_order_and_end_at_other_methods(one):
+    entity = one.new()
+    send(entity, sleep_ms=400)
+    before = [send(entity, "batch", amount=1) for _ in range(120)]
+    between, after = send(entity), send(entity, "batch", amount=1)
+    assert [call.result()[0] for call in before] == list(range(1, 121))
+    assert max(call.result()[1] for call in before) == 50
+    assert (between.result(), after.result()) == (120, [121, 1])
+
+
+def test_h038_a_message_that_meets_a_stopping_entity_starts_the_next(one):
+    entity = one.new()
+    assert [ask(entity, "third") for _ in range(3000)] == [1, 2, 3] * 1000
+    assert [call.result() for call in [send(entity, "third") for _ in range(300)]] == [1, 2, 3] * 100
+
+
+def test_activate_and_passivate_are_ordered_with_messages(one):
+    entity = one.new()
+    assert [entity.passivate(), entity.activate(), entity.activate()] == [False, True, False]
+    calls = [send(entity, add=5, sleep_ms=20), send(entity, "$passivate"), send(entity, add=2)]
+    assert [call.result() for call in calls] == [5, True, 2]
+
+
+def test_an_idle_entity_is_passivated_but_not_a_busy_one(one):
+    entity, before = one.new("idle"), one.counted("passivations")
+    calls = [send(entity, add=1000, sleep_ms=400), send(entity, every_ms=20)]
+    assert [call.result() for call in calls] == [1000, 1000]
+    eventually(lambda: one.counted("passivations") > before)
+    assert one.counted("timer_bytes") == 0
+    assert ask(entity) == 0
+
+
+@pytest.mark.parametrize("type_name, survivors", [("lru", 0), ("slru", 5)])
+def test_only_segmented_lru_survives_a_scan(one, type_name, survivors):
+    hot = [one.new(type_name) for _ in range(5)]
+    assert [ask(entity, "add", amount=1) for entity in hot * 2] == [1] * 5 + [2] * 5
+    before = one.counted("passivations")
+    scan = [send(one.new(type_name), "add", amount=1) for _ in range(500)]
+    assert {call.result() for call in scan} == {1}
+    eventually(lambda: one.counted("passivations") - before == 495)
+    assert sum(ask(entity) == 2 for entity in hot) == survivors
+
+
+def test_hooks_can_keep_state_through_evictions_and_moves(two):
+    entities = [two.new("hooked") for _ in range(40)]
+    for entity in entities[:4]:
+        calls = [send(each, "add", amount=1) for each in entities * 2]
+        two.move(entity)
+        assert all(call.result() for call in calls)
+    assert [ask(entity) for entity in entities] == [8] * 40
+
+
+@pytest.mark.parametrize("type_name, total, backoff", [("plain", 4, 0), ("restart", 1, 0.7)])
+def test_supervision_keeps_the_queue(one, type_name, total, backoff):
+    entity, began = one.new(type_name), time.monotonic()
+    failing = [send(entity, add=1, fail=True) for _ in range(3)]
+    assert ask(entity, add=1) == total
+    assert time.monotonic() - began >= backoff * 0.9
+    assert all("as requested" in str(call.exception()) for call in failing)
+
+
+def test_a_cancelled_timer_does_not_deliver_its_queued_tick(one):
+    entity = one.new()
+    calls = [send(entity, timer_ms=300), send(entity, sleep_ms=400, cancel=True)]
+    assert [call.result() for call in calls] + [ask(entity)] == [0, 0, 0]
+    ask(entity, timer_ms=1)
+    eventually(lambda: ask(entity) == 1)
+    assert one.counted("timer_bytes") == 0
+
+
+def test_timers_and_operations_move_with_the_shard(two):
+    ticking, counted = two.new(), two.new()
+    ask(ticking, every_ms=10)
+    assert ask(counted, add=1, operation="order-7") == 1
+    two.move(ticking)
+    two.move(counted)
+    moved = ask(ticking)
+    eventually(lambda: ask(ticking) > moved + 3)
+    assert ticking.passivate() and two.counted("timer_bytes") == 0
+    assert [ask(counted, add=1, operation="order-7"), ask(counted)] == [1, 1]
+
+
+def test_an_operation_runs_once(one):  # B1
+    entity = one.new()
+    assert send(entity, add=1, sleep_ms=200, operation="x", timeout=0.05).exception()
+    repeats = [send(entity, add=1, sleep_ms=200, operation="x") for _ in range(20)]
+    assert {call.result() for call in repeats} == {1}
+    with pytest.raises(shardbus.OperationConflict, match='"x"'):
+        ask(entity, add=2, operation="x")
+    for _ in range(2):
+        entity.tell("add", {"amount": 1}, operation="told")
+        assert "as requested" in str(send(entity, add=1, fail=True, operation="bad").exception())
+    assert ask(entity) == 3
+    assert entity.passivate()
+    assert ask(entity, add=1, sleep_ms=200, operation="x") == 1 and ask(entity) == 0
+    assert ask(one.new(), add=7, operation="x") == 7
+
+
+def test_a_singleton_starts_by_itself_and_is_kept_alive(two):
+    starts, single = two.client.entity("plain", "starts"), two.client.entity("single", "one")
+    eventually(lambda: ask(starts) >= 1)
+    assert ask(single, add=1) == 1
+    before = ask(starts)
+    two.move(single)
+    eventually(lambda: ask(starts) > before)
+    assert ask(single) == 1 and single.passivate()
+    eventually(lambda: ask(starts) > before + 1)
+
+
+def test_h048_odd_ids_stay_distinct_through_moves(two):
+    ids = ["user:42", "user/42", "user_42", "user%3A42", "user 42", "USER:42", "user:42 ",
+           "../user", ".", "~"]
+    entities = [two.client.entity("plain", each) for each in ids]
+    for amount, entity in enumerate(entities):
+        assert ask(entity, add=amount) == amount
+        two.move(entity)
+    assert [ask(entity) for entity in entities] == list(range(10))
+
+
+def test_a_state_that_does_not_load_is_never_served(two):  # B10
+    entity = two.new()
+    ask(entity, add=-1)
+    for _ in range(2):
+        two.move(entity)
+        with pytest.raises(shardbus.HandlerFailed, match="a negative total"):
+            ask(entity)
+    assert entity.passivate() and ask(entity) == 0
+
+
+def test_a_long_mailbox_loses_no_tell(one):  # B14
+    entity = one.new()
+    entity.tell("run", {"sleep_ms": 300})
+    for _ in range(5000):
+        entity.tell("add", {"amount": 1})
+    eventually(lambda: not send(entity).exception())  # the pool refuses asks meanwhile
+    assert ask(entity) == 5000
+
+
+def test_moves_do_not_wait_for_entities_that_await_each_other(two):
+    entities, stop = [two.new() for _ in range(24)], threading.Event()
+    forced = two.counted("forced_stops")
+
+    def load(seed):
+        chance, calls = random.Random(seed), 0
+        while not stop.is_set():
+            first, *rest = (entities[n] for n in sorted(chance.sample(range(24), 3)))
+            ask(first, add=1, sleep_ms=2, path=[name_of(entity) for entity in rest])
+            calls += 1
+        return calls
+
+    with concurrent.futures.ThreadPoolExecutor(12) as threads:
+        loads = [threads.submit(load, seed) for seed in range(8)]
+        try:
+            for _ in range(3):
+                by_shard = {entity.shard_id(): entity for entity in entities}
+                list(threads.map(two.move, by_shard.values()))
+        finally:
+            stop.set()
+    assert sum(ask(entity) for entity in entities) == 3 * sum(each.result() for each in loads)
+    assert two.counted("forced_stops") == forced
+
+
+def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
+    stuck, neighbour = (two.client.entity("plain", "{same}" + name) for name in ("stuck", "idle"))
+    running, queued = send(stuck, sleep_ms=60_000), send(stuck, add=1)
+    assert ask(neighbour, add=5, sleep_ms=50) == 5
+    two.move(stuck)
+    assert isinstance(running.exception(), shardbus.UnknownOutcome)
+    assert (queued.result(), ask(neighbour)) == (1, 5)
+    eventually(lambda: "id={same}stuck shard=" in two.log())
