@@ -16,6 +16,8 @@ from .error_table import *  # noqa: F403  one class per error of the protocol
 from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
 from .hashing import shard_of
+from .marks import batch, on_activate, on_deactivate, read_only, reentrant
+from .retry import RetryPolicy
 from .worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.1.0"
@@ -23,5 +25,6 @@ __version__ = "0.1.0"
 __all__ = [
     "AsyncClient", "AsyncEntity", "Client", "Context", "Entity", "Refusal", "ReplyPort",
     "ShardbusError", "Worker", "connect", "connect_async", "error_from_code", "host", "shard_of",
+    "RetryPolicy", "batch", "on_activate", "on_deactivate", "read_only", "reentrant",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

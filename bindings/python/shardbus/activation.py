@@ -1,24 +1,29 @@
 """One entity object, and the jobs that activate, invoke and deactivate it.
 
-The driver runs at most one job of an activation at a time.
+Only invocations of an active entity may overlap; its gate keeps them from running in parallel.
 """
 
 from __future__ import annotations
 
+import asyncio
 import contextvars
 import decimal
+import functools
+import inspect
 import logging
 import sys
 import threading
+from collections.abc import Awaitable, Sequence
 from typing import Any
 
-from . import clock, convert, pool, replies, wire
-from .binding import Arguments, Binding, EntityClass
+from . import convert, pool, replies, wire
+from .binding import EntityClass
 from .client import unpack
-from .context import Context, ReplyPort
-from .error_table import DecodeFailed, HandlerFailed, NoSuchMethod, Timeout
-from .errors import Refusal, ShardbusError
+from .context import Context
 from .executor import Job, Place, Step
+from .invocation import BatchInvocation, Invocation
+from .reports import FAILED, INACTIVE, Failure
+from .scope import SCOPE, Scope
 
 LOG = logging.getLogger("shardbus")
 
@@ -55,38 +60,57 @@ class Activation:
     def __str__(self) -> str:
         return f"{self.context.type} {self.context.id!r}"
 
-    @property
-    def loading(self) -> bool:
-        return self._state is not None
-
     def restore(self, state: bytes) -> None:
         """Makes the next job start from this state."""
         self.entity, self._state = None, state
 
-    def activate(self) -> Job:
-        return self._job(self._start_steps(), self._load_failed)
+    def activate(self, scope: Scope | None = None) -> Job:
+        steps = self._start_steps() if self.entity is None else [(Place.ANY, lambda _: None)]
+        return self._job(steps, self._start_failed, False, scope)
 
-    def invoke(self, message: wire.Message, deadline: float) -> Job:
-        """Returns the job that handles and answers a message, activating the entity if needed."""
-        call = _Invocation(self, message, deadline)
-        if not self.kind.has_handler(message.method):
-            return self._job([(Place.ANY, call.refuse_method)], call.failed)
-        place = self._place(message.method)
+    def invoke(self, calls: Sequence[wire.TurnCall], deadline: float,
+               scope: Scope | None = None) -> Job:
+        """Returns the job that calls a handler once, activating the entity if needed."""
+        address, method = calls[0][:2]
+        self.context._sender = sender = address[0] if isinstance(address, list) else None
+        if scope is not None:
+            scope.sender = sender
+        form = BatchInvocation if method in self.kind.batch_limits else Invocation
+        call = form(self, calls, deadline, scope)
+        if not self.kind.has_handler(method):
+            return self._job([(Place.ANY, call.refuse_method)], call.failed, False, scope)
+        place = self._place(method)
         steps: list[Step] = [(place, call.run), (Place.ANY, call.reply)]
         if self.entity is None:
             steps[:0] = self._start_steps()
-        return self._job(steps, call.failed, urgent=place is Place.LOOP)
+        return self._job(steps, call.failed, place is Place.LOOP, scope)
 
-    def deactivate(self) -> Job:
-        """Returns the job whose result is the state to hand over, or None."""
-        steps: list[Step] = [(Place.ANY, lambda _: self._state)]
-        if self.entity is not None and self._may_save():
-            steps = [(self._place("save"), self._save), (Place.ANY, self._encode_state)]
-        return self._job(steps, self._save_failed, urgent=True)
+    def deactivate(self, reason: str = "moved", scope: Scope | None = None) -> Job:
+        """Returns the job whose result is the state to hand over, None, or a Failure."""
+        active, moved = self.entity is not None, reason == "moved"
+        steps: list[Step] = [(self._place(name), functools.partial(self._stop_hook, name, reason))
+                             for name in self.kind.on_deactivate if active]
+        if active and moved and self._may_save():
+            steps += [(self._place("save"), self._save), (Place.ANY, self._encode_state)]
+        else:
+            steps.append((Place.ANY, lambda _: self._state if moved else None))
+        return self._job(steps, self._save_failed, moved, scope)
 
-    def _job(self, steps: list[Step], failed: Any, urgent: bool = False) -> Job:
+    def explain(self, error: BaseException) -> str:
+        """Describes an exception from the entity's code for its caller."""
+        text = replies.describe(error)
+        if self._state is not None:
+            return (f"{self} could not load its state: {text}; the state is kept and each message "
+                    "retries, so fix `load` or what it depends on")
+        if isinstance(error, TypeError) and "await" in text:
+            return text + "; to await an ask, use ask_async"
+        return text
+
+    def _job(self, steps: list[Step], failed: Any, urgent: bool, scope: Scope | None) -> Job:
         key = (self.context.type, self.context.id_bytes)
-        return Job(key, steps, failed, isolated(self._variables), urgent, self._is_pinned)
+        variables = isolated(self._variables)
+        variables.run(SCOPE.set, scope)
+        return Job(key, steps, failed, variables, urgent, self._is_pinned, scope)
 
     def _is_pinned(self) -> bool:
         return self._pinned
@@ -108,12 +132,37 @@ class Activation:
                 return None
             return entity.load(self.kind.binding("load", entity.load).single(unpack(state)))
 
+        def hook(name: str, _: object) -> Any:
+            return getattr(entity, name)()
+
         def publish(_: object) -> None:
             self.entity, self._state = entity, None
             self._variables = isolated(contextvars.copy_context())
+            self._variables.run(SCOPE.set, None)
 
         place = Place.ANY if state is None else self._place("load")
-        return [(Place.THREAD, construct), (place, load), (Place.ANY, publish)]
+        hooks = [(self._place(name), functools.partial(hook, name))
+                 for name in self.kind.on_activate]
+        return [(Place.THREAD, construct), (place, load), *hooks, (Place.ANY, publish)]
+
+    def _stop_hook(self, name: str, reason: str, _: object) -> Awaitable[None] | None:
+        """A failure is only logged, so that the other hooks and `save` still run."""
+        def log() -> None:
+            LOG.exception("%s: deactivation hook %s failed", self, name)
+
+        async def finish(result: Awaitable[object]) -> None:
+            try:
+                await result
+            except (Exception, SystemExit, asyncio.CancelledError):
+                log()
+
+        try:
+            hook = getattr(self.entity, name)
+            result = hook(reason) if self.kind.takes_reason(name, hook) else hook()
+        except BaseException:
+            log()
+            return None
+        return finish(result) if inspect.isawaitable(result) else None
 
     def _may_save(self) -> bool:
         """Decides without running application code, which the driver's thread must not do."""
@@ -124,7 +173,7 @@ class Activation:
     def _save(self, _: object) -> Any:
         return self.entity.save() if hasattr(self.entity, "save") else NotImplemented
 
-    def _encode_state(self, value: object) -> bytes | None:
+    def _encode_state(self, value: object) -> bytes | Failure | None:
         if value is NotImplemented:
             return None
         state = convert.pack(value)
@@ -132,72 +181,13 @@ class Activation:
             return state
         LOG.error("%s: its state of %d bytes is lost in the move, limit %d", self, len(state),
                   wire.PAYLOAD_BYTES)
-        return None
+        return Failure(FAILED, f"state of {len(state)} bytes, limit {wire.PAYLOAD_BYTES}")
 
-    def _load_failed(self, error: BaseException) -> None:
-        LOG.error("%s: load failed: %r", self, error, exc_info=error)
+    def _start_failed(self, error: BaseException) -> Failure:
+        what = "activation" if self._state is None else "load"
+        LOG.error("%s: %s failed: %r", self, what, error, exc_info=error)
+        return Failure(INACTIVE, self.explain(error))
 
-    def _save_failed(self, error: BaseException) -> None:
+    def _save_failed(self, error: BaseException) -> Failure:
         LOG.error("%s: save failed, its state is lost in the move: %r", self, error, exc_info=error)
-
-
-class _Invocation:
-    """The steps of handling one message."""
-
-    def __init__(self, activation: Activation, message: wire.Message, deadline: float) -> None:
-        self._activation = activation
-        self._message = message
-        self._deadline = deadline
-        self._address = message.correlation if message.kind == wire.Kind.ASK else None
-        self._opened: ReplyPort | None = None
-        self._called: tuple[Binding, Arguments] | None = None
-        activation.context.sender = self._address[0] if isinstance(self._address, list) else None
-
-    def _port(self) -> ReplyPort:
-        """Created on demand: a discarded port answers `no_reply`, but a withdrawn job must not."""
-        if self._opened is None:
-            context = self._activation.context
-            self._opened = ReplyPort(context._worker, self._address, context.epoch)
-        return self._opened
-
-    def refuse_method(self, _: object) -> None:
-        self._port().fail(NoSuchMethod(self._message.method))
-
-    def run(self, _: object) -> Any:
-        if clock.now() >= self._deadline:
-            raise Refusal(Timeout("the deadline passed while the entity was being activated"))
-        name = self._message.method
-        method = getattr(self._activation.entity, name)
-        binding = self._activation.kind.binding(name, method)
-        try:
-            arguments = binding.arguments(unpack(self._message.payload), self._port())
-        except DecodeFailed as error:
-            raise Refusal(error) from None
-        self._called = binding, arguments
-        return method(*arguments[0], **arguments[1])
-
-    def reply(self, result: object) -> None:
-        assert self._called is not None
-        binding, self._called = self._called[0], None
-        if binding.port is None or (binding.port_is_optional and result is not None):
-            self._port().send(result)
-        self._opened = None
-
-    def failed(self, error: BaseException) -> None:
-        self._port().fail(self._error_for_caller(error))
-
-    def _error_for_caller(self, error: BaseException) -> ShardbusError:
-        message = self._message
-        if isinstance(error, Refusal):
-            return error.error
-        mismatch = self._called and self._called[0].mismatch(error, self._called[1])
-        if mismatch:
-            return DecodeFailed(f"{message.method}: {mismatch}")
-        LOG.error("%s %r %s failed", message.type, message.id, message.method, exc_info=error)
-        text = replies.describe(error)
-        if self._activation.loading:
-            text = (f"{self._activation} could not load its state: {text}; the state is kept and "
-                    "each message retries, so fix `load` or what it depends on")
-        elif isinstance(error, TypeError) and "await" in text:
-            text += "; to await an ask, use ask_async"
-        return HandlerFailed(text)
+        return Failure(FAILED, replies.describe(error))

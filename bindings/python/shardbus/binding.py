@@ -10,10 +10,11 @@ from collections.abc import Callable, Mapping
 from inspect import Parameter
 from typing import Any
 
-from . import convert
+from . import behaviour, convert
 from .context import ReplyPort
 from .dict_style import expects_dict
-from .error_table import DecodeFailed
+from .error_table import DecodeFailed, InvalidArgument
+from .marks import marks_in, takes_reason
 
 RESERVED = frozenset({"save", "load"})
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
@@ -77,7 +78,7 @@ class Binding:
             fields = getattr(member, "__origin__", member).__dataclass_fields__
             self._dataclass_fields.setdefault(name, set()).update(fields)
 
-    def arguments(self, payload: Any, port: ReplyPort) -> Arguments:
+    def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
         """Raises DecodeFailed if a value does not fit its annotation."""
         positional: list[Any] = []
         named: dict[str, Any] = {}
@@ -108,6 +109,10 @@ class Binding:
             with contextlib.suppress(DecodeFailed):
                 return self._convert(name, value)
         return value
+
+    def item(self, value: Any) -> Any:
+        """Converts one element of the list that a batch handler takes."""
+        return next(iter(self.single([value])))
 
     def mismatch(self, error: BaseException, arguments: Arguments) -> str | None:
         """If `error` means that the arguments did not fit the method, says why."""
@@ -155,7 +160,7 @@ class Binding:
 class EntityClass:
     """A hosted class, with what is known about its methods."""
 
-    def __init__(self, cls: type, shard_count: int) -> None:
+    def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any]) -> None:
         self.cls = cls
         self.shard_count = shard_count
         self._scope = dict(getattr(cls, "__shardbus_scope__", {}))
@@ -163,9 +168,23 @@ class EntityClass:
             self._scope.update(classes_in(vars(base)))
         self._bindings: dict[str, Binding] = {}
         self._is_async: dict[str, bool] = {}
+        self._takes_reason: dict[str, bool] = {}
+        marks = marks_in(cls)
+        self.on_activate = [name for name in marks if marks[name].hook == "on_activate"]
+        self.on_deactivate = [name for name in marks if marks[name].hook == "on_deactivate"][::-1]
+        self._reserved = RESERVED.union(self.on_activate, self.on_deactivate)
+        for name, mark in marks.items():
+            if name in RESERVED or not (mark.hook or self.has_handler(name)):
+                raise InvalidArgument(f"{cls.__name__}.{name} is not a handler, so it cannot be "
+                                      f"{mark.hook or mark.access or 'batch'}; rename the method "
+                                      "or remove the decorator")
+        self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
+        self.overlaps = any(mark.access for mark in marks.values())
+        self.restarts = bool(settings.get("on_failure"))
+        self.behaviour = behaviour.with_methods(settings, marks)
 
     def has_handler(self, name: str) -> bool:
-        return (name.isidentifier() and not name.startswith("_") and name not in RESERVED
+        return (name.isidentifier() and not name.startswith("_") and name not in self._reserved
                 and callable(getattr(self.cls, name, None)))
 
     def is_async(self, name: str) -> bool:
@@ -173,6 +192,11 @@ class EntityClass:
         if name not in self._is_async:
             self._is_async[name] = inspect.iscoroutinefunction(getattr(self.cls, name, None))
         return self._is_async[name]
+
+    def takes_reason(self, name: str, hook: Callable[..., Any]) -> bool:
+        if name not in self._takes_reason:
+            self._takes_reason[name] = takes_reason(hook, name)
+        return self._takes_reason[name]
 
     def binding(self, name: str, method: Callable[..., Any]) -> Binding:
         known = self._bindings.get(name)

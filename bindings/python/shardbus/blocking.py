@@ -14,6 +14,7 @@ from typing import Any
 
 from . import pool
 from .loop_relay import RELAYS, LoopRelay
+from .scope import held_gate
 
 LOG = logging.getLogger("shardbus")
 
@@ -39,8 +40,18 @@ class Event(threading.Event):
         threads, relay = pool.current(), _relay()
         if threads is not None:
             with threads.waiting_for(self.targets):
-                return super().wait(timeout)
+                return self._wait_on_thread(timeout)
         return super().wait(timeout) if relay is None else self._wait_on_loop(relay, timeout)
+
+    def _wait_on_thread(self, timeout: float | None) -> bool:
+        gate = held_gate()
+        if gate is None:
+            return super().wait(timeout)
+        gate.release()
+        try:
+            return super().wait(timeout)
+        finally:
+            gate.acquire()
 
     def _wait_on_loop(self, relay: LoopRelay, timeout: float | None) -> bool:
         wait = super().wait

@@ -20,6 +20,8 @@ from .errors import ShardbusError
 from .inbox import Inbox
 from .link import Link
 from .owners import Owners
+from .retry import RetriedAsk, RetryPolicy, checked_policy
+from .scope import SCOPE
 from .session import Call, Session, Settings
 
 EntityId = Union[str, bytes]
@@ -80,7 +82,8 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
 class Caller:
     """Sends calls over a link; shared by clients and by the entities of a worker."""
 
-    def __init__(self, link: Link):
+    def __init__(self, link: Link, retry: Optional[RetryPolicy] = None):
+        self._retry = retry
         self.link = link
         self._inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
         self._ask_limits: dict[asyncio.AbstractEventLoop, AskLimit] = {}
@@ -93,6 +96,16 @@ class Caller:
     @_marks_errors
     def _address(type_name: str, entity_id: EntityId) -> tuple:
         return checks.text("type", type_name, 1, wire.TYPE_BYTES), checks.raw_id(entity_id)
+
+    def _stamped(self, call: Call, waits: bool) -> Call:
+        scope = SCOPE.get()
+        return call if scope is None else scope.stamp(call, self, waits)
+
+    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any) -> None:
+        policy = self._retry if retry is None else checked_policy(retry)
+        if policy is not None:
+            call = RetriedAsk(self.link, policy, call, result.cancelled).attempt()
+        self.submit(call)
 
     def submit(self, call: Call) -> None:
         session = self.link.session
@@ -115,7 +128,8 @@ class Caller:
 
     @_marks_errors
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
-                   operation: Optional[EntityId], reply_type: Any = None) -> Future:
+                   operation: Optional[EntityId], reply_type: Any = None,
+                   retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
         result = AskFuture(address)
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
@@ -132,11 +146,13 @@ class Caller:
                 result.set_exception(failure)
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-        self.submit(make_call(*address, method, value, operation, deadline=deadline, done=done))
+        call = make_call(*address, method, value, operation, deadline=deadline, done=done)
+        self._submit_ask(self._stamped(call, waits), retry, result)
         return result
 
     async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
-                        operation: Optional[EntityId], reply_type: Any = None) -> Any:
+                        operation: Optional[EntityId], reply_type: Any = None,
+                        retry: Optional[RetryPolicy] = None) -> Any:
         loop = asyncio.get_running_loop()
         inbox = self._inbox
         if inbox is None or inbox.loop is not loop:
@@ -154,10 +170,13 @@ class Caller:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(*address, method, value, operation, deadline=deadline,
                              done=functools.partial(inbox.post, done))
+            call = self._stamped(call, True)
             if limit is not None:
+                if call.deadline != deadline:
+                    timeout = round(max(0.0, call.deadline - clock.now()), 3)
                 await limit.acquire(group, timeout)
             try:
-                self.submit(call)
+                self._submit_ask(call, retry, outcome)
             except ShardbusError as refusal:
                 done(None, refusal)
             payload, error = await outcome
@@ -171,7 +190,7 @@ class Caller:
     @_marks_errors
     def tell(self, address: tuple, method: str, value: Any,
              operation: Optional[EntityId]) -> None:
-        self.submit(make_call(*address, method, value, operation))
+        self.submit(self._stamped(make_call(*address, method, value, operation), False))
 
 
 class Entity:
@@ -187,40 +206,61 @@ class Entity:
 
     @_marks_errors
     def ask(self, method: str, payload: Any = None, timeout: Optional[float] = DEFAULT_TIMEOUT,
-            operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Any:
+            operation: Optional[EntityId] = None, *, reply_type: Any = None,
+            retry: Optional[RetryPolicy] = None) -> Any:
         """Calls `method` and waits for its reply. Raises a ShardbusError.
 
-        `operation` is an id that is sent with the call. It does not deduplicate yet.
+        `operation` is an id for the call: a repeat with the same id gets the first reply.
+        `retry` replaces the client's retry policy.
         `reply_type` converts the reply, for example to a dataclass or a list of them.
         """
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("use ask_future in callbacks")
-        return self.ask_future(method, payload, timeout, operation, reply_type=reply_type).result()
+        return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
+                                       reply_type, retry, waits=True).result()
 
     async def ask_async(self, method: str, payload: Any = None,
                         timeout: Optional[float] = DEFAULT_TIMEOUT,
-                        operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Any:
+                        operation: Optional[EntityId] = None, *, reply_type: Any = None,
+                        retry: Optional[RetryPolicy] = None) -> Any:
         """The awaitable form of `ask`. Cancelling it does not recall a message that was sent."""
         return await self._caller.ask_async((self.type, self.id), method, payload, timeout,
-                                            operation, reply_type)
+                                            operation, reply_type, retry)
 
     def ask_future(self, method: str, payload: Any = None,
                    timeout: Optional[float] = DEFAULT_TIMEOUT,
-                   operation: Optional[EntityId] = None, *, reply_type: Any = None) -> Future:
+                   operation: Optional[EntityId] = None, *, reply_type: Any = None,
+                   retry: Optional[RetryPolicy] = None) -> Future:
         """Like `ask`, but gives a concurrent.futures.Future at once."""
         return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
-                                       reply_type)
+                                       reply_type, retry)
 
     def tell(self, method: str, payload: Any = None,
              operation: Optional[EntityId] = None) -> None:
         """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
         self._caller.tell((self.type, self.id), method, payload, operation)
 
+    def activate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
+        """Starts the entity, in order with earlier messages. True if it was not active."""
+        return self.ask("$activate", timeout=timeout)
+
+    def passivate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
+        """Stops the entity in the same way and discards its state. True if it was active."""
+        return self.ask("$passivate", timeout=timeout)
+
+    async def activate_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
+        return await self.ask_async("$activate", timeout=timeout)
+
+    async def passivate_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
+        return await self.ask_async("$passivate", timeout=timeout)
+
 
 class AsyncEntity(Entity):
     """The same for asyncio: `await entity.ask(...)`."""
 
     ask = Entity.ask_async
+    activate = Entity.activate_async
+    passivate = Entity.passivate_async
 
 
 ROUTES = {"any": Session, "owners": Owners}
@@ -234,12 +274,14 @@ class Client(Caller):
     """
 
     def __init__(self, addresses: Union[str, Sequence[str]], cluster: str = "", name: str = "",
-                 max_waiting: int = 4096, route: str = "any"):
+                 max_waiting: int = 4096, route: str = "any", *,
+                 retry: Optional[RetryPolicy] = None):
+        checked_policy(retry)
         if route not in ROUTES:
             raise InvalidArgument(f"route {route!r} is none of {', '.join(ROUTES)}")
         settings = Settings("client", new_sender(), name, cluster, max_waiting=max_waiting,
                             addresses=listed(addresses))
-        super().__init__(Link(ROUTES[route](settings)))
+        super().__init__(Link(ROUTES[route](settings)), retry)
         self.link.start()
 
     def close(self) -> None:
@@ -271,10 +313,11 @@ class AsyncClient(Client):
 
 @_marks_errors
 def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, timeout: float = 5.0,
-            cluster: str = "", name: str = "", route: str = "any") -> Client:
+            cluster: str = "", name: str = "", route: str = "any",
+            retry: Optional[RetryPolicy] = None) -> Client:
     """Connects to a node, the first of `addresses` that answers, and waits for its welcome."""
     checks.seconds(timeout)
-    client = Client(addresses, cluster, name, route=route)
+    client = Client(addresses, cluster, name, route=route, retry=retry)
     try:
         client.link.wait_welcome(timeout)
     except BaseException:
@@ -285,10 +328,10 @@ def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, ti
 
 async def connect_async(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *,
                         timeout: float = 5.0, cluster: str = "", name: str = "",
-                        route: str = "any") -> AsyncClient:
+                        route: str = "any", retry: Optional[RetryPolicy] = None) -> AsyncClient:
     """`connect` for asyncio."""
     checks.seconds(timeout)
-    client = AsyncClient(addresses, cluster, name, route=route)
+    client = AsyncClient(addresses, cluster, name, route=route, retry=retry)
     loop = asyncio.get_running_loop()
     try:
         await loop.run_in_executor(None, client.link.wait_welcome, timeout)

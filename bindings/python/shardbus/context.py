@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import replies, wire
-from .client import Entity, EntityId
-from .error_table import NoReply
+from . import behaviour, checks, replies, wire
+from .client import Entity, EntityId, make_call
+from .error_table import ConfigMismatch, InvalidArgument, NoReply
 from .errors import ShardbusError
+from .scope import SCOPE
 
 if TYPE_CHECKING:
     from .worker import Worker
+
+TIMER_NAME_BYTES = 128
+_PASSIVATE, _SET_TIMER, _CANCEL_TIMER = range(3)
+
+_Result = TypeVar("_Result")
 
 
 class ReplyPort:
@@ -21,10 +28,10 @@ class ReplyPort:
     A handler gets one through a parameter with this annotation; its return value is then ignored.
     """
 
-    def __init__(self, worker: Worker, address: Any, epoch: int) -> None:
-        self._worker = worker
+    def __init__(self, context: Context, address: Any) -> None:
+        self._context = context
         self._address: list[int] | None = address
-        self._epoch = epoch
+        self._answered = False
         self._open = address is not None
 
     def __del__(self) -> None:
@@ -46,29 +53,32 @@ class ReplyPort:
     def send(self, value: Any = None) -> None:
         """Replies. If the value cannot be encoded, this raises and the port stays valid."""
         if self._open:
-            welcome = self._worker._session.welcome
-            limit = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
-            self._answer(replies.encode_reply(self._address, value, limit))
+            self._context._reply(self._address, value)
+            self._open, self._answered = False, True
 
     def fail(self, error: ShardbusError) -> None:
         if self._open:
-            self._answer(replies.encode_error(self._address, error))
-
-    def _answer(self, envelope: bytes) -> None:
-        self._open = False
-        self._worker.answer(envelope, self._epoch)
+            self._open, self._answered = False, True
+            self._context._fail(self._address, error)
 
 
 class Context:
-    """An entity's identity (`type`, `id`, `node`) and its access to other entities."""
+    """An entity's identity (`type`, `id`, `node`), and what it can ask of the runtime."""
 
     def __init__(self, worker: Worker, type_name: str, entity_id: bytes, epoch: int) -> None:
         self._worker = worker
         self.epoch = epoch
         self.type = type_name
         self.id_bytes = entity_id
-        # Key of the caller's node during a handler, None for a tell.
-        self.sender: int | None = None
+        self._sender: int | None = None
+        self._activation: int | None = None  # the node's number for it; None in protocol 1.0
+        self._interrupted = self._discarded = self._ended = False  # see LIFECYCLE.md
+
+    @property
+    def sender(self) -> int | None:
+        """Key of the caller's node during a handler, None for a tell."""
+        scope = SCOPE.get()
+        return scope.sender if scope and scope.context is self else self._sender
 
     @property
     def id(self) -> str:
@@ -86,4 +96,65 @@ class Context:
 
     def port(self, address: Sequence[int]) -> ReplyPort:
         """Makes a reply port from the address that another entity passed on."""
-        return ReplyPort(self._worker, wire.as_correlation(list(address)), self.epoch)
+        return ReplyPort(self, wire.as_correlation(list(address)))
+
+    async def sleep(self, seconds: float) -> None:
+        """Waits without occupying a thread."""
+        await asyncio.sleep(seconds)
+
+    async def blocking(self, function: Callable[..., _Result], /, *arguments: Any,
+                       **named: Any) -> _Result:
+        """Calls `function` on a thread of the event loop's default executor."""
+        return await asyncio.to_thread(function, *arguments, **named)
+
+    def passivate(self) -> None:
+        """Deactivates the entity after this handler. The next message starts a new one."""
+        self._effect("passivate", _PASSIVATE)
+        self._interrupted = True  # only now, so that no skipped turn is reported before the effect
+
+    def set_timer(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
+        """Tells this entity `method` after a delay, replacing its timer of the same name.
+
+        Timers move with the shard, and end with passivation or a restart.
+        """
+        self._timer(name, behaviour.milliseconds("seconds", seconds), 0, method, payload)
+
+    def set_periodic_timer(self, name: str, seconds: float, method: str,
+                           payload: Any = None) -> None:
+        """The same every `seconds`. Ticks that a busy entity misses are not made up."""
+        period = behaviour.milliseconds("seconds", seconds)
+        if not period:
+            raise InvalidArgument(f"timer {name!r} has period {seconds}; use at least 0.001 s")
+        self._timer(name, period, period, method, payload)
+
+    def cancel_timer(self, name: str) -> None:
+        """Does nothing if there is no such timer."""
+        self._effect("cancel a timer", _CANCEL_TIMER, name)
+
+    def _timer(self, name: str, delay_ms: int, period_ms: int, method: str, value: Any) -> None:
+        payload = make_call(self.type, self.id_bytes, method, value, None).payload
+        if method != "$passivate" and not self._worker._classes[self.type].has_handler(method):
+            raise InvalidArgument(f"timer {name!r} calls {method!r}, which is not a handler of "
+                                  f"{self.type}; name a public method")
+        self._effect("set a timer", _SET_TIMER, name, delay_ms, period_ms, method, payload)
+
+    def _effect(self, action: str, what: int, name: str = "", delay_ms: int = 0,
+                period_ms: int = 0, method: str = "", payload: bytes = b"") -> None:
+        checks.text("timer name", name, 0, TIMER_NAME_BYTES)
+        if self._activation is None:
+            raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
+                                 "the lifecycle feature; upgrade the node")
+        if not self._ended:
+            self._worker._send_effect(
+                wire.envelope(wire.Kind.EFFECT, self._activation, what, name.encode(), delay_ms,
+                              period_ms, method, payload), self.epoch)
+
+    def _reply(self, address: wire.Correlation, value: object) -> None:
+        if address is not None and not self._discarded:
+            welcome = self._worker._session.welcome
+            limit = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
+            self._worker.answer(replies.encode_reply(address, value, limit), self.epoch)
+
+    def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
+        if address is not None and not self._discarded:
+            self._worker.answer(replies.encode_error(address, error), self.epoch)

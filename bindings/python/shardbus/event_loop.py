@@ -8,13 +8,16 @@ import decimal
 import logging
 import signal
 import threading
+import weakref
 from collections.abc import Coroutine
 from typing import Any
 
 from . import blocking
 from .error_table import HandlerFailed
+from .gate import Gate
 from .inbox import Inbox
 from .loop_relay import LoopRelay
+from .scope import CHILD_TASK, SCOPE, held_gate
 
 LOG = logging.getLogger("shardbus")
 
@@ -28,19 +31,22 @@ def handler_variables() -> contextvars.Context:
         if not isinstance(value, decimal.Context):
             variables.run(variable.set, value)
     variables.run(blocking.IN_HANDLER.set, True)
+    variables.run(SCOPE.set, None)
+    variables.run(CHILD_TASK.set, None)
     return variables
 
 
-async def _contain_exit(coroutine: Coroutine[Any, Any, Any]) -> Any:
+async def _run_child(coroutine: Coroutine[Any, Any, Any], gate: Gate | None) -> Any:
+    CHILD_TASK.set(weakref.ref(asyncio.current_task()))
     try:
-        return await coroutine
+        return await (coroutine if gate is None else gate.guard(coroutine))
     except SystemExit as error:
         raise HandlerFailed(f"SystemExit: {error} in a task of a handler; "
                             "raise an exception instead") from error
 
 
 class _TaskFactory:
-    """Keeps `sys.exit` in a task that a handler created from stopping the loop."""
+    """Makes a handler's tasks share its gate, and keeps their `sys.exit` from stopping the loop."""
 
     def __init__(self, previous: Any) -> None:
         self.previous = previous
@@ -54,7 +60,7 @@ class _TaskFactory:
     def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, /, **options: Any) -> Any:
         if not blocking.IN_HANDLER.get() or not asyncio.iscoroutine(coroutine):
             return self.plain(loop, coroutine, **options)
-        task = self.plain(loop, _contain_exit(coroutine), **options)
+        task = self.plain(loop, _run_child(coroutine, held_gate()), **options)
         task.add_done_callback(lambda _: coroutine.close())  # if it was cancelled before it ran
         return task
 

@@ -7,12 +7,15 @@ import contextlib
 import contextvars
 import enum
 import inspect
+import threading
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
 from typing import Any
 
 from .event_loop import HandlerLoop
+from .gate import Gate
 from .pool import Pool
+from .scope import Scope
 
 
 class Place(enum.Enum):
@@ -29,13 +32,15 @@ class Job:
     """Steps that run in sequence with the same context variables, until one raises."""
 
     __slots__ = ("key", "steps", "failed", "variables", "urgent", "pinned", "value", "admit",
-                 "done")
+                 "done", "scope")
 
     admit: Callable[[], bool] | None
     done: Callable[[Any], None]
 
-    def __init__(self, key: Hashable, steps: list[Step], failed: Callable[[BaseException], None],
-                 variables: contextvars.Context, urgent: bool, pinned: Callable[[], bool]) -> None:
+    def __init__(self, key: Hashable, steps: list[Step], failed: Callable[[BaseException], Any],
+                 variables: contextvars.Context, urgent: bool, pinned: Callable[[], bool],
+                 scope: Scope | None) -> None:
+        self.scope = scope
         self.key = key
         self.steps = steps
         self.failed = failed
@@ -44,15 +49,20 @@ class Job:
         self.pinned = pinned  # if true, coroutines run on the handler thread, each in a new loop
         self.value: Any = None
 
-    def may_run(self) -> bool:
+    def may_run(self, runner: object) -> bool:
         admit, self.admit = self.admit, None
-        return admit is None or admit()
+        if admit is not None and not admit():
+            return False
+        if self.scope is not None:
+            self.scope.runner = runner
+        return True
 
     def fail(self, error: BaseException) -> None:
+        result = None
         try:
-            self.failed(error)
+            result = self.failed(error)
         finally:
-            self.done(None)
+            self.done(result)
 
 
 _PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
@@ -76,7 +86,7 @@ class Executor:
         """Schedules a job. Returns its entry in the thread queue, if it has one.
 
         `admit` is called just before the first step; if it returns false, the job is dropped.
-        Otherwise `done` is called once, with the last step's result or None after a failure.
+        Otherwise `done` is called once, with the last step's result or that of `job.failed`.
         """
         job.admit, job.done = admit, done
         place = job.steps[0][0]
@@ -104,11 +114,22 @@ class Executor:
 
     def _to_thread(self, job: Job) -> Future[Any] | None:
         with contextlib.suppress(RuntimeError):  # stopped
-            return self._pool.submit(self._run_sync, job, key=job.key, urgent=job.urgent)
+            return self._pool.submit(self._run_on_thread, job, key=job.key, urgent=job.urgent)
         return None
 
+    def _run_on_thread(self, job: Job) -> None:
+        gate = job.scope.gate if job.scope else None
+        if gate is None:
+            self._run_sync(job)
+            return
+        gate.acquire()
+        try:
+            self._run_sync(job)
+        finally:
+            gate.release()
+
     def _run_sync(self, job: Job) -> None:
-        if not job.may_run():
+        if not job.may_run(threading.get_ident()):
             return
         try:
             while job.steps and job.steps[0][0] is not Place.LOOP and not _awaitable(job.value):
@@ -130,7 +151,9 @@ class Executor:
             self._loop.jobs.discard(job)
             return
         # Not through the task factory: an eager task would start inside the inbox's batch.
-        task = job.variables.run(asyncio.Task, self._run_async(job), loop=self._loop.loop)
+        gate = job.scope.gate if job.scope else None
+        steps = self._run_async(job) if gate is None else self._run_guarded(job, gate)
+        task = job.variables.run(asyncio.Task, steps, loop=self._loop.loop)
         self._loop.tasks.add(task)
         self._unstarted[task] = job
         task.add_done_callback(self._respawn)
@@ -140,13 +163,16 @@ class Executor:
         self._loop.tasks.discard(task)
         self._spawn(self._unstarted.pop(task))
 
+    async def _run_guarded(self, job: Job, gate: Gate) -> None:
+        await gate.guard(self._run_async(job))
+
     async def _run_async(self, job: Job) -> None:
         task = asyncio.current_task(self._loop.loop)
         assert task is not None
         task.remove_done_callback(self._respawn)
         del self._unstarted[task]
         try:
-            if not job.may_run():
+            if not job.may_run(task):
                 return
             while True:
                 if _awaitable(job.value):

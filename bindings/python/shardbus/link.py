@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import collections
+import heapq
+import itertools
 import logging
+import math
 import socket
 import threading
 from typing import Callable, Optional, Union
@@ -35,6 +38,8 @@ class Link(threading.Thread):
         self._settled = threading.Event()
         self._opened = self._closed = False
         self._calls: collections.deque = collections.deque()
+        self._timers: list = []  # heap of (time, number, function)
+        self._timer_numbers = itertools.count()
         self._wake_in, self._wake_out = socket.socketpair()
         self._wake_in.setblocking(False)
         self._wake_out.setblocking(False)
@@ -64,7 +69,7 @@ class Link(threading.Thread):
     @property
     def waiting(self) -> int:
         """Gives how much was handed over and not begun."""
-        return len(self._calls)
+        return len(self._calls) + len(self._timers)
 
     def call(self, function: Callable[[], None]) -> None:
         """Runs `function` on this thread, after what was handed over before."""
@@ -100,6 +105,14 @@ class Link(threading.Thread):
 
     # --- this thread ---
 
+    def call_at(self, when: float, function: Callable[[], None]) -> None:
+        """Runs `function` at that time, or once the session has stopped if that is sooner."""
+        heapq.heappush(self._timers, (when, next(self._timer_numbers), function))
+
+    def _queue_timers(self, now: float) -> None:
+        while self._timers and self._timers[0][0] <= now:
+            self._calls.append(heapq.heappop(self._timers)[2])
+
     def run(self) -> None:
         self._poller.register(self._wake_in, zmq.POLLIN)
         try:
@@ -108,6 +121,7 @@ class Link(threading.Thread):
             self._send()
         finally:
             self.session.stop()
+            self._queue_timers(math.inf)
             self._closed = True
             try:
                 self._run_calls()
@@ -143,6 +157,7 @@ class Link(threading.Thread):
         self._awake.clear()
         for dealer in self._dealers.values():
             dealer.receive(ready)
+        self._queue_timers(clock.now())
         self._run_calls()
         now = clock.now()
         self.session.tick(now)
@@ -172,6 +187,8 @@ class Link(threading.Thread):
             return 0
         deadline = self.session.next_deadline()
         wait = IDLE_WAIT if deadline is None else max(0.0, deadline - clock.now())
+        if self._timers:
+            wait = min(wait, max(0.0, self._timers[0][0] - clock.now()))
         if self._stop_by is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
         return int(min(wait, IDLE_WAIT) * 1000) + (1 if wait > 0 else 0)

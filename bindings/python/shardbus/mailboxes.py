@@ -1,4 +1,4 @@
-"""Per-entity order: decides which job of each activation runs next.
+"""Per-entity order in protocol 1.0: decides which job of each activation runs next.
 
 Each entity has at most one job in the executor, so busy entities take turns. Everything here runs
 on the link's thread, except the callbacks that the executor gets.
@@ -24,6 +24,12 @@ class Delivery(NamedTuple):
     size: int
     deadline: float
     number: int  # in order of arrival
+
+    @property
+    def call(self) -> wire.TurnCall:
+        kind, correlation, _, _, method, left, headers, payload = self.message
+        return wire.TurnCall(correlation if kind == wire.Kind.ASK else None, method, left, headers,
+                             payload)
 
 
 class Events(Protocol):
@@ -136,7 +142,7 @@ class Mailboxes:
             elif isinstance(work, bytes):
                 self._start(box, work, box.activation.activate())
             else:
-                self._start(box, work, box.activation.invoke(work.message, work.deadline))
+                self._start(box, work, box.activation.invoke([work.call], work.deadline))
             return
         if box.move is not None:
             self._start(box, box.move, box.activation.deactivate())
@@ -176,7 +182,8 @@ class Mailboxes:
         box.turn = None
         if isinstance(work, Move):
             box.move = None
-            work.saved(box.activation.context.id_bytes, result)
+            work.saved(box.activation.context.id_bytes,
+                       result if isinstance(result, bytes) else None)
         elif isinstance(work, Delivery) and not box.dropped:
             self._events.handled(work)
         if box.move is not None and box.queue:

@@ -14,7 +14,8 @@ import math
 from typing import Any, Callable, NamedTuple, Optional
 
 from . import wire
-from .error_table import Expired, Malformed, Overloaded, Stopped, Timeout, TooLarge, UnknownOutcome
+from .error_table import (ConfigMismatch, Expired, Malformed, Overloaded, Stopped, Timeout,
+                          TooLarge, UnknownOutcome)
 from .errors import ShardbusError, error_from_code
 from .wire import Kind
 
@@ -33,6 +34,7 @@ FLUSH_BYTES = 64 << 10
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
+                       Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST})
 
 # Called once, with the reply's payload or the error.
@@ -51,6 +53,8 @@ class Settings(NamedTuple):
     addresses: tuple = ()  # of nodes, tried in turn
     first: int = 0  # where in `addresses` to begin; taken modulo their number
     table: bool = False  # whether we want to know the owners of shards
+    behaviours: Optional[dict] = None  # by type name
+    needs_lifecycle: str = ""  # the settings that rule out a node without the feature
 
 
 class Call(NamedTuple):
@@ -64,6 +68,12 @@ class Call(NamedTuple):
     done: Optional[Done] = None
     headers: Optional[dict] = None
     generation: Optional[tuple] = None  # of the shard's owner that it is sent to, if known
+    repeats: bool = False  # an earlier attempt may have taken effect
+
+
+def cannot_deduplicate(who: str) -> ShardbusError:
+    return ConfigMismatch(f"{who} lacks the lifecycle feature and could apply the ask twice; "
+                          "upgrade all nodes")
 
 
 class _Ask:
@@ -322,7 +332,10 @@ class Session:
     def _hello(self) -> bytes:
         own = self.settings
         fields: dict = {"version": [1, 0], "role": own.role, "cluster": own.cluster,
-                        "sender": own.sender, "name": own.name, "max_batch": own.max_batch}
+                        "sender": own.sender, "name": own.name, "max_batch": own.max_batch,
+                        "features": [wire.LIFECYCLE]}
+        if own.behaviours:
+            fields["behaviours"] = own.behaviours
         if own.table:
             fields["table"] = True
         if own.role == "worker":
@@ -335,6 +348,9 @@ class Session:
             return  # the answer to a repeated HELLO
         if self.state == "open":
             self._lose("the node began another session")
+        if self.settings.needs_lifecycle and not welcome.lifecycle:
+            self._decline(welcome, now)
+            return
         self.state = "open"
         self.welcome = welcome
         self.rejection = None
@@ -351,6 +367,14 @@ class Session:
         self._out.clear()
         self.handler.session_opened()
         self._flush(now)
+
+    def _decline(self, welcome: wire.Welcome, now: float) -> None:
+        text = (f"node {welcome.node.name} lacks the lifecycle feature, needed by "
+                f"{self.settings.needs_lifecycle}; upgrade the node or remove these settings")
+        if self.state == "open":
+            self.state = "greeting"
+        self._take_reject(wire.Refusal(ConfigMismatch.code, text, 0), now)
+        self._out.append(wire.envelope(Kind.GOODBYE))
 
     def _take_reject(self, refusal: wire.Refusal, now: float) -> None:
         if self.state != "greeting":
@@ -545,6 +569,9 @@ class Session:
         if item not in self._asks:
             return None
         call = self._asks[item].call
+        if call.repeats and not self.welcome.lifecycle:
+            self._end(item, cannot_deduplicate(f"node {self.peer}"))
+            return None
         left = 0
         if call.deadline is not None:
             left = int((call.deadline - now) * 1000)

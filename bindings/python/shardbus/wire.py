@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, Iterator, NamedTuple, Optional, Union
+from typing import Any, Iterator, NamedTuple, Optional, Sequence, Union
 
 import msgpack
 
 MAX_INTEGER = (1 << 53) - 1
+MAX_UINT64 = (1 << 64) - 1
+LIFECYCLE = "lifecycle"
+STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
 FLAG_GREETED = 1
 FRAME_BYTES = 1 << 20
 PAYLOAD_BYTES = FRAME_BYTES - 4096
@@ -50,6 +53,7 @@ class Kind(enum.IntEnum):
     STREAM_FENCE = 43
     STREAM_END = 44
     STREAM_ACK = 45
+    STREAM_RECORDS = 46
     BEGIN = 50
     PREPARE = 51
     FREEZE = 52
@@ -68,10 +72,16 @@ class Kind(enum.IntEnum):
     RELEASE = 71
     RELEASED = 72
     OFFER = 73
+    INVOKE = 74
+    ACTIVATE = 75
+    DEACTIVATE = 76
+    CANCEL = 77
+    COMPLETED = 78
+    EFFECT = 79
 
 
 TABLE_BYTE = bytes([Kind.TABLE])
-COUNTED = frozenset({Kind.TELL, Kind.ASK, Kind.REPLY, Kind.ERROR})
+COUNTED = frozenset({Kind.TELL, Kind.ASK, Kind.REPLY, Kind.ERROR, Kind.INVOKE})
 
 # nil, an integer, str or bin of the asker's choice, or a reply port [node key, slot].
 Correlation = Union[None, int, str, bytes, list]
@@ -336,7 +346,8 @@ def _is_port_or_generation(value: Any, length: int) -> bool:
 
 def _envelope(value: Any, raw: bytes) -> Union[Envelope, Bad]:
     prefix = as_list(value, 3)
-    _check_depth(value)
+    if prefix[0] != Kind.INVOKE:  # it nests headers deeper than the messages that they came in
+        _check_depth(value)
     kind = as_int(prefix[0])
     flags = as_int(prefix[1], (1 << 32) - 1)
     try:
@@ -390,6 +401,7 @@ class Welcome(NamedTuple):
     payload_bytes: int
     ping_ms: int
     worker_lease_ms: int
+    lifecycle: bool = False
 
 
 class Refusal(NamedTuple):
@@ -408,6 +420,32 @@ class Release(NamedTuple):
     type: str
     shard: int
     shard_count: int
+
+
+class TurnCall(NamedTuple):
+    correlation: Correlation
+    method: str
+    time_left_ms: int
+    headers: Optional[dict]
+    payload: bytes
+
+
+class TurnRequest(NamedTuple):
+    """INVOKE if it has calls, DEACTIVATE if it has a reason, otherwise ACTIVATE."""
+
+    turn: int
+    activation: int
+    type: str
+    id: bytes
+    concurrent: bool = False
+    calls: Sequence[TurnCall] = ()
+    state: Optional[bytes] = None
+    reason: Optional[str] = None
+
+
+class Cancel(NamedTuple):
+    activation: int
+    discard: bool
 
 
 def _headers(value: Any) -> Optional[dict]:
@@ -481,7 +519,8 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         as_text(fields.get("cluster", ""), TYPE_BYTES), _credit(_required(fields, "credit")),
         limit("frame_bytes", FRAME_BYTES), limit("batch", 1024),
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
-        as_int(fields.get("worker_lease_ms", 0)))
+        as_int(fields.get("worker_lease_ms", 0)),
+        LIFECYCLE in as_list(fields.get("features", []), 0))
 
 
 def _refuse_zero() -> int:
@@ -514,11 +553,35 @@ def parse_release(envelope: Envelope) -> Release:
     return release
 
 
+def _turn_call(value: Any) -> TurnCall:
+    correlation, method, left, headers, payload = as_list(value, 5)[:5]
+    return TurnCall(as_correlation(correlation), as_text(method, METHOD_BYTES), as_int(left),
+                    None if headers is None else as_map(headers), as_bytes(payload, PAYLOAD_BYTES))
+
+
+def parse_turn(envelope: Envelope) -> TurnRequest:
+    turn, activation, name, entity_id, detail = as_list(envelope.body, 5)[:5]
+    head = (as_int(turn, MAX_UINT64), as_int(activation, MAX_UINT64), as_type(name),
+            as_bytes(entity_id, ID_BYTES))
+    if envelope.kind == Kind.INVOKE:
+        calls = as_list(as_list(envelope.body, 6)[5], 1)
+        return TurnRequest(*head, as_bool(detail), [_turn_call(call) for call in calls])
+    if envelope.kind == Kind.DEACTIVATE:
+        return TurnRequest(*head, reason=STOP_REASONS[as_int(detail, len(STOP_REASONS) - 1)])
+    return TurnRequest(*head, state=None if detail is None else as_bytes(detail, PAYLOAD_BYTES))
+
+
+def parse_cancel(envelope: Envelope) -> Cancel:
+    activation, discard = as_list(envelope.body, 2)[:2]
+    return Cancel(as_int(activation, MAX_UINT64), as_bool(discard))
+
+
 PARSERS = {
     Kind.TELL: parse_message, Kind.ASK: parse_message, Kind.REPLY: parse_reply,
     Kind.ERROR: parse_reply, Kind.WELCOME: parse_welcome, Kind.REJECT: parse_refusal,
     Kind.NO_SESSION: parse_refusal, Kind.CREDIT: parse_credit, Kind.RESTORE: parse_restore,
-    Kind.RELEASE: parse_release,
+    Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
+    Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel,
 }
 
 

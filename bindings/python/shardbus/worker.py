@@ -10,9 +10,9 @@ import contextvars
 import signal
 import sys
 import threading
-from typing import Callable, Iterable, NamedTuple, Optional, Sequence, TypeVar, Union
+from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
 
-from . import blocking, checks, clock, wire
+from . import behaviour, blocking, checks, clock, wire
 from .ask_limit import AskLimit
 from .binding import EntityClass, classes_in
 from .client import Caller, listed, new_sender
@@ -39,17 +39,27 @@ _Class = TypeVar("_Class", bound=type)
 class HostedType(NamedTuple):
     name: str
     shard_count: int
+    settings: dict
 
 
 def _interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def host(name: str, shards: int = 256) -> Callable[[_Class], _Class]:
+def host(name: str, shards: int = 256, *,
+         idle_timeout: Optional[float] = None, max_active: Optional[int] = None,
+         eviction: Literal["lru", "segmented_lru"] = "lru",
+         on_failure: Literal["resume", "restart"] = "resume",
+         restart_backoff: float = 0.1, restart_backoff_max: float = 10.0,
+         slow_handler: Optional[float] = 1.0, mailbox_messages: int = 1000,
+         operation_window: int = 250_000,
+         singletons: Iterable[Union[str, bytes]] = ()) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. Optional `save()`
     and `load(state)` carry its state through planned moves.
+
+    Times are in seconds. README.md describes the options, under "Type options".
     """
 
     if isinstance(name, type):
@@ -57,9 +67,14 @@ def host(name: str, shards: int = 256) -> Callable[[_Class], _Class]:
             f"@shardbus.host of {name.__name__} has no type; write @shardbus.host(\"TYPE\")")
     checks.text("type", name, 1, wire.TYPE_BYTES)
     checks.whole(f"shards of {name!r}", shards, 1, wire.SHARD_COUNT)
+    settings = behaviour.settings(
+        idle_timeout=idle_timeout, max_active=max_active, eviction=eviction, on_failure=on_failure,
+        restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
+        slow_handler=slow_handler, mailbox_messages=mailbox_messages,
+        operation_window=operation_window, singletons=singletons)
 
     def mark(cls: _Class) -> _Class:
-        cls.__shardbus_type__ = HostedType(name, shards)
+        cls.__shardbus_type__ = HostedType(name, shards, settings)
         frame = sys._getframe(1)
         if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
             cls.__shardbus_scope__ = classes_in(frame.f_locals)
@@ -77,12 +92,18 @@ class Worker(Caller):
 
     def __init__(self, addresses: Union[str, Sequence[str]], classes: Iterable[type], *,
                  threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW):
-        self._classes = checks.hosted(classes)
-        types = tuple(hosted for _, hosted in self._classes.values())
+        hosted = checks.hosted(classes).values()
+        self._classes = {mark.name: EntityClass(cls, mark.shard_count, mark.settings)
+                         for cls, mark in hosted}
+        types = tuple((mark.name, mark.shard_count) for _, mark in hosted)
+        behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}
+        needs = ", ".join(f"{key} ({', '.join(behaviour.describe(keys))})"
+                          for key, keys in behaviours.items())
         sender = new_sender()
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
-                            addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING)
+                            addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
+                            behaviours=behaviours, needs_lifecycle=needs)
         self._session = Session(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
@@ -99,10 +120,8 @@ class Worker(Caller):
         handler_loop = loop or HandlerLoop(None)
         self._executor = Executor(self._pool, handler_loop)
         self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
-        classes = {name: EntityClass(cls, hosted.shard_count)
-                   for name, (cls, hosted) in self._classes.items()}
         self._protocol = self._session.handler = WorkerProtocol(
-            self, classes, self._executor, handler_variables(), self._backlog)
+            self, self._classes, self._executor, handler_variables(), self._backlog)
         self.link.start()
 
     def _ask_capacity(self) -> int:
@@ -182,6 +201,9 @@ class Worker(Caller):
         """Sends a reply or error of the session `epoch`."""
         self.link.call(lambda: epoch == self._protocol.epoch
                        and self.link.session.answer(envelope, clock.now()))
+
+    def _send_effect(self, envelope: bytes, epoch: int) -> None:
+        self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))
 
     def command(self, envelope: bytes, epoch: int) -> None:
         if epoch == self._protocol.epoch:

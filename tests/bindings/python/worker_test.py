@@ -479,7 +479,7 @@ def test_no_handler_begins_while_the_node_stands_still():
             frozen.start()
             eventually(lambda: not worker.link.session.leased(clock.now()))
             Gate.go.set()
-            eventually(lambda: len(worker._protocol.mailboxes.stalled) == 2)
+            eventually(lambda: len(worker._protocol.shards.mailboxes.stalled) == 2)
             assert Gate.order == []
             thaw.set()
             frozen.join()

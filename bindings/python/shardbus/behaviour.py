@@ -1,0 +1,82 @@
+"""Validates a type's lifecycle settings and encodes them for HELLO. The node applies them."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from . import checks, wire
+from .error_table import InvalidArgument
+from .marks import Marks
+
+YEAR_SECONDS = 365 * 86_400
+MAX_COUNT = (1 << 32) - 1
+MAX_OPERATION_WINDOW = 10_000_000
+MAX_SINGLETONS = 256
+
+_ACCESS = ("", "read_only", "reentrant")
+_DEFAULTS = {
+    "idle_timeout_ms": 0, "max_active": 0, "eviction": 0, "on_failure": 0,
+    "restart_backoff_ms": 100, "restart_backoff_max_ms": 10_000, "slow_handler_ms": 1000,
+    "mailbox_messages": 1000, "operation_window": 250_000, "singletons": [],
+}
+
+
+def milliseconds(what: str, seconds: object) -> int:
+    """Rounds up, so that a short delay does not turn into 0, which often means never."""
+    if (isinstance(seconds, bool) or not isinstance(seconds, (int, float))
+            or not 0 <= seconds <= YEAR_SECONDS):
+        raise InvalidArgument(f"{what}={seconds!r}: use 0 to {YEAR_SECONDS} seconds (a year)")
+    return math.ceil(round(seconds * 1000, 9))
+
+
+def choice(what: str, value: object, options: Sequence[str]) -> int:
+    if value not in options:
+        raise InvalidArgument(f"{what}={value!r}: use {' or '.join(map(repr, options))}")
+    return options.index(value)
+
+
+def settings(*, idle_timeout: float | None, max_active: int | None, eviction: str, on_failure: str,
+             restart_backoff: float, restart_backoff_max: float, slow_handler: float | None,
+             mailbox_messages: int, operation_window: int,
+             singletons: Iterable[str | bytes]) -> dict[str, Any]:
+    """Returns the keys that differ from the defaults."""
+    keys = {
+        "idle_timeout_ms": milliseconds("idle_timeout", idle_timeout or 0),
+        "max_active": checks.whole("max_active", max_active or 0, 0, MAX_COUNT),
+        "eviction": choice("eviction", eviction, ("lru", "segmented_lru")),
+        "on_failure": choice("on_failure", on_failure, ("resume", "restart")),
+        "restart_backoff_ms": milliseconds("restart_backoff", restart_backoff),
+        "restart_backoff_max_ms": milliseconds("restart_backoff_max", restart_backoff_max),
+        "slow_handler_ms": milliseconds("slow_handler", slow_handler or 0),
+        "mailbox_messages": checks.whole("mailbox_messages", mailbox_messages, 1, MAX_COUNT),
+        "operation_window": checks.whole("operation_window", operation_window, 1,
+                                         MAX_OPERATION_WINDOW),
+        "singletons": _singletons(singletons),
+    }
+    if restart_backoff > restart_backoff_max:
+        raise InvalidArgument(f"restart_backoff={restart_backoff} exceeds restart_backoff_max="
+                              f"{restart_backoff_max}; raise the maximum")
+    return {key: value for key, value in keys.items() if value != _DEFAULTS[key]}
+
+
+def with_methods(keys: Mapping[str, Any], marks: Mapping[str, Marks]) -> dict[str, Any]:
+    methods = [[checks.text("method", name, 1, wire.METHOD_BYTES), _ACCESS.index(mark.access),
+                mark.batch] for name, mark in marks.items() if not mark.hook]
+    return {**keys, "methods": methods} if methods else dict(keys)
+
+
+def describe(keys: Mapping[str, Any]) -> list[str]:
+    """Names the settings as the application wrote them."""
+    return ["read_only, reentrant or batch methods" if key == "methods" else key.removesuffix("_ms")
+            for key in keys]
+
+
+def _singletons(ids: Iterable[str | bytes]) -> list[bytes]:
+    if isinstance(ids, (str, bytes)) or not isinstance(ids, Iterable):
+        raise InvalidArgument(f"singletons={ids!r}: use a list of ids")
+    unique = list(dict.fromkeys(map(checks.raw_id, ids)))
+    if len(unique) > MAX_SINGLETONS:
+        raise InvalidArgument(f"singletons has {len(unique)} ids; use at most {MAX_SINGLETONS}")
+    return unique

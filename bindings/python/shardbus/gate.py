@@ -1,0 +1,78 @@
+"""Keeps the overlapping handlers of one entity from running in parallel."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import threading
+import types
+from collections.abc import Coroutine, Generator
+from concurrent.futures import Future
+from typing import Any
+
+
+class Gate:
+    """A fair lock for both threads and coroutines. It queues at most one ticket for each."""
+
+    __slots__ = ("_lock", "_taken", "_thread", "_tickets")
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._taken = False
+        self._thread: int | None = None
+        self._tickets: collections.deque[Future[None]] = collections.deque()
+
+    def held_here(self) -> bool:
+        return self._thread == threading.get_ident()
+
+    def acquire(self) -> None:
+        ticket = self._request()
+        if ticket is not None:
+            ticket.result()
+        self._thread = threading.get_ident()
+
+    def release(self) -> None:
+        with self._lock:
+            self._thread = None
+            if not self._tickets:
+                self._taken = False
+                return
+            ticket = self._tickets.popleft()
+        ticket.set_result(None)
+
+    @types.coroutine
+    def guard(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, None, Any]:
+        """Awaits the coroutine, holding the gate except while it is suspended."""
+        error: BaseException | None = None
+        while True:
+            ticket = self._request()
+            while ticket is not None and not ticket.done():
+                try:
+                    yield from asyncio.wrap_future(ticket)
+                except asyncio.CancelledError as cancelled:
+                    error = cancelled  # its cleanup needs the gate too
+            self._thread = threading.get_ident()
+            try:
+                awaited = coroutine.send(None) if error is None else coroutine.throw(error)
+            except StopIteration as finished:
+                return finished.value
+            finally:
+                error = None
+                self.release()
+            try:
+                yield awaited
+            except GeneratorExit:
+                coroutine.close()
+                raise
+            except BaseException as thrown:
+                error = thrown
+
+    def _request(self) -> Future[None] | None:
+        with self._lock:
+            if not self._taken:
+                self._taken = True
+                return None
+            ticket: Future[None] = Future()
+            ticket.set_running_or_notify_cancel()  # from now on it cannot be cancelled
+            self._tickets.append(ticket)
+            return ticket

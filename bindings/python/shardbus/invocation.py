@@ -1,0 +1,142 @@
+"""The steps of one call of a handler: decoding, the call and the replies."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from . import clock, replies, wire
+from .binding import Arguments, Binding
+from .client import unpack
+from .context import ReplyPort
+from .error_table import DecodeFailed, HandlerFailed, NoSuchMethod, Timeout
+from .errors import Refusal, ShardbusError
+from .reports import FAILED, INACTIVE, Failure
+from .scope import Scope
+
+if TYPE_CHECKING:
+    from .activation import Activation
+
+LOG = logging.getLogger("shardbus")
+
+
+class Invocation:
+    """Handles one message."""
+
+    # Created on demand: a discarded port answers `no_reply`, but a withdrawn job must not.
+    _ports: list[ReplyPort] | None = None
+    _called: tuple[Binding, Arguments] | None = None
+
+    def __init__(self, activation: Activation, calls: Sequence[wire.TurnCall], deadline: float,
+                 scope: Scope | None) -> None:
+        self._activation = activation
+        self._calls = calls
+        self._name = calls[0].method
+        self._deadline = deadline
+        self._scope = scope
+
+    def refuse_method(self, _: object) -> None:
+        self._fail_all(NoSuchMethod(self._name))
+
+    def run(self, _: object) -> Any:
+        method, binding = self._begin()
+        call = self._calls[0]
+        port = None if binding.port is None else self._open()[0]
+        if port is not None and self._scope is not None:
+            self._scope.port = port
+        try:
+            arguments = binding.arguments(unpack(call.payload), port)
+        except DecodeFailed as error:
+            raise Refusal(error) from None
+        self._called = binding, arguments
+        return method(*arguments[0], **arguments[1])
+
+    def reply(self, result: object) -> None:
+        assert self._called is not None
+        binding, self._called = self._called[0], None
+        if binding.port is None:
+            self._activation.context._reply(self._calls[0].correlation, result)
+        elif binding.port_is_optional and result is not None:
+            self._open()[0].send(result)
+        self._ports = None
+
+    def failed(self, error: BaseException) -> Failure | None:
+        activation, refusal = self._activation, self._refusal(error)
+        active = activation.entity is not None
+        if refusal is not None:
+            self._fail_all(refusal)
+            return None if active else Failure(INACTIVE, str(refusal))
+        context = activation.context
+        LOG.error("%s %r %s failed", context.type, context.id_bytes, self._name, exc_info=error)
+        text = activation.explain(error)
+        if active or self._scope is None:  # otherwise the node answers
+            self._fail_all(HandlerFailed(text))
+        return Failure(FAILED if active else INACTIVE, text)
+
+    def _begin(self) -> tuple[Any, Binding]:
+        if clock.now() >= self._deadline:
+            raise Refusal(Timeout("the deadline passed while the entity was being activated"))
+        activation, scope = self._activation, self._scope
+        if scope is not None and scope.gate is not None:
+            scope.handler_starts()
+        method = getattr(activation.entity, self._name)
+        return method, activation.kind.binding(self._name, method)
+
+    def _open(self) -> list[ReplyPort]:
+        if self._ports is None:
+            context = self._activation.context
+            self._ports = [ReplyPort(context, call.correlation) for call in self._calls]
+        return self._ports
+
+    def _fail_all(self, error: ShardbusError) -> None:
+        for port in self._open():
+            port.fail(error)
+
+    def _refusal(self, error: BaseException) -> ShardbusError | None:
+        if isinstance(error, Refusal):
+            return error.error
+        mismatch = self._called and self._called[0].mismatch(error, self._called[1])
+        return DecodeFailed(f"{self._name}: {mismatch}") if mismatch else None
+
+
+class BatchInvocation(Invocation):
+    """Handles several messages with one call. A bad payload or reply fails alone."""
+
+    def run(self, _: object) -> Any:
+        method, binding = self._begin()
+        payloads = []
+        self._decoded: list[ReplyPort] = []
+        for call, port in zip(self._calls, self._open()):
+            try:
+                payloads.append(binding.item(unpack(call.payload)))
+                self._decoded.append(port)
+            except DecodeFailed as error:
+                port.fail(error)
+        return method(payloads) if payloads else None
+
+    def reply(self, result: object) -> None:
+        count = len(self._decoded)
+        if result is None:
+            result = [None] * count
+        if not isinstance(result, Iterable) or isinstance(result, (str, bytes, Mapping)):
+            raise TypeError(f"batch handler {self._name} returned a {type(result).__name__}; "
+                            "return a list with one reply for each message, or None")
+        values = list(result)
+        if len(values) != count:
+            raise ValueError(f"batch handler {self._name} returned {len(values)} replies for "
+                             f"{count} messages; return one for each, or None")
+        for port, value in zip(self._decoded, values):
+            if isinstance(value, BaseException):
+                port.fail(_error_for_caller(value))
+                continue
+            try:
+                port.send(value)
+            except Exception as error:
+                port.fail(_error_for_caller(error))
+
+
+def _error_for_caller(error: BaseException) -> ShardbusError:
+    if isinstance(error, Refusal):
+        return error.error
+    return error if isinstance(error, ShardbusError) else HandlerFailed(replies.describe(error))

@@ -1,0 +1,130 @@
+"""Decorators for the methods of an entity. They mark a function without wrapping it."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections.abc import Callable
+from typing import Any, NamedTuple, TypeVar, overload
+
+from . import checks
+from .error_table import InvalidArgument
+
+DEFAULT_BATCH = 200
+MAX_BATCH = 10_000
+_MAX_WRAPPERS = 32
+
+_Method = TypeVar("_Method", bound=Callable[..., Any])
+
+
+class Marks(NamedTuple):
+    access: str = ""  # "read_only", "reentrant", or empty for exclusive
+    batch: int = 0
+    hook: str = ""  # "on_activate" or "on_deactivate"
+
+
+def read_only(method: _Method) -> _Method:
+    """Lets the handler start while other read-only handlers of its entity are waiting."""
+    return _mark(method, "access", "read_only")
+
+
+def reentrant(method: _Method) -> _Method:
+    """Lets the handler interleave with any other handler of its entity, where either waits."""
+    return _mark(method, "access", "reentrant")
+
+
+@overload
+def batch(method: _Method, /) -> _Method: ...
+@overload
+def batch(*, limit: int = DEFAULT_BATCH) -> Callable[[_Method], _Method]: ...
+def batch(method: Any = None, /, *, limit: int = DEFAULT_BATCH) -> Any:
+    """Passes the handler a list of up to `limit` consecutive queued payloads.
+
+    It returns None, or one reply for each. An exception in place of a reply fails only that call.
+    """
+    checks.whole("batch limit", limit, 1, MAX_BATCH)
+    if isinstance(method, int):
+        raise InvalidArgument(f"@batch({method}) needs a keyword; write @batch(limit={method})")
+    if method is None:
+        return lambda function: _mark(function, "batch", limit)
+    return _mark(method, "batch", limit)
+
+
+def on_activate(method: _Method) -> _Method:
+    """Runs the method after `__init__` and `load`, before the first message."""
+    return _mark(method, "hook", "on_activate")
+
+
+def on_deactivate(method: _Method) -> _Method:
+    """Runs the method after the last message, before `save`.
+
+    It may take the reason: "moved", "idle", "evicted", "requested" or "failed".
+    """
+    return _mark(method, "hook", "on_deactivate")
+
+
+def marks_in(cls: type) -> dict[str, Marks]:
+    """Returns the marked methods, those of base classes first.
+
+    An override is still a hook or a batch handler, but must declare its own access.
+    """
+    found: dict[str, Marks] = {}
+    for base in reversed(cls.__mro__):
+        for name, member in vars(base).items():
+            own, old = _marks_of(member, name), found.get(name, Marks())
+            found[name] = Marks(own.access, own.batch or old.batch, own.hook or old.hook)
+    return {name: marks for name, marks in found.items()
+            if any(marks) and callable(getattr(cls, name))}
+
+
+def takes_reason(hook: Any, name: str) -> bool:
+    """Whether a bound deactivation hook has a positional parameter."""
+    function = getattr(hook, "__func__", hook)
+    arguments = ("reason",) if function is hook else ("self", "reason")
+    for _ in range(_MAX_WRAPPERS):  # skips decorators that pass on *args
+        signature = inspect.signature(function, follow_wrapped=False)
+        inner = _wrapped_by(function, name)
+        if inner is None or all(parameter.kind is not parameter.VAR_POSITIONAL
+                                for parameter in signature.parameters.values()):
+            break
+        function = inner
+    try:
+        signature.bind_partial(*arguments)
+    except TypeError:
+        return False
+    return True
+
+
+def _mark(method: _Method, field: str, value: Any) -> _Method:
+    name = getattr(method, "__name__", repr(method))
+    old = _marks_of(method, name)
+    new = old._replace(**{field: value})
+    if getattr(old, field) not in ("", 0, value) or (new.hook and (new.access or new.batch)):
+        raise InvalidArgument(f"{name} is marked both {old.hook or old.access or 'batch'} and "
+                              f"{'batch' if field == 'batch' else value}; remove one")
+    method.__shardbus_marks__ = new  # type: ignore[attr-defined]
+    return method
+
+
+def _marks_of(member: object, name: str) -> Marks:
+    for _ in range(_MAX_WRAPPERS):
+        # Static, because a class attribute may be a lazy proxy that acts on any access.
+        marks = inspect.getattr_static(member, "__shardbus_marks__", None)
+        if isinstance(marks, Marks):
+            return marks
+        member = _wrapped_by(member, name)
+        if member is None:
+            break
+    return Marks()
+
+
+def _wrapped_by(wrapper: Any, name: str) -> object:
+    """Returns the decorated function, also if the decorator did not use functools.wraps."""
+    if type(wrapper) in (staticmethod, classmethod):
+        return wrapper.__func__
+    for cell in (wrapper.__closure__ or ()) if type(wrapper) is type(_wrapped_by) else ():
+        with contextlib.suppress(ValueError):  # an empty cell
+            inner = cell.cell_contents
+            if type(inner) is type(wrapper) and inner.__name__ == name:
+                return inner
+    return inspect.getattr_static(wrapper, "__wrapped__", None)

@@ -1,0 +1,117 @@
+"""Repeats an ask under one operation id, so that it takes effect at most once."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+import os
+import random
+from collections.abc import Callable
+
+from . import behaviour, checks, clock, wire
+from .error_table import InvalidArgument, NoSuchMethod, Stopped, UnknownOutcome
+from .errors import ShardbusError
+from .link import Link
+from .session import Call, cannot_deduplicate
+
+
+@dataclasses.dataclass(frozen=True)
+class RetryPolicy:
+    """How to retry asks. Times are in seconds; the ask's `timeout` covers all attempts."""
+
+    max_attempts: int = 10
+    attempt_timeout: float | None = None  # None: all the time that is left
+    backoff: float = 0.02  # doubles after each attempt, with jitter
+    backoff_max: float = 1.0
+
+    def __post_init__(self) -> None:
+        checks.whole("max_attempts", self.max_attempts, 1, behaviour.MAX_COUNT)
+        behaviour.milliseconds("backoff", self.backoff)
+        behaviour.milliseconds("backoff_max", self.backoff_max)
+        if (self.attempt_timeout is not None
+                and not behaviour.milliseconds("attempt_timeout", self.attempt_timeout)):
+            raise InvalidArgument("attempt_timeout=0: use a positive time, or None for no limit")
+
+
+def checked_policy(policy: object) -> RetryPolicy | None:
+    if policy is None or isinstance(policy, RetryPolicy):
+        return policy
+    raise InvalidArgument(f"retry={policy!r}: use a shardbus.RetryPolicy or None")
+
+
+class RetriedAsk:
+    """The caller submits the first `attempt`; the rest happens on the link's thread."""
+
+    def __init__(self, link: Link, policy: RetryPolicy, call: Call,
+                 cancelled: Callable[[], bool]) -> None:
+        assert call.done is not None
+        headers = dict(call.headers or ())
+        headers["op"] = headers.get("op") or os.urandom(16)
+        self._link = link
+        self._policy = policy
+        self._call = call._replace(headers=headers)
+        self._done = call.done
+        self._cancelled = cancelled
+        self._began = clock.now()
+        self._deadline = math.inf if call.deadline is None else call.deadline
+        self._failures = 0
+        self._backoff = min(policy.backoff, policy.backoff_max)
+        self._uncertain: ShardbusError | None = None  # of an attempt that may have taken effect
+
+    def attempt(self) -> Call:
+        last = self._failures + 1 >= self._policy.max_attempts
+        limit = math.inf if last else self._policy.attempt_timeout or math.inf
+        deadline = min(self._deadline, clock.now() + limit)
+        return self._call._replace(deadline=None if deadline == math.inf else deadline,
+                                   done=self._answered, repeats=self._uncertain is not None)
+
+    def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
+        if error is None:
+            self._done(payload, None)
+            return
+        if error.may_have_happened:
+            self._uncertain = error
+        self._failed(error)
+
+    def _failed(self, error: ShardbusError) -> None:
+        self._failures += 1
+        due = clock.now() + self._backoff * random.uniform(0.5, 1)
+        self._backoff = min(2 * self._backoff, self._policy.backoff_max)
+        transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
+        if (transient and self._link.session.state != "stopped"
+                and self._failures < self._policy.max_attempts and due < self._deadline):
+            self._link.call_at(due, self._retry)
+        else:
+            self._give_up(error)
+
+    def _retry(self) -> None:
+        call = self.attempt()
+        if call.repeats:
+            since = wire.pack({"since_ms": math.ceil((clock.now() - self._began) * 1000)})
+            call = Call("$node", b"", "deduplicates", since, call.deadline, self._checked,
+                        repeats=True)
+        self._send(call)
+
+    def _checked(self, payload: bytes | None, error: ShardbusError | None) -> None:
+        if payload == wire.pack(True):
+            self._link.call(lambda: self._send(self.attempt()))
+        elif error is None or isinstance(error, NoSuchMethod):
+            self._give_up(cannot_deduplicate("a member of the cluster"))
+        else:
+            self._failed(error)
+
+    def _send(self, call: Call) -> None:
+        if self._cancelled():
+            self._give_up(Stopped("the ask was cancelled"))
+            return
+        try:
+            self._link.session.call(call, clock.now(), accepted=True)
+        except ShardbusError as error:
+            self._give_up(error)
+
+    def _give_up(self, error: ShardbusError) -> None:
+        """The last error must not claim that nothing happened if an earlier attempt may have."""
+        if self._uncertain is not None and not error.may_have_happened:
+            error = UnknownOutcome(f"an attempt may have taken effect ({self._uncertain}), and "
+                                   f"retrying ended with {error}")
+        self._done(None, error)

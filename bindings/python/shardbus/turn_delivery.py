@@ -1,0 +1,187 @@
+"""Runs the turns that a node with the `lifecycle` feature sends (LIFECYCLE.md).
+
+Everything here runs on the link's thread, except `may_start`.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from . import clock, wire
+from .activation import Activation
+from .error_table import Timeout
+from .executor import Executor
+from .reports import INACTIVE, SKIPPED, Reports
+from .turn import Slot, Turn
+
+if TYPE_CHECKING:
+    from .worker_protocol import WorkerProtocol
+
+LOG = logging.getLogger("shardbus")
+
+
+class TurnDelivery:
+    def __init__(self, protocol: WorkerProtocol, executor: Executor) -> None:
+        self._protocol = protocol
+        self._session = session = protocol.session
+        self._executor = executor
+        self.post = protocol.worker.link.call
+        self._slots: dict[int, Slot] = {}
+        self.busy: dict[Slot, None] = {}
+        self._stalled: dict[Slot, None] = {}  # waiting for the lease
+        # Reports overtake messages that wait for credit: the node may be withholding it until a
+        # mailbox drains. Only a state stays behind them, so that its next host cannot overtake.
+        self._reports = Reports(session.send, self.post)
+        self._states = Reports(lambda data: session.answer_free(data, clock.now()), self.post)
+
+    # --- from the protocol ---
+
+    def put(self, request: wire.TurnRequest, size: int, arrival: int) -> None:
+        slot = self._slots.get(request.activation)
+        if slot is None:
+            if request.type not in self._protocol.classes:
+                text = f"this worker does not host {request.type}"
+                self._reports.add(request.turn, INACTIVE, text.encode())
+                if request.calls:
+                    self._protocol.credit.finished(size)
+                return
+            activation = self._protocol.new_activation(request.type, request.id)
+            activation.context._activation = request.activation
+            slot = self._slots[request.activation] = Slot(request.activation, activation)
+        slot.put(Turn(self, slot, request, size, arrival))
+        self.busy[slot] = None
+        self._advance(slot)
+
+    def cancel(self, cancel: wire.Cancel) -> None:
+        slot = self._slots.get(cancel.activation)
+        if slot is None:
+            return
+        if cancel.discard:
+            slot.activation.context._discarded = True
+            self._forget(slot)
+        self._interrupt(slot)
+        if cancel.discard and slot.running:
+            LOG.warning("the node discarded %s and its state while it was busy; finish handlers "
+                        "within the node's handoff_timeout", slot.activation)
+
+    def resume(self) -> None:
+        stalled, self._stalled = self._stalled, {}
+        for slot in stalled:
+            self._advance(slot)
+
+    def unfinished(self) -> Iterator[int]:
+        return (turn.arrival for slot in self.busy for turn in (*slot.running, *slot.queue)
+                if turn.is_invoke)
+
+    def busy_activations(self) -> Iterator[Activation]:
+        return (slot.activation for slot in self.busy)
+
+    def return_unstarted(self) -> None:
+        for slot in list(self.busy):
+            self._interrupt(slot)
+
+    def drop_all(self) -> None:
+        """Discards all work that has not started. Running handlers finish."""
+        self._slots.clear()
+        for slot in list(self.busy):
+            slot.activation.context._discarded = True
+            self._interrupt(slot)
+
+    def session_lost(self) -> None:
+        self.drop_all()
+        self._reports.clear()
+        self._states.clear()
+
+    # --- from turns ---
+
+    def may_start(self, turn: Turn, now: float) -> bool:
+        return self._session.leased(now) or turn.reason == "moved"
+
+    def not_admitted(self, turn: Turn) -> None:
+        if turn in turn.slot.running:
+            turn.slot.stop_running(turn)
+            turn.slot.put_back(turn)
+            self._advance(turn.slot)
+
+    def handler_started(self, turn: Turn) -> None:
+        if turn.slot.starting is turn:
+            turn.slot.starting = None
+            self._advance(turn.slot)
+
+    def job_finished(self, turn: Turn) -> None:
+        slot = turn.slot
+        slot.stop_running(turn)
+        if turn.calls:
+            turn.claim.release()
+            slot.put_back(turn)
+        else:
+            self._report(turn, turn.outcome)
+        if turn.reason is not None:
+            self._forget(slot)
+        self._advance(slot)
+
+    # --- internals ---
+
+    def _forget(self, slot: Slot) -> None:
+        slot.activation.context._ended = True
+        if self._slots.get(slot.number) is slot:
+            del self._slots[slot.number]
+
+    def _interrupt(self, slot: Slot) -> None:
+        slot.activation.context._interrupted = True
+        self._advance(slot)
+
+    def _advance(self, slot: Slot) -> None:
+        context = slot.activation.context
+        if context._interrupted:
+            self._skip_unstarted(slot)
+        while slot.queue and (turn := slot.take()) is not None:
+            now = clock.now()
+            if turn.is_invoke and not turn.started and turn.arrival > self._protocol.finish_up_to:
+                slot.put_back(turn)
+                context._interrupted = True
+                self._skip_unstarted(slot)
+            elif self.may_start(turn, now):
+                self._start(turn, now)
+            else:
+                slot.put_back(turn)
+                self._stalled[slot] = None
+                return
+        if not slot.running:
+            self.busy.pop(slot, None)
+            if not self.busy:
+                self._protocol.idle()
+
+    def _start(self, turn: Turn, now: float) -> None:
+        for call in turn.take_expired(now):
+            turn.context._fail(call.correlation,
+                               Timeout("the deadline passed before the handler started"))
+        if turn.is_invoke and not turn.calls:
+            self._report(turn, turn.outcome)
+            return
+        turn.slot.running.add(turn)
+        turn.slot.starting = turn
+        turn.entry = self._executor.run(turn.next_job(), turn.admit, turn.done)
+
+    def _skip_unstarted(self, slot: Slot) -> None:
+        turn = slot.starting
+        if turn is not None and turn.must_skip() and turn.claim.acquire(False):
+            if turn.entry is not None:
+                self._executor.withdraw(turn.entry)
+            slot.stop_running(turn)
+            slot.put_back(turn)
+        for turn in slot.take_all():
+            if turn.must_skip():
+                self._report(turn, turn.outcome if turn.started else SKIPPED)
+            else:
+                slot.put(turn)
+
+    def _report(self, turn: Turn, outcome: int) -> None:
+        if turn.context.epoch != self._protocol.epoch:
+            return
+        reports = self._states if turn.reason == "moved" else self._reports
+        reports.add(turn.number, outcome, turn.data)
+        if turn.is_invoke:
+            self._protocol.credit.finished(turn.size)
