@@ -2,6 +2,6 @@
 # protocol. What needs a real shardbusd is in tests/integration.
 
 foreach(part IN ITEMS wire session dealer client owners owners_order owners_ends pool worker shell
-                     readme raw_client replies binding execution)
+                     readme raw_client replies binding execution turns retry)
   shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py)
 endforeach()

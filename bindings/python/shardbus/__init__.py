@@ -12,11 +12,16 @@ except ModuleNotFoundError as missing:
         name=missing.name) from None
 
 from .client import AsyncClient, AsyncEntity, Client, Entity, connect, connect_async
+from .control import AsyncControl, Control
+from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
+                            EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)
 from .error_table import *  # noqa: F403  one class per error of the protocol
 from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
+from .events import AsyncEventSubscription, EventSubscription
 from .hashing import shard_of
 from .marks import batch, on_activate, on_deactivate, read_only, reentrant
+from .placement import RebalancePolicy
 from .retry import RetryPolicy
 from .worker import Context, ReplyPort, Worker, host
 
@@ -26,5 +31,8 @@ __all__ = [
     "AsyncClient", "AsyncEntity", "Client", "Context", "Entity", "Refusal", "ReplyPort",
     "ShardbusError", "Worker", "connect", "connect_async", "error_from_code", "host", "shard_of",
     "RetryPolicy", "batch", "on_activate", "on_deactivate", "read_only", "reentrant",
+    "ActiveEntity", "ActiveEntityPage", "AsyncControl", "AsyncEventSubscription", "ClusterEvent",
+    "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
+    "RebalancePolicy", "ShardAllocation", "ShardHandoff",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -12,6 +12,7 @@ from .marks import Marks
 
 YEAR_SECONDS = 365 * 86_400
 MAX_COUNT = (1 << 32) - 1
+MAX_MAILBOX = 1_000_000
 MAX_OPERATION_WINDOW = 10_000_000
 MAX_SINGLETONS = 256
 
@@ -50,7 +51,7 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
         "restart_backoff_ms": milliseconds("restart_backoff", restart_backoff),
         "restart_backoff_max_ms": milliseconds("restart_backoff_max", restart_backoff_max),
         "slow_handler_ms": milliseconds("slow_handler", slow_handler or 0),
-        "mailbox_messages": checks.whole("mailbox_messages", mailbox_messages, 1, MAX_COUNT),
+        "mailbox_messages": checks.whole("mailbox_messages", mailbox_messages, 1, MAX_MAILBOX),
         "operation_window": checks.whole("operation_window", operation_window, 1,
                                          MAX_OPERATION_WINDOW),
         "singletons": _singletons(singletons),

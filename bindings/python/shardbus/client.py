@@ -13,8 +13,10 @@ from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
 import msgpack
 
 from . import checks, clock, convert, wire
+from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
 from .blocking import AskFuture
+from .control import AsyncControl, Control
 from .error_table import DecodeFailed, InvalidArgument, Overloaded, TooLarge, WouldDeadlock
 from .errors import ShardbusError
 from .inbox import Inbox
@@ -91,6 +93,13 @@ class Caller:
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
         """Gives the address of an entity; nothing is sent. An id is a str or bytes, up to 256."""
         return Entity(self, *self._address(type_name, entity_id))
+
+    def control(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> Control:
+        """Returns the control API. `timeout` applies to each request to a node."""
+        return Control(BlockingAdmin(self, checks.seconds(timeout)))
+
+    def control_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> AsyncControl:
+        return AsyncControl(Admin(self, checks.seconds(timeout)))
 
     @staticmethod
     @_marks_errors
@@ -248,6 +257,13 @@ class Entity:
         """Stops the entity in the same way and discards its state. True if it was active."""
         return self.ask("$passivate", timeout=timeout)
 
+    def shard_id(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:
+        """Asks a node for the entity's shard, which never changes."""
+        return self._caller.control(timeout).owner_for(self.type, self.id).shard
+
+    async def shard_id_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:
+        return (await self._caller.control_async(timeout).owner_for(self.type, self.id)).shard
+
     async def activate_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
         return await self.ask_async("$activate", timeout=timeout)
 
@@ -261,6 +277,7 @@ class AsyncEntity(Entity):
     ask = Entity.ask_async
     activate = Entity.activate_async
     passivate = Entity.passivate_async
+    shard_id = Entity.shard_id_async
 
 
 ROUTES = {"any": Session, "owners": Owners}
@@ -297,6 +314,8 @@ class Client(Caller):
 
 class AsyncClient(Client):
     """The same for asyncio. A thread owns the socket, so that a cancelled await loses nothing."""
+
+    control = Caller.control_async
 
     def entity(self, type_name: str, entity_id: EntityId) -> AsyncEntity:
         return AsyncEntity(self, *self._address(type_name, entity_id))

@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 LOG = logging.getLogger("shardbus")
 
 
+def has_operation(call: wire.TurnCall) -> bool:
+    """Such a call is never answered with a timeout, which the node would replay to each retry."""
+    return bool(call.headers and call.headers.get("op"))
+
+
 class Invocation:
     """Handles one message."""
 
@@ -75,7 +80,7 @@ class Invocation:
         return Failure(FAILED if active else INACTIVE, text)
 
     def _begin(self) -> tuple[Any, Binding]:
-        if clock.now() >= self._deadline:
+        if clock.now() >= self._deadline and not any(map(has_operation, self._calls)):
             raise Refusal(Timeout("the deadline passed while the entity was being activated"))
         activation, scope = self._activation, self._scope
         if scope is not None and scope.gate is not None:

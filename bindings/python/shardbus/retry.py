@@ -19,18 +19,20 @@ from .session import Call, cannot_deduplicate
 class RetryPolicy:
     """How to retry asks. Times are in seconds; the ask's `timeout` covers all attempts."""
 
-    max_attempts: int = 10
+    max_attempts: int | None = None  # including the first; None: as many as fit the timeout
     attempt_timeout: float | None = None  # None: all the time that is left
-    backoff: float = 0.02  # doubles after each attempt, with jitter
+    backoff: float = 0.01  # doubles after each attempt, with jitter
     backoff_max: float = 1.0
 
     def __post_init__(self) -> None:
-        checks.whole("max_attempts", self.max_attempts, 1, behaviour.MAX_COUNT)
-        behaviour.milliseconds("backoff", self.backoff)
-        behaviour.milliseconds("backoff_max", self.backoff_max)
-        if (self.attempt_timeout is not None
-                and not behaviour.milliseconds("attempt_timeout", self.attempt_timeout)):
-            raise InvalidArgument("attempt_timeout=0: use a positive time, or None for no limit")
+        if self.max_attempts is not None:
+            checks.whole("max_attempts", self.max_attempts, 1, behaviour.MAX_COUNT)
+        times = {"backoff": self.backoff, "backoff_max": self.backoff_max}
+        if self.attempt_timeout is not None:
+            times["attempt_timeout"] = self.attempt_timeout
+        for name, seconds in times.items():
+            if not behaviour.milliseconds(name, seconds):
+                raise InvalidArgument(f"{name}={seconds}: use a positive number of seconds")
 
 
 def checked_policy(policy: object) -> RetryPolicy | None:
@@ -54,13 +56,12 @@ class RetriedAsk:
         self._cancelled = cancelled
         self._began = clock.now()
         self._deadline = math.inf if call.deadline is None else call.deadline
-        self._failures = 0
+        self._attempts_left = policy.max_attempts or math.inf
         self._backoff = min(policy.backoff, policy.backoff_max)
         self._uncertain: ShardbusError | None = None  # of an attempt that may have taken effect
 
     def attempt(self) -> Call:
-        last = self._failures + 1 >= self._policy.max_attempts
-        limit = math.inf if last else self._policy.attempt_timeout or math.inf
+        limit = self._policy.attempt_timeout or math.inf
         deadline = min(self._deadline, clock.now() + limit)
         return self._call._replace(deadline=None if deadline == math.inf else deadline,
                                    done=self._answered, repeats=self._uncertain is not None)
@@ -74,12 +75,12 @@ class RetriedAsk:
         self._failed(error)
 
     def _failed(self, error: ShardbusError) -> None:
-        self._failures += 1
+        self._attempts_left -= 1
         due = clock.now() + self._backoff * random.uniform(0.5, 1)
         self._backoff = min(2 * self._backoff, self._policy.backoff_max)
         transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
         if (transient and self._link.session.state != "stopped"
-                and self._failures < self._policy.max_attempts and due < self._deadline):
+                and self._attempts_left > 0 and due < self._deadline):
             self._link.call_at(due, self._retry)
         else:
             self._give_up(error)

@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from . import clock, wire
 from .activation import Activation
+from .error_table import Timeout
 from .executor import Job
 from .gate import Gate
+from .invocation import has_operation
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 from .scope import Scope
 
@@ -22,7 +24,8 @@ if TYPE_CHECKING:
 class Slot:
     """An activation and its unreported turns. The session's credit bounds them."""
 
-    __slots__ = ("number", "activation", "gate", "queue", "overtakers", "running", "starting")
+    __slots__ = ("number", "activation", "gate", "queue", "overtakers", "running", "starting",
+                 "failed")
 
     def __init__(self, number: int, activation: Activation) -> None:
         self.number = number
@@ -32,6 +35,7 @@ class Slot:
         self.overtakers = 0  # concurrent turns in the queue
         self.running: set[Turn] = set()  # with a job in the executor
         self.starting: Turn | None = None  # the one of them whose handler has not been called
+        self.failed = False  # a handler raised, and the type restarts on failure
 
     def put(self, turn: Turn) -> None:
         self.queue.append(turn)
@@ -94,14 +98,23 @@ class Turn(Scope):
         self.is_invoke = bool(self.calls)
         self.claim = threading.Lock()  # starting a job and withdrawing it compete for this
 
-    def take_expired(self, now: float) -> list[wire.TurnCall]:
+    def drop_expired(self, now: float) -> None:
+        """If nothing is left of a turn, its outcome says so. Otherwise each call is answered."""
         waited = (now - self.received) * 1000
-        expired = [call for call in self.calls if 0 < call.time_left_ms <= waited]
-        if expired:
-            self.calls = [call for call in self.calls if not 0 < call.time_left_ms <= waited]
-        return expired
+        late = [0 < call.time_left_ms <= waited for call in self.calls]
+        if not any(late):
+            return
+        kept = []
+        if self.started or not all(late):
+            for call, expired in zip(self.calls, late):
+                if expired and not has_operation(call):
+                    self.context._fail(call.correlation,
+                                       Timeout("the deadline passed before the handler started"))
+                else:
+                    kept.append(call)
+        self.calls = kept
 
-    def next_job(self) -> Job:
+    def next_job(self, now: float) -> Job:
         activation = self.slot.activation
         if self.reason is not None:
             return activation.deactivate(self.reason, self)
@@ -110,19 +123,26 @@ class Turn(Scope):
                 activation.restore(self._state)
             return activation.activate(self)
         calls = self.calls
-        shortest = longest = calls[0].time_left_ms or math.inf
-        if len(calls) > 1:
+        if len(calls) == 1:
+            left = calls[0].time_left_ms or math.inf
+            self.deadline = self.received + left / 1000
+            self._earliest = self.deadline if self.deadline > now else math.inf
+        else:
             calls = calls[:activation.kind.batch_limits.get(calls[0].method, 1)]
-            times = [call.time_left_ms or math.inf for call in calls]
-            shortest, longest = min(times), max(times)
+            ends = [self.received + (call.time_left_ms or math.inf) / 1000 for call in calls]
+            self.deadline = max(ends)
+            self._earliest = min((end for end in ends if end > now), default=math.inf)
         self._taken, self.headers = len(calls), calls[0].headers
-        self._earliest = self.received + shortest / 1000
-        self.deadline = self.received + longest / 1000
         return activation.invoke(calls, self.deadline, self)
 
     def must_skip(self) -> bool:
         context = self.context
-        return context._interrupted and (context._discarded or not (self.started or self.reason))
+        interrupted = context._interrupted or self.slot.failed
+        return interrupted and (context._discarded or not (self.started or self.reason))
+
+    def may_return(self) -> bool:
+        """Whether a leaving worker may pass it on. A handler may be waiting for a chained call."""
+        return self.is_invoke and not self.started and "$chain" not in (self.calls[0].headers or ())
 
     def admit(self) -> bool:
         """Checks everything again, since the job may have waited for a thread."""
@@ -143,7 +163,7 @@ class Turn(Scope):
             if result.outcome == INACTIVE:
                 self.calls = ()
             elif self.slot.activation.kind.restarts:
-                self.context._interrupted = True
+                self.slot.failed = True
         elif self.outcome != FAILED:
             self.outcome, self.data = DONE, result
         self._owner.post(self._finish)

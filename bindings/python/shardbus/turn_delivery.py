@@ -11,9 +11,8 @@ from typing import TYPE_CHECKING
 
 from . import clock, wire
 from .activation import Activation
-from .error_table import Timeout
 from .executor import Executor
-from .reports import INACTIVE, SKIPPED, Reports
+from .reports import FAILED, INACTIVE, SKIPPED, Reports
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:
@@ -118,6 +117,8 @@ class TurnDelivery:
             slot.put_back(turn)
         else:
             self._report(turn, turn.outcome)
+        if slot.failed and turn.outcome == FAILED and not turn.calls:
+            turn.context._interrupted = True  # only now: the failure precedes the skipped turns
         if turn.reason is not None:
             self._forget(slot)
         self._advance(slot)
@@ -139,7 +140,7 @@ class TurnDelivery:
             self._skip_unstarted(slot)
         while slot.queue and (turn := slot.take()) is not None:
             now = clock.now()
-            if turn.is_invoke and not turn.started and turn.arrival > self._protocol.finish_up_to:
+            if turn.arrival > self._protocol.finish_up_to and turn.may_return():
                 slot.put_back(turn)
                 context._interrupted = True
                 self._skip_unstarted(slot)
@@ -155,15 +156,13 @@ class TurnDelivery:
                 self._protocol.idle()
 
     def _start(self, turn: Turn, now: float) -> None:
-        for call in turn.take_expired(now):
-            turn.context._fail(call.correlation,
-                               Timeout("the deadline passed before the handler started"))
+        turn.drop_expired(now)
         if turn.is_invoke and not turn.calls:
             self._report(turn, turn.outcome)
             return
         turn.slot.running.add(turn)
         turn.slot.starting = turn
-        turn.entry = self._executor.run(turn.next_job(), turn.admit, turn.done)
+        turn.entry = self._executor.run(turn.next_job(now), turn.admit, turn.done)
 
     def _skip_unstarted(self, slot: Slot) -> None:
         turn = slot.starting

@@ -22,6 +22,7 @@ from .error_table import InvalidArgument
 from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
 from .link import Link
+from .placement import Placement, RebalancePolicy
 from .pool import Pool
 from .session import Session, Settings
 from .worker_protocol import WorkerProtocol
@@ -40,6 +41,7 @@ class HostedType(NamedTuple):
     name: str
     shard_count: int
     settings: dict
+    placement: Placement
 
 
 def _interrupt(*_: object) -> None:
@@ -53,7 +55,10 @@ def host(name: str, shards: int = 256, *,
          restart_backoff: float = 0.1, restart_backoff_max: float = 10.0,
          slow_handler: Optional[float] = 1.0, mailbox_messages: int = 1000,
          operation_window: int = 250_000,
-         singletons: Iterable[Union[str, bytes]] = ()) -> Callable[[_Class], _Class]:
+         singletons: Iterable[Union[str, bytes]] = (),
+         placement: Literal["least-shards", "rendezvous", "weighted", "ring"] = "least-shards",
+         allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
+         rebalance: Optional[RebalancePolicy] = None) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. Optional `save()`
@@ -72,9 +77,10 @@ def host(name: str, shards: int = 256, *,
         restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
         slow_handler=slow_handler, mailbox_messages=mailbox_messages,
         operation_window=operation_window, singletons=singletons)
+    placed = Placement(placement, allocation_strategy, partitioner, rebalance)
 
     def mark(cls: _Class) -> _Class:
-        cls.__shardbus_type__ = HostedType(name, shards, settings)
+        cls.__shardbus_type__ = HostedType(name, shards, settings, placed)
         frame = sys._getframe(1)
         if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
             cls.__shardbus_scope__ = classes_in(frame.f_locals)
@@ -95,10 +101,11 @@ class Worker(Caller):
         hosted = checks.hosted(classes).values()
         self._classes = {mark.name: EntityClass(cls, mark.shard_count, mark.settings)
                          for cls, mark in hosted}
-        types = tuple((mark.name, mark.shard_count) for _, mark in hosted)
+        types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
         behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}
-        needs = ", ".join(f"{key} ({', '.join(behaviour.describe(keys))})"
-                          for key, keys in behaviours.items())
+        options = {mark.name: behaviour.describe(behaviours.get(mark.name, {}))
+                   + mark.placement.needs_lifecycle() for _, mark in hosted}
+        needs = ", ".join(f"{key} ({', '.join(used)})" for key, used in options.items() if used)
         sender = new_sender()
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,

@@ -1,0 +1,78 @@
+"""When a RetryPolicy repeats an ask, and what it reports when it gives up."""
+
+import asyncio
+
+import pytest
+import shardbus
+from shardbus import HandlerFailed, Overloaded, RetryPolicy, UnknownOutcome
+from turn_broker import TurnBroker
+
+QUICK = RetryPolicy(backoff=0.001)
+
+
+@pytest.fixture(name="node")
+def fixture_node():
+    with TurnBroker() as node:
+        yield node
+
+
+def ask(node, *errors, method="x", **options):
+    node.errors = [error.code for error in errors]
+    with shardbus.connect(node.address, retry=QUICK) as bus:
+        return bus.entity("echo", "e").ask(method, 5, **options)
+
+
+def operations(node):
+    return [headers["op"] for _, _, headers in node.messages]
+
+
+def test_each_call_has_one_id_for_all_attempts(node):
+    assert ask(node, Overloaded, UnknownOutcome) == ask(node) == 5
+    assert ask(node, UnknownOutcome, operation="mine") == 5
+    first, second, third, other, *given = operations(node)
+    assert first == second == third != other and given == ["mine", "mine"]
+
+
+def test_a_permanent_error_is_not_retried(node):
+    with pytest.raises(HandlerFailed):
+        ask(node, HandlerFailed)
+
+
+def test_the_timeout_covers_all_attempts(node):
+    with pytest.raises((shardbus.Timeout, UnknownOutcome)):
+        ask(node, method="never", timeout=0.5, retry=RetryPolicy(attempt_timeout=0.05))
+    assert 2 <= len(node.messages) <= 4
+
+
+def test_a_later_refusal_does_not_hide_an_uncertain_attempt(node):
+    with pytest.raises(UnknownOutcome, match="overloaded"):
+        ask(node, UnknownOutcome, Overloaded, retry=RetryPolicy(max_attempts=2))
+
+
+@pytest.mark.parametrize("lack", [("features", []), ("deduplicates", False)])
+def test_without_deduplication_only_certain_failures_are_retried(node, lack):
+    setattr(node, *lack)
+    with pytest.raises(UnknownOutcome, match="lacks the lifecycle feature"):
+        ask(node, Overloaded, UnknownOutcome)
+    assert len(node.messages) == 2
+
+
+def test_closing_ends_an_ask_in_backoff(node):
+    node.errors = [Overloaded.code]
+    with shardbus.connect(node.address, retry=RetryPolicy(backoff=60, backoff_max=60)) as bus:
+        waiting = bus.entity("echo", "e").ask_future("x", timeout=None)
+        bus.entity("echo", "e").ask("x")
+    assert isinstance(waiting.exception(10), shardbus.Stopped)
+
+
+def test_a_cancelled_ask_is_not_repeated(node):
+    async def main():
+        async with await shardbus.connect_async(node.address, retry=QUICK) as bus:
+            node.errors = [Overloaded.code] * 1000
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(bus.entity("echo", "e").ask("x"), 0.01)
+            with pytest.raises(Overloaded):
+                await bus.entity("echo", "e").ask("y", retry=RetryPolicy(max_attempts=4))
+
+    asyncio.run(main())
+    assert [method for method, _, _ in node.messages[-4:]] == ["y"] * 4
