@@ -68,14 +68,25 @@ async def through_broker(address: str, run: int) -> float:
 
 
 def main() -> None:
-    with Daemon() as node:
-        command = [sys.executable, __file__, node.ready().address]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as worker:
-            assert worker.stdout is not None and worker.stdout.readline()
-            runs = [(asyncio.run(in_process()), asyncio.run(through_broker(node.address, run)))
-                    for run in range(RUNS)]
-    plain, broker = (statistics.median(run[side] for run in runs) for side in (0, 1))
+    def worker_cpu() -> float:
+        print(file=worker.stdin, flush=True)
+        return float(worker.stdout.readline())
+
+    def measure(run: int) -> tuple[float, ...]:
+        start = time.process_time()
+        plain = asyncio.run(in_process())
+        middle, before = time.process_time(), worker_cpu()
+        broker = asyncio.run(through_broker(node.address, run))
+        seconds = (middle - start, time.process_time() - middle, worker_cpu() - before)
+        return (plain, broker, *(part * 1e6 / (KEYS * ASKS_PER_KEY) for part in seconds))
+
+    with Daemon() as node, subprocess.Popen(
+            [sys.executable, __file__, node.ready().address], stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, text=True) as worker:
+        worker_cpu()  # waits until it serves
+        plain, broker, *cpu = map(statistics.median, zip(*map(measure, range(RUNS))))
     print(f"asyncio {plain:,.0f}/s, broker {broker:,.0f}/s, ratio {broker / plain:.3f}")
+    print(f"CPU per ask: asyncio {cpu[0]:.1f} us, client {cpu[1]:.1f} us, worker {cpu[2]:.1f} us")
 
 
 if __name__ == "__main__":
@@ -83,5 +94,5 @@ if __name__ == "__main__":
         main()
     else:
         with shardbus.Worker(sys.argv[1], [Counter]):
-            print("ready", flush=True)
-            sys.stdin.read()
+            for _ in sys.stdin:
+                print(time.process_time(), flush=True)
