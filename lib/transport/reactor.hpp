@@ -112,7 +112,8 @@ class Reactor final : public DescriptorSet {
   }
   // Runs `work` within a pass: now if the lock is free or held by this thread, else soon.
   void run(Work work);
-  // The same, but never opens a pass on this thread, whose caller may hold locks.
+  void wake() { polls_.wake(); }
+  // The same as `run`, but never opens a pass on this thread, whose caller may hold locks.
   void post(Work work) { in_own_pass() ? work() : heed(inbox_.leave(std::move(work))); }
   // Leaves a message for the next pass, as there is none for this thread now: see PassHooks::take.
   // False: the inbox is full, or what tells would wait in behind it; `done` is as it was, and the

@@ -66,6 +66,7 @@ void Router::open_unix_socket() {
 }
 
 std::size_t Router::drain(RouterHandler& handler, const Ready& ready, std::size_t budget) {
+  if (ahead_->touched && ahead_->touched.exchange(false)) touched_ = true;
   if (!touched_ && !ready.has(descriptor_)) return 0;
   for (std::size_t i = 0; i < budget; ++i) {
     if (receive_message(handler)) continue;
@@ -77,38 +78,64 @@ std::size_t Router::drain(RouterHandler& handler, const Ready& ready, std::size_
 }
 
 bool Router::input_left() {
-  touched_ = touched_ && has_input(socket_);
+  if (!touched_) return false;
+  const std::lock_guard lock(ahead_->mutex);
+  touched_ = !ahead_->messages.empty() || has_input(socket_);
   return touched_;
 }
 
+bool Router::read(Message& message) {
+  if (!try_receive(socket_, message.id)) return false;
+  if (message.id.more() && try_receive(socket_, message.first)) ++message.frames;
+  if (message.first.more() && try_receive(socket_, message.second)) ++message.frames;
+  if (message.second.more()) message.frames += drop_rest(socket_);
+  return true;
+}
+
+bool Router::next(Message& message) {
+  const std::lock_guard lock(ahead_->mutex);
+  if (ahead_->messages.empty()) return read(message);
+  message = std::move(ahead_->messages.front());
+  ahead_->messages.pop_front();
+  ahead_->bytes -= message.first.size() + message.second.size();
+  return true;
+}
+
+void Router::read_ahead(Time now) {
+  constexpr std::size_t kAheadMax = 16384;
+  constexpr std::size_t kAheadBytesMax = std::size_t{64} << 20;
+  const std::unique_lock lock(ahead_->mutex, std::try_to_lock);
+  if (!lock) return;  // the reader is not stuck after all
+  while (ahead_->messages.size() < kAheadMax && ahead_->bytes < kAheadBytesMax) {
+    Message message;
+    if (!read(message)) break;
+    message.arrived = now;
+    ahead_->bytes += message.first.size() + message.second.size();
+    ahead_->messages.push_back(std::move(message));
+  }
+  ahead_->touched = true;
+}
+
 bool Router::receive_message(RouterHandler& handler) {
-  Frame id;
-  if (!try_receive(socket_, id)) return false;
-  Frame frame;
-  const std::string_view peer = id.to_string_view();
-  const bool own_identity = peer.size() != kRoutingIdBytes || peer[0] != 0;
-  if (!id.more() || !try_receive(socket_, frame)) return true;
-  if (own_identity) {
-    if (frame.more()) drop_rest(socket_);
+  Message message;
+  if (!next(message)) return false;
+  if (message.frames == 0) return true;
+  const std::string_view peer = message.id.to_string_view();
+  if (peer.size() != kRoutingIdBytes || peer[0] != 0) {  // an identity of its own
+    const std::lock_guard lock(ahead_->mutex);
     if (try_send(socket_, peer, true) == Sent::yes) (void)try_send(socket_, identity_refusal_);
     return true;
   }
   std::uint32_t connection = 0;
   std::memcpy(&connection, peer.data() + 1, sizeof connection);
-  if (connection != last_noted_) note_source(connection, frame);
-  if (!frame.more()) {
-    handler.on_frame(connection, false, frame.to_string_view());
-    return true;
-  }
-  const bool delimiter = frame.empty();
-  Frame second;
-  if (!try_receive(socket_, second)) return true;
-  if (second.more()) {
-    handler.on_bad_frame(connection, 2 + drop_rest(socket_));
-  } else if (!delimiter) {
-    handler.on_bad_frame(connection, 2);
+  if (connection != last_noted_) note_source(connection, message.first);
+  arrived_ = message.arrived;
+  if (message.frames == 1) {
+    handler.on_frame(connection, false, message.first.to_string_view());
+  } else if (message.frames == 2 && message.first.empty()) {
+    handler.on_frame(connection, true, message.second.to_string_view());
   } else {
-    handler.on_frame(connection, true, second.to_string_view());
+    handler.on_bad_frame(connection, message.frames);
   }
   return true;
 }
@@ -125,6 +152,7 @@ Sent Router::begin_message(std::uint32_t connection) {
 }
 
 bool Router::send(std::uint32_t connection, bool delimited, std::string_view frame) {
+  const std::lock_guard lock(ahead_->mutex);
   if (begin_message(connection) != Sent::yes) return false;
   if (delimited) (void)try_send(socket_, {}, true);
   (void)try_send(socket_, frame);
@@ -160,6 +188,7 @@ void Router::kick(std::uint32_t connection) {
   if (inode_of(pinned) == source.inode) {
     // A peer that is still routable was connected when its descriptor was noted, so that is its
     // own.
+    const std::lock_guard lock(ahead_->mutex);
     (void)has_input(socket_);  // makes ZeroMQ process the connections that have ended
     const Sent probe = begin_message(connection);
     if (probe != Sent::gone) shutdown(pinned, SHUT_RDWR);

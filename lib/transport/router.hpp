@@ -4,11 +4,16 @@
 // Never reveals a routing id: a peer that knew the next one could abort the process.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 
+#include "base/time.hpp"
 #include "transport/poll_set.hpp"
 #include "transport/socket.hpp"
 
@@ -43,6 +48,12 @@ class Router {
   // Whether the connection of a peer that has sent something is at its end.
   [[nodiscard]] bool is_gone(std::uint32_t connection) const;
   void close() { socket_.close(); }
+
+  // The only call for another thread, and not during `close`. While the reader is stuck, it moves
+  // input to a buffer to record when it arrived. The reader must be woken afterwards.
+  void read_ahead(Time now);
+  // When the message being handled was read ahead; kNever if it was not.
+  [[nodiscard]] Time arrived() const { return arrived_; }
   [[nodiscard]] std::string endpoint() const { return endpoint_; }
   [[nodiscard]] int descriptor() const { return descriptor_; }
 
@@ -58,7 +69,23 @@ class Router {
   void prune_sources();
   bool receive_message(RouterHandler& handler);
 
+  struct Message {
+    Frame id, first, second;
+    std::size_t frames = 0;  // after the id
+    Time arrived = kNever;
+  };
+  struct ReadAhead {
+    std::mutex mutex;  // guards `messages`, `bytes` and the socket
+    std::deque<Message> messages;
+    std::size_t bytes = 0;
+    std::atomic<bool> touched{false};
+  };
+  bool read(Message& message);
+  bool next(Message& message);
+
   Socket socket_;
+  std::unique_ptr<ReadAhead> ahead_ = std::make_unique<ReadAhead>();
+  Time arrived_ = kNever;
   int descriptor_ = -1;
   bool touched_ = true;  // its descriptor cannot be relied on: a send may have taken the edge
   std::string endpoint_;

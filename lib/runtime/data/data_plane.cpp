@@ -182,6 +182,16 @@ void DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& d
   router_.submit_ask(message, context_.recent() + timeout, std::move(done));
 }
 
+void DataPlane::ask_until(const Outgoing& out, Time deadline, ReplyCallback&& done) {
+  const auto left = std::chrono::ceil<milliseconds>(deadline - context_.recent());
+  if (left.count() >= 0 || abandoned_) {
+    return ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
+               std::move(done));
+  }
+  const std::uint64_t slot = asks_.open_for(std::move(done), context_.now, false);
+  if (slot != 0) asks_.refuse(context_.self(), slot, Errc::expired, {});
+}
+
 // In a slot nothing would end it any more.
 void DataPlane::refuse_late(ReplyCallback& done) {
   try {

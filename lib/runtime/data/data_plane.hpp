@@ -44,7 +44,9 @@ class DataPlane {
   }
   // Before each frame of a pass, and before what has waited is run: the process may have stood
   // still since the pass began.
-  void look(Time now) {
+  // `arrived`: when the frame came, if that is known to be earlier.
+  void look(Time now, Time arrived = kNever) {
+    context_.frame_age = std::chrono::floor<milliseconds>(now - std::min(now, arrived));
     context_.now = now;
     context_.held = context_.held || !context_.listener->awake(now);
   }
@@ -66,6 +68,7 @@ class DataPlane {
     return links_.full() || held_.full() || entities_.table.full();
   }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);
   void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
   // Of an entity of a strict type: see NodeMessenger.
   void answer_by_right(const ReplyAddress& to, const ReplyView& reply) {

@@ -284,7 +284,12 @@ void FrontDoor::dispatch_tell(FrontSession& session, wire::Message& message, wir
 
 void FrontDoor::dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved) {
   const milliseconds left =
-      message.time_left_ms == 0 ? kDefaultAskTimeout : milliseconds(message.time_left_ms);
+      (message.time_left_ms == 0 ? kDefaultAskTimeout : milliseconds(message.time_left_ms)) -
+      context_.frame_age;
+  if (left.count() <= 0) {
+    context_.count(Count::expired_unstarted);
+    return send_error(session, message.correlation, Errc::timeout, {});
+  }
   const Time deadline = context_.now + std::min(left, kLongestAsk);
   message.time_left_ms =
       static_cast<std::uint32_t>(left.count());  // the default too, for the owner

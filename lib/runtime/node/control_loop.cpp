@@ -146,7 +146,7 @@ void ControlLoop::run() {
     if (!rejoin_reason_.empty()) rejoin(std::exchange(rejoin_reason_, {}));
     readiness_.update(view());
     // It may have stood still since, and that is for the next round to judge.
-    link_.pulse() = now;
+    link_.watch(now);
     if (caught_up(now)) judged_ = now;
   }
   seeds_.close();

@@ -28,7 +28,7 @@ class Link::FrontHandler final : public transport::RouterHandler {
  public:
   explicit FrontHandler(Link& link) : link_(link) {}
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame) override {
-    link_.plane_->look(transport::now());
+    link_.plane_->look(transport::now(), link_.front_.arrived());
     link_.plane_->front().on_frame(connection, delimited, frame);
   }
   void on_bad_frame(std::uint32_t connection, std::size_t frames) override {
@@ -43,7 +43,7 @@ class Link::PeerHandler final : public transport::RouterHandler {
  public:
   explicit PeerHandler(Link& link) : link_(link) {}
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame) override {
-    link_.plane_->look(transport::now());
+    link_.plane_->look(transport::now(), link_.peer_.arrived());
     if (!delimited) link_.plane_->peers().on_frame(connection, frame);
   }
   void on_bad_frame(std::uint32_t connection, std::size_t frames) override {
@@ -112,14 +112,24 @@ void Link::run_and_wait(Work work) {
   reactor_.run_and_wait([this, &work] { work(*plane_); });
 }
 
+void Link::watch(Time now) {
+  constexpr Duration kStuck = milliseconds(50);
+  pulse_ = now;
+  if (pass_began_.load(std::memory_order_relaxed) > now - kStuck) return;
+  front_.read_ahead(now);
+  peer_.read_ahead(now);
+  reactor_.wake();
+}
+
 void Link::begin_pass(Time now) {
+  pass_began_.store(now, std::memory_order_relaxed);
   plane_->begin(now);
   dealers_.tick(now);
 }
 
 bool Link::take(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (!done) return plane_->take_tell(message);
-  plane_->ask(message, timeout, std::move(done));
+  plane_->ask_until(message, Time{timeout}, std::move(done));
   return true;
 }
 
@@ -138,6 +148,7 @@ transport::ReadOutcome Link::read(const transport::Ready& ready) {
 void Link::end_pass() {
   plane_->look(transport::now());
   plane_->end();
+  pass_began_.store(kNever, std::memory_order_relaxed);
 }
 
 bool Link::input_left() {

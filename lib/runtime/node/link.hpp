@@ -56,8 +56,11 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void run(Work work);
   // See Reactor.
   void post(UniqueFunction<void()> work) { reactor_.post(std::move(work)); }
-  // See DataConfig; the control loop advances it.
-  [[nodiscard]] std::atomic<Time>& pulse() { return pulse_; }
+  // See DataConfig.
+  [[nodiscard]] const std::atomic<Time>& pulse() const { return pulse_; }
+  // From the control loop, in every round. Advances the pulse, and while an inline handler holds up
+  // the pass, timestamps the input so that asks expire on time.
+  void watch(Time now);
   // Runs `work` within a pass and waits for it. Not from within a pass.
   void run_and_wait(Work work);
   // See Reactor.
@@ -66,6 +69,8 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   }
   // See Reactor.
   bool leave_message(const Outgoing& message, milliseconds timeout, ReplyCallback& done) {
+    // As a deadline, so that the time in the inbox counts.
+    if (done) timeout += std::chrono::floor<milliseconds>(transport::now().time_since_epoch());
     return reactor_.leave_message(message, timeout, done);
   }
   static constexpr std::size_t kInboxMax = transport::Inbox::kMax;
@@ -101,6 +106,7 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void on_dealer_disconnected(std::uint64_t peer) override;
 
   std::atomic<Time> pulse_{};
+  std::atomic<Time> pass_began_{kNever};
 
   // All of it is touched within passes only, or by stop().
   transport::Router front_;

@@ -72,7 +72,9 @@ class Router final : public LocalSender {
   Errc route_admin(const wire::Message& message, std::uint64_t slot);
   void on_admin(const wire::Message& message, NodeKey asker, std::uint64_t slot);
   [[nodiscard]] Time deadline_of(const wire::Message& message) const {
-    return message.time_left_ms == 0 ? kNever : context_.now + milliseconds(message.time_left_ms);
+    return message.time_left_ms == 0
+               ? kNever
+               : context_.now - context_.frame_age + milliseconds(message.time_left_ms);
   }
 
   DataContext& context_;

@@ -123,8 +123,9 @@ struct DataContext {
   std::shared_ptr<StrictRight> strict_right;
   Random random;
   Time now{};
-  bool held = false;      // for this pass; see DataListener::awake
-  bool accepted = false;  // what is sent now was accepted before: no full queue refuses it
+  milliseconds frame_age{};  // how long the frame being read has waited, as far as is known
+  bool held = false;         // for this pass; see DataListener::awake
+  bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
   NodeKey slow_way;  // where a message had to wait behind many others; for who sends on to reset
   std::uint64_t cluster_id = 0;  // set by the control loop once known
   std::size_t parked_bytes = 0;  // of messages at shards that move
