@@ -45,8 +45,9 @@ foreach(form IN ITEMS shared static)
   target_link_libraries(${target} PRIVATE PkgConfig::libzmq Threads::Threads ${module_deps}
                         $<BUILD_INTERFACE:shardbus_flags>)
 endforeach()
-set_target_properties(shardbus PROPERTIES VERSION ${PROJECT_VERSION}
-                      SOVERSION ${PROJECT_VERSION_MAJOR})
+# Raise the SOVERSION when a public struct or vtable changes, so that programs linked against the
+# older library keep loading that one.
+set_target_properties(shardbus PROPERTIES VERSION 1.${PROJECT_VERSION} SOVERSION 1)
 
 # Tests link this to reach internals. It goes through the archive, not the raw objects, so that a
 # test links only what it touches.
