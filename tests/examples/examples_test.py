@@ -24,6 +24,14 @@ def test_chat_room_answers_the_asker_from_the_other_node():
                                         "nobody here is called bob"]
 
 
+def test_shop_charges_a_repeated_checkout_once():
+    done = run("shop")
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.splitlines() == ["ann: paid, total 8, balance 12, tea left 3",
+                                        "bob: payment declined, total 0, balance 3, tea left 3",
+                                        "eve: out of tea, total 0, balance 50, tea left 3"]
+
+
 class Helper:
     """A program that serves a cluster until SIGTERM."""
 
