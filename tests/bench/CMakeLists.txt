@@ -33,6 +33,11 @@ target_link_libraries(bench_memory PRIVATE bench_planes)
 shardbus_compile_quickly(bench_memory)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   shardbus_command_test(bench memory COMMAND bench_memory --entities 100000 --limit 140)
+  add_executable(bench_churn churn_bench.cpp)
+  target_link_libraries(bench_churn PRIVATE shardbus::shardbus shardbus_flags)
+  shardbus_compile_quickly(bench_churn)
+  shardbus_command_test(bench churn COMMAND bench_churn 1000000 0)
+  shardbus_command_test(bench churn_ten_million COMMAND bench_churn 10000000 0 FULL)
 endif()
 
 # What `shardbusctl bench throughput --floor` runs beside its own rounds, so it stands beside it.

@@ -1,0 +1,1 @@
+shardbus_test(unit shard SOURCES shard_test.cpp)
