@@ -41,13 +41,15 @@ class SHARDBUS_EXPORT Context {
   }
   // Runs `work()` on another thread (NodeOptions::blocking_threads); gives its value or rethrows.
   template <class Work>
-  detail::BlockingAwaiter<Work> blocking(Work work) const {
-    return detail::BlockingAwaiter<Work>(std::move(work));
+  auto blocking(Work&& work) const {
+    using Awaiter = detail::BlockingAwaiter<std::decay_t<Work>>;
+    return detail::AwaiterFor<Awaiter, Work>(std::forward<Work>(work));
   }
   // Calls `start(Completion<T>)` and waits until the application calls the completion.
   template <class T = void, class Start>
-  detail::CallbackAwaiter<T, Start> callback(Start start) const {
-    return detail::CallbackAwaiter<T, Start>(std::move(start));
+  auto callback(Start&& start) const {
+    using Awaiter = detail::CallbackAwaiter<T, std::decay_t<Start>>;
+    return detail::AwaiterFor<Awaiter, Start>(std::forward<Start>(start));
   }
 
   // --- these throw std::logic_error outside this entity's constructor, handlers and hooks ---

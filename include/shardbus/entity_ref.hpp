@@ -124,6 +124,12 @@ class EntityRef {
                                   milliseconds timeout = kDefaultAskTimeout) const {
     return {via_, type_, id_, std::string(method), std::string(pack(message)), timeout};
   }
+  template <class R, class M,
+            class = std::enable_if_t<detail::kMiscompiled<M> && std::is_aggregate_v<M>>>
+  detail::FromTemporary<detail::AskAwaiter<R>> ask_async(
+      std::string_view method, M&& message, milliseconds timeout = kDefaultAskTimeout) const {
+    return {via_, type_, id_, std::string(method), std::string(pack(message)), timeout};
+  }
 
   // The same address, for one operation: the entity handles the first message with this id, and a
   // repeat gets the first reply. Errors of its calls: invalid_argument (the id is not 1 to 64

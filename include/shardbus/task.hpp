@@ -39,6 +39,25 @@ class SHARDBUS_EXPORT TaskHost {
 // Marks what a Task may await. Anything else could resume the handler on a foreign thread.
 struct TaskAwaitable {};
 
+// Within a co_await expression, GCC before 13 destroys the members of a temporary aggregate or
+// lambda twice (GCC bugs 99576 and 100611). `T` is as deduced for a forwarding reference.
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+template <class T>
+inline constexpr bool kMiscompiled = !std::is_trivially_destructible_v<T>;
+#else
+template <class T>
+inline constexpr bool kMiscompiled = false;
+#endif
+
+// An awaiter that was made from such a temporary.
+template <class Awaiter>
+struct FromTemporary : Awaiter {
+  using Awaiter::Awaiter;
+  using Unsafe = void;
+};
+template <class Awaiter, class Argument>
+using AwaiterFor = std::conditional_t<kMiscompiled<Argument>, FromTemporary<Awaiter>, Awaiter>;
+
 // A value or an exception.
 template <class T>
 struct TaskOutcome {
@@ -79,6 +98,10 @@ struct PromiseBase {
     static_assert(std::is_base_of_v<TaskAwaitable, std::remove_cvref_t<A>>,
                   "a shardbus::Task can await ask_async, another Task, and sleep, blocking or "
                   "callback of its Context; wrap anything else with Context::callback");
+    static_assert(
+        !requires { typename A::Unsafe; },
+        "GCC before 13 miscompiles a temporary message or lambda that owns memory inside "
+        "a co_await expression; store it in a variable first");
     return {&awaited, host};
   }
 
