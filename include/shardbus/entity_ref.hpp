@@ -18,7 +18,7 @@ namespace detail {
 
 template <class R>
 Result<R> decode_reply(const ReplyView& reply) {
-  if (!reply.ok()) return Status(reply.error, std::string(reply.text));
+  if (!reply.ok()) return Status::of_ask(reply.error, std::string(reply.text));
   if constexpr (std::is_void_v<R>) {
     return Result<void>();
   } else {

@@ -142,7 +142,7 @@ void answer_value(Delivery& delivery, const Result<R>& result) {
   if (!result) {
     // The handler has run, so the code of a nested call must not claim that nothing happened.
     const Status& error = result.error();
-    const bool nested = error.code() == Errc::no_such_method;
+    const bool nested = error.is_of_ask() || error.code() == Errc::no_such_method;
     (void)delivery.port.fail(nested ? Errc::handler_failed : error.code(),
                              nested ? error.message() : error.text());
   } else if constexpr (std::is_void_v<R>) {

@@ -63,10 +63,19 @@ class Status {
     const ErrorInfo& info = error_info(code_);
     return std::string(info.name) + ": " + (text_.empty() ? std::string(info.sentence) : text_);
   }
+  // An ask's error describes that ask, not the handler that made it and passes it on.
+  [[nodiscard]] static Status of_ask(Errc code, std::string text) {
+    Status status(code, std::move(text));
+    status.of_ask_ = true;
+    return status;
+  }
+  [[nodiscard]] bool is_of_ask() const noexcept { return of_ask_; }
+
   friend bool operator==(const Status& a, const Status& b) { return a.code_ == b.code_; }
 
  private:
   Errc code_ = Errc::ok;
+  bool of_ask_ = false;
   std::string text_;
 };
 

@@ -190,7 +190,8 @@ def test_batches_keep_order_and_end_at_other_methods(one):
 def test_h038_a_message_that_meets_a_stopping_entity_starts_the_next(one):
     entity = one.new()
     assert [ask(entity, "third") for _ in range(3000)] == [1, 2, 3] * 1000
-    assert [call.result() for call in [send(entity, "third") for _ in range(300)]] == [1, 2, 3] * 100
+    pipelined = [send(entity, "third") for _ in range(300)]
+    assert [call.result() for call in pipelined] == [1, 2, 3] * 100
 
 
 def test_activate_and_passivate_are_ordered_with_messages(one):

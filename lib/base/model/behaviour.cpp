@@ -21,6 +21,9 @@ Status check_behaviour(const Behaviour& behaviour) {
     ranges.push_back({"length of a singleton's id", std::ssize(id), 0, 256});
   }
   for (const MethodOptions& method : behaviour.methods) {
+    if (method.name.starts_with('$')) {
+      return {Errc::invalid_argument, "method " + method.name + " has a reserved name; drop the $"};
+    }
     if (method.batch > 0) ranges.push_back({"batch of " + method.name, method.batch, 1, 10'000});
   }
   for (const Range& range : ranges) {

@@ -23,6 +23,7 @@ class CreditUse {
     ++used_envelopes_;
     used_bytes_ += bytes;
   }
+  [[nodiscard]] std::uint64_t left() const { return envelopes_ - used_envelopes_; }
   [[nodiscard]] std::uint64_t used() const { return used_envelopes_; }
 
  private:

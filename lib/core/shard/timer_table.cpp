@@ -27,8 +27,15 @@ void TimerTable::set(std::uint64_t shard, std::string_view entity, TimerSpec tim
   bytes_ += bytes_of(*added);
 }
 
-bool TimerTable::has(std::uint64_t shard, std::string_view entity, std::string_view name) const {
-  return timers_.contains(std::tuple(shard, entity, name));
+bool TimerTable::has_any(std::uint64_t shard, std::string_view entity) const {
+  const auto at = timers_.lower_bound(std::tuple(shard, entity, std::string_view()));
+  return at != timers_.end() && std::get<0>(at->first) == shard && std::get<1>(at->first) == entity;
+}
+
+std::uint64_t TimerTable::serial_of(std::uint64_t shard, std::string_view entity,
+                                    std::string_view name) const {
+  const auto found = timers_.find(std::tuple(shard, entity, name));
+  return found == timers_.end() ? UINT64_MAX : found->second.serial;
 }
 
 void TimerTable::cancel(std::uint64_t shard, std::string_view entity, std::string_view name) {

@@ -27,7 +27,11 @@ class TimerTable {
 
   // `shard`: any number that identifies it. Replaces a timer of the same name.
   void set(std::uint64_t shard, std::string_view entity, TimerSpec timer, Time now);
-  [[nodiscard]] bool has(std::uint64_t shard, std::string_view entity, std::string_view name) const;
+  [[nodiscard]] bool has_any(std::uint64_t shard, std::string_view entity) const;
+  // Serials grow with each `set`. UINT64_MAX: no such timer.
+  [[nodiscard]] std::uint64_t last_serial() const { return serials_; }
+  [[nodiscard]] std::uint64_t serial_of(std::uint64_t shard, std::string_view entity,
+                                        std::string_view name) const;
   void cancel(std::uint64_t shard, std::string_view entity, std::string_view name);
   void cancel_all(std::uint64_t shard, std::string_view entity);
   // Removes them; each delay is the time that was left.

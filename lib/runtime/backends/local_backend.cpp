@@ -21,8 +21,9 @@ void LocalBackend::resume(const std::shared_ptr<Turn>& turn, std::coroutine_hand
   Work::Details& details = turn->cell->work->details;
   details.executing = true;
   // Saving and loading for a move must not wait behind handlers that are stuck.
-  const bool moves = turn->kind == Turn::Kind::deactivate ? turn->reason == StopReason::moved
-                                                          : turn->state != nullptr;
+  const bool moves = turn->kind == Turn::Kind::deactivate
+                         ? turn->reason == StopReason::moved
+                         : turn->state != nullptr && !details.load_failed;
   if (executor_ != nullptr && (!moves || turn->shard->kind.behaviour.hooks)) {
     return post(local, local.issue_ticket(task), details.may_have_chained);
   }
@@ -58,8 +59,7 @@ void LocalBackend::after_step(LocalTurn& turn) {
   LocalTurn::Report& report = turn.report();
   work.details.executing = false;
   for (Effect& effect : std::exchange(turn.effects(), {})) {
-    entities_.activations.apply(shard, *turn.cell, std::move(effect),
-                                turn.kind == Turn::Kind::activate);
+    entities_.activations.apply(shard, *turn.cell, std::move(effect));
   }
   for (LocalTurn::Wait& wait : report.waits) {
     if (wait.blocking) {
@@ -94,6 +94,7 @@ void LocalBackend::cancel(Cell& cell) {
 void LocalBackend::abandon(Turn& turn, const std::shared_ptr<Cell>& cell) {
   LocalTurn& local = as_local(turn);
   local.claim(local.ticket());
+  local.withdraw_blocking();
   local.adopt(cell);
 }
 
@@ -111,7 +112,7 @@ bool LocalBackend::salvage(EntityShard& shard, Cell& cell,
     bool executing = cell.work->details.executing;
     for (const std::shared_ptr<Turn>& turn : cell.work->turns) {
       LocalTurn& local = as_local(*turn);
-      if (local.blocking()) return false;
+      if (!local.withdraw_blocking()) return false;
       if (local.claim(local.ticket())) executing = false;
     }
     if (executing) return false;

@@ -52,8 +52,8 @@ std::uint64_t LocalTurn::issue_ticket(std::coroutine_handle<> task) {
 void LocalTurn::step_claimed() {
   if (!ticket_task_ && kind == Kind::invoke) {  // it may have waited long for this thread
     const Time now = type_->clock();
-    if (now != kNever && deadline() <= now) report_.outcome = TurnOutcome::expired;
-    if (!gate_.is_open()) report_.outcome = TurnOutcome::skipped;
+    const auto late = [now](const Letter& letter) { return now != kNever && letter.expired(now); };
+    if (!gate_.is_open() || letters.find(late) != nullptr) report_.outcome = TurnOutcome::skipped;
   }
   if (!report_.outcome) step(ticket_task_);
 }
@@ -174,9 +174,8 @@ void LocalTurn::run_blocking(UniqueFunction<void()> work, std::coroutine_handle<
 }
 
 void LocalTurn::start_blocking(Wait wait) {
-  ++blocking_;
   gate_.node().run_blocking([self = shared_from_this(), wait = std::move(wait)]() mutable {
-    wait.blocking();
+    if ((self->blocking_++ & kWithdrawn) == 0) wait.blocking();
     --self->blocking_;
     self->wake(wait.task);
   });

@@ -56,7 +56,8 @@ class LocalTurn final : public Turn,
   // Within the pass.
   void make_ready(std::coroutine_handle<> task);
   void start_blocking(Wait wait);
-  [[nodiscard]] bool blocking() const { return blocking_.load() > 0; }
+  // No further blocking work starts. False: some is running.
+  bool withdraw_blocking() { return (blocking_.fetch_or(kWithdrawn) & ~kWithdrawn) == 0; }
   void adopt(std::shared_ptr<Cell> orphan) { orphan_ = std::move(orphan); }
 
   void wake(std::coroutine_handle<> task) override;
@@ -68,6 +69,7 @@ class LocalTurn final : public Turn,
 
  private:
   struct OwnedDelivery;
+  static constexpr std::uint32_t kWithdrawn = 1U << 31;
 
   Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) override;
   void step(std::coroutine_handle<> task);

@@ -15,6 +15,18 @@ Pause RemoteBackend::check(EntityShard& shard, std::size_t bytes) {
                                                                      : Pause::no_credit;
 }
 
+// Messages that only wait in the worker must leave credit for those that could run there, above all
+// for the calls that its handlers are waiting for.
+bool RemoteBackend::may_pipeline(const Work& work, std::size_t bytes) {
+  constexpr std::uint32_t kPerEntity = 256;
+  constexpr std::size_t kBytesPerEntity = std::size_t{1} << 20;
+  constexpr std::size_t kPerNode = 16384;
+  const std::size_t ahead = work.turns.size();
+  return ahead < std::min(kPerEntity, work.shard->kind.behaviour.mailbox_messages) &&
+         ahead * bytes <= kBytesPerEntity && by_turn_.in_flight() < kPerNode &&
+         sessions_.has_spare_credit(workers_.assigned(*work.shard)->session, bytes);
+}
+
 void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
   const Worker& worker = *workers_.assigned(*turn->shard);
   worker.lifecycle ? by_turn_.start(worker, turn) : by_shard_.start(worker, *turn);

@@ -28,6 +28,7 @@ class RemoteBackend final : public Backend {
     return std::make_shared<Turn>();
   }
   void start(const std::shared_ptr<Turn>& turn) override;
+  bool may_pipeline(const Work& work, std::size_t bytes) override;
   void cancel(Cell& cell) override;
   void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/) override {
     by_turn_.abandon(turn);

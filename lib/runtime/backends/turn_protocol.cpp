@@ -123,8 +123,7 @@ void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request)
     return context_.count(Count::stale_messages);
   }
   Cell& cell = *found->second.cell;
-  entities_.activations.apply(*found->second.shard, cell, std::move(request.effect),
-                              cell.phase == core::Phase::starting);
+  entities_.activations.apply(*found->second.shard, cell, std::move(request.effect));
 }
 
 }  // namespace shardbus::runtime

@@ -24,6 +24,7 @@ class TurnProtocol {
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
   void abandon(const Turn& turn);
+  [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
 
   void on_completed(std::uint64_t session, const wire::Completed& completed);
   void on_effect(std::uint64_t session, wire::EffectRequest request);

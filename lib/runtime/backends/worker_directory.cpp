@@ -98,7 +98,6 @@ Worker* WorkerDirectory::assigned(const EntityShard& shard) const {
 }
 
 Worker* WorkerDirectory::assign(EntityShard& shard) {
-  constexpr std::uint32_t kPipeline = 256;
   if (Worker* const known = assigned(shard)) return known;
   const std::vector<Worker*>& hosts = hosts_[shard.kind.info->index];
   if (hosts.empty() || shard.draining()) return nullptr;
@@ -109,7 +108,6 @@ Worker* WorkerDirectory::assign(EntityShard& shard) {
   });
   chosen->shards[shard.key()] = &shard;
   shard.untracked = !chosen->lifecycle;
-  shard.pipeline = std::min(kPipeline, shard.kind.behaviour.mailbox_messages);
   return assigned_[shard.key()] = chosen;
 }
 

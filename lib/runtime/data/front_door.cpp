@@ -381,6 +381,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->wants_table = hello.wants_table;
   session->max_batch = std::clamp<std::uint32_t>(hello.max_batch, 1, wire::kBatchMax);
   session->credit = core::CreditGrant(context_.config.client_credit, kCreditBytes);
+  session->first_grant = hello.credit;
   session->grant.grant(hello.credit.envelopes, hello.credit.bytes);
   welcome(*session);
   if (session->role == wire::Role::worker) {

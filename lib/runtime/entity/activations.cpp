@@ -15,7 +15,9 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.usage.protect_up_to(segmented ? std::size_t{options.max_active} * 4 / 5 : 0);
   std::erase(idling_, &kind);
   if (options.idle_timeout.count() > 0) idling_.push_back(&kind);
-  for (Work& work : table_.works()) {  // messages may have arrived before their host
+  for (const std::unique_ptr<Work>& one :
+       table_.works()) {  // messages may have arrived before their host
+    Work& work = *one;
     if (work.cell == nullptr || &work.shard->kind != &kind) continue;
     for (Letter& letter : work.mailbox) {
       letter.traits = traits_of(kind, letter.message());
@@ -70,15 +72,16 @@ Work* Activations::use(EntityShard& shard, Cell& cell) {
   const std::uint32_t limit = kind.options().max_active;
   while (limit > 0 && kind.usage.size() >= limit) {
     if (evicted != nullptr) table_.schedule(*evicted);  // the limit was lowered
-    evicted = &doom(kind, *kind.usage.victim(), StopReason::evicted);
+    evicted = &doom(kind.usage.victim(), StopReason::evicted);
   }
-  cell.usage = kind.usage.add(&cell, context_.recent());
+  cell.usage = kind.usage.add({&shard, &cell}, context_.recent());
   return evicted;
 }
 
-Work& Activations::doom(EntityKind& kind, Cell& cell, StopReason reason) {
-  kind.usage.remove(std::exchange(cell.usage, 0));
-  Work& work = table_.work(*kind.shards[kind.info->shard_of(cell.id()).value], cell);
+Work& Activations::doom(EntityKind::Used used, StopReason reason) {
+  Cell& cell = *used.cell;
+  used.shard->kind.usage.remove(std::exchange(cell.usage, 0));
+  Work& work = table_.work(*used.shard, cell);
   work.details.stop_when_idle = reason;
   return work;
 }
@@ -92,11 +95,11 @@ void Activations::expire_idle() {
   for (EntityKind* const kind : idling_) {
     const Time before = context_.now - kind->options().idle_timeout;
     for (int i = 0; i < kPerTick && kind->usage.idlest_since() <= before; ++i) {
-      Cell& cell = *kind->usage.idlest();
+      const Cell& cell = *kind->usage.idlest().cell;
       if (cell.work != nullptr && std::ranges::any_of(cell.work->turns, has_message)) {
         kind->usage.refresh(cell.usage, context_.recent());
       } else {
-        table_.schedule(doom(*kind, cell, StopReason::idle));
+        table_.schedule(doom(kind->usage.idlest(), StopReason::idle));
       }
     }
   }
@@ -118,13 +121,16 @@ void Activations::request_stop(EntityShard& shard, Cell& cell, StopReason reason
   table_.schedule(work);
 }
 
-void Activations::apply(EntityShard& shard, Cell& cell, Effect effect, bool restoring) {
+void Activations::apply(EntityShard& shard, Cell& cell, Effect effect) {
   if (effect.kind == Effect::Kind::passivate) {
     return request_stop(shard, cell, StopReason::requested);
   }
   const std::string& name = effect.timer.name;
   const bool sets = effect.kind == Effect::Kind::set_timer;
-  if (sets && restoring && timers_.has(shard.key(), cell.id(), name)) return;
+  if (sets && cell.phase == core::Phase::starting &&
+      timers_.serial_of(shard.key(), cell.id(), name) <= cell.work->details.moved_timers) {
+    return;
+  }
   timers_.cancel(shard.key(), cell.id(), name);
   if (!sets) return;
   if (timers_.bytes() < kTimerBytesMax) {

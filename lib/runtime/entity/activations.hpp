@@ -23,8 +23,8 @@ class Activations {
   // the caller advances it.
   [[nodiscard]] Work* use(EntityShard& shard, Cell& cell);
 
-  // `restoring`: timers that moved here win over those that the new object sets.
-  void apply(EntityShard& shard, Cell& cell, Effect effect, bool restoring);
+  // Timers that moved here win over those that the entity sets while it starts.
+  void apply(EntityShard& shard, Cell& cell, Effect effect);
   void request_stop(EntityShard& shard, Cell& cell, StopReason reason);
   void handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
                       std::string_view error);
@@ -39,7 +39,7 @@ class Activations {
   void trace_until(Time until) { trace_until_ = until; }
 
  private:
-  Work& doom(EntityKind& kind, Cell& cell, StopReason reason);
+  Work& doom(EntityKind::Used used, StopReason reason);
 
   DataContext& context_;
   EntityTable& table_;

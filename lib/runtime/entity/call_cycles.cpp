@@ -68,8 +68,9 @@ void CallCycles::examine(Work& work) {
   for (const Letter& letter : work.mailbox) {
     if (!letter.traits.chained || letter.expired(now)) continue;
     if (draining) begin(letter, 0, context_.random_number());
+    auto next = work.turns.begin();
     for (std::size_t i = 0; i < std::min(work.turns.size(), kOriginsMax); ++i) {
-      const Turn& turn = *work.turns[i];
+      const Turn& turn = **next++;
       const bool running = (i == 0 || turn.concurrent) && now - turn.since >= kSuspicious;
       if (running && blocks(turn, letter.traits)) begin(letter, turn.number, round + i);
     }

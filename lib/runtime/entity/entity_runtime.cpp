@@ -38,7 +38,8 @@ void EntityRuntime::fire_timers() {
 // Nothing is answered or sent: the node's asks and sessions have ended already.
 void EntityRuntime::shut_down() {
   context.in_user_code = true;
-  for (Work& work : table.works()) {
+  for (const std::unique_ptr<Work>& one : table.works()) {
+    Work& work = *one;
     if (work.turns.empty()) continue;
     work.wakes.clear();
     const std::shared_ptr<Cell> cell = work.shard->cells.take(*work.cell);

@@ -60,7 +60,6 @@ void EntityTable::bind(EntityShard& shard) {
   shard.direct = type != nullptr && !pooled_;
   shard.strict = type != nullptr && shard.kind.info->placement.strict;
   shard.untracked = false;
-  shard.pipeline = 1;
   if (type == nullptr || (shard.gate != nullptr && shard.gate->is_open())) return;
   shard.gate =
       std::make_shared<OutputGate>(node_.lock(), shard.strict ? context_.strict_right : nullptr);
@@ -80,7 +79,7 @@ std::vector<EntityShard*> EntityTable::shards() {
 
 void EntityTable::tidy(Work& work) {
   const Work::Details& details = work.details;
-  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || details.saved) return;
+  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || details.arrived()) return;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
   if (cell.phase != core::Phase::inactive) return release(work);
@@ -91,11 +90,13 @@ void EntityTable::tidy(Work& work) {
   (void)shard.cells.take(cell);
 }
 
-void EntityTable::shrink() {
-  if (std::exchange(used_, false)) return;
+void EntityTable::shrink(std::size_t busy) {
+  constexpr std::size_t kSpareWorkMax = 8192;
+  const bool used = std::exchange(used_, false);
+  if (used && works_.size() - busy <= kSpareWorkMax) return;
   free_work_ = nullptr;
-  works_.clear();
-  free_letters_.clear();
+  std::erase_if(works_, [](const std::unique_ptr<Work>& work) { return work->cell == nullptr; });
+  if (works_.empty()) free_letters_.clear();
 }
 
 std::unique_ptr<Letter> EntityTable::make_letter(EntityShard& shard, std::uint64_t sender,

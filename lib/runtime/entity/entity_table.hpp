@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,9 +27,14 @@ struct Work {
   };
   // Only an entity that is `involved` has any of this.
   struct Details {
+    // From a move, and not activated since.
+    [[nodiscard]] bool arrived() const { return saved != nullptr || has_timers; }
+
     core::TurnLoad load;
-    bool executing = false;    // its code is running, or waits for a thread
-    bool interrupted = false;  // its worker skips every turn until it is deactivated
+    bool has_timers = false;
+    std::uint64_t moved_timers = 0;  // while starting: the last serial from before
+    bool executing = false;          // its code is running, or waits for a thread
+    bool interrupted = false;        // its worker skips every turn until it is deactivated
     bool load_failed = false;
     bool use_counted = false;  // its activation counted as the use by the next message
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
@@ -46,8 +52,8 @@ struct Work {
   bool ready = false;
   bool involved = false;  // in more than plain inline messages
   Letters mailbox;
-  std::vector<std::shared_ptr<Turn>> turns;  // in progress, oldest first
-  std::vector<Wake> wakes;
+  std::list<std::shared_ptr<Turn>> turns;  // in progress, oldest first
+  std::list<Wake> wakes;
   Details details;
 };
 
@@ -70,6 +76,11 @@ struct TypeStats {
 };
 
 struct EntityKind {
+  struct Used {
+    EntityShard* shard = nullptr;
+    Cell* cell = nullptr;
+  };
+
   [[nodiscard]] const LifecycleOptions& options() const { return behaviour.lifecycle; }
   [[nodiscard]] bool is_singleton(std::string_view id) const {
     return std::ranges::find(options().singletons, id) != options().singletons.end();
@@ -81,7 +92,7 @@ struct EntityKind {
   bool passivates = false;
   bool overlaps = false;                             // has methods that are not exclusive
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
-  core::UsageOrder<Cell*> usage;
+  core::UsageOrder<Used> usage;
   TypeStats totals;
 };
 
@@ -110,9 +121,8 @@ struct EntityShard {
   bool direct = false;  // serving, with handlers that run inside the pass
   bool strict = false;
   bool scheduled = false;
-  bool untracked = false;      // its worker speaks protocol 1.0 and manages the entities itself
-  bool releasing = false;      // such a worker has yet to return it
-  std::uint32_t pipeline = 1;  // consecutive turns of an entity that may be in flight
+  bool untracked = false;  // its worker speaks protocol 1.0 and manages the entities itself
+  bool releasing = false;  // such a worker has yet to return it
   std::size_t active = 0;
   std::size_t turns = 0;
   Time draining_since{};
@@ -159,7 +169,7 @@ class EntityTable {
   }
   Work& plain_work(EntityShard& shard, Cell& cell) {
     if (cell.work != nullptr) return *cell.work;
-    if (free_work_ == nullptr) free_work_ = &works_.emplace_back();
+    if (free_work_ == nullptr) free_work_ = works_.emplace_back(std::make_unique<Work>()).get();
     cell.work = std::exchange(free_work_, free_work_->next);
     cell.work->shard = &shard;
     cell.work->cell = &cell;
@@ -175,9 +185,9 @@ class EntityTable {
   // Frees what an entity no longer needs, including the cell of an inactive one.
   void tidy(Work& work);
   // Includes unused ones. References stay valid until `shrink`.
-  [[nodiscard]] std::deque<Work>& works() { return works_; }
-  // Returns spare memory if nothing used it since the last call. No entity may be busy.
-  void shrink();
+  [[nodiscard]] const std::vector<std::unique_ptr<Work>>& works() const { return works_; }
+  // Returns spare memory if there is much, or nothing used it since the last call.
+  void shrink(std::size_t busy);
 
   // --- messages ---
   std::unique_ptr<Letter> make_letter(EntityShard& shard, std::uint64_t sender,
@@ -221,7 +231,7 @@ class EntityTable {
   Backend* remote_ = nullptr;
   Backlog local_backlog_, remote_backlog_;
   std::deque<EntityKind> kinds_;  // by TypeInfo::index
-  std::deque<Work> works_;
+  std::vector<std::unique_ptr<Work>> works_;
   Work* free_work_ = nullptr;
   std::vector<std::unique_ptr<Letter>> free_letters_;
   std::uint64_t sequence_ = 0;

@@ -40,7 +40,8 @@ std::vector<TypeStats> stats_by_type(EntityTable& table) {
     all[shard->kind.info->index].active += shard->active;
     all[shard->kind.info->index].running += shard->turns;
   }
-  for (const Work& work : table.works()) {
+  for (const std::unique_ptr<Work>& one : table.works()) {
+    const Work& work = *one;
     if (work.cell != nullptr) all[work.shard->kind.info->index].queued += work.mailbox.size();
   }
   std::erase_if(all, [](const TypeStats& stats) { return stats.type.empty(); });

@@ -42,7 +42,7 @@ void Scheduler::call(EntityShard& shard, Cell& cell, std::uint64_t sender,
   if (took >= limit && limit.count() > 0) activations_.log_slow(shard, cell, method, took);
   if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.recent());
   for (Effect& effect : std::exchange(shard.environment->effects, {})) {
-    if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect), false);
+    if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect));
   }
   if (cell.entity == nullptr) {
     activations_.end(shard, cell, std::nullopt);
@@ -92,26 +92,33 @@ void Scheduler::step(EntityShard& shard) {
   if (details.executing) return;
   if (!work.wakes.empty()) {
     const Work::Wake wake = std::move(work.wakes.front());
-    work.wakes.erase(work.wakes.begin());
+    work.wakes.pop_front();
     return shard.backend->resume(wake.turn, wake.task);
   }
   Letter* const letter = pick(work);
   if (letter != nullptr && !can_start(work, letter)) return;
+  if (letter != nullptr && phase == core::Phase::inactive && is_moot(shard, *letter)) {
+    Letters none;
+    take(work, *letter, none);
+    return table_.schedule(work);
+  }
   std::optional<StopReason> stop = details.stop;
-  if (!stop && !shard.draining() &&
-      (letter == nullptr || (letter->progress.tick != 0 && letter->next == nullptr))) {
+  const auto is_message = [](const Letter& queued) { return queued.progress.tick == 0; };
+  if (!stop && details.stop_when_idle && !shard.draining() &&
+      work.mailbox.find(is_message) == nullptr) {
     stop = details.stop_when_idle;
   }
   const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
   const bool separate = shard.kind.behaviour.hooks || (shard.kind.overlaps && !shard.untracked);
-  switch (core::next_step({.phase = phase,
-                           .busy = !work.turns.empty(),
-                           .has_message = letter != nullptr,
-                           .must_stop = stop.has_value(),
-                           .draining = shard.draining(),
-                           .backing_off = context_.now < details.restart_at,
-                           .restorable = details.saved && !details.load_failed,
-                           .separate_activation = !is_control && (details.saved || separate)})) {
+  switch (
+      core::next_step({.phase = phase,
+                       .busy = !work.turns.empty(),
+                       .has_message = letter != nullptr && stop == details.stop,
+                       .must_stop = stop.has_value(),
+                       .draining = shard.draining(),
+                       .backing_off = context_.now < details.restart_at,
+                       .restorable = details.arrived() && !details.load_failed,
+                       .separate_activation = !is_control && (details.arrived() || separate)})) {
     case core::Step::wait:
       return table_.tidy(work);
     case core::Step::activate:
@@ -149,7 +156,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   if (traits.kind == LetterTraits::Kind::passivate) return false;
   if (work.details.load.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
-  if (work.turns.size() >= shard.pipeline || shard.kind.overlaps) return false;
+  if (shard.kind.overlaps || !shard.backend->may_pipeline(work, letter.bytes)) return false;
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained)
     return false;
   return letter.progress.tick == 0 &&
@@ -170,6 +177,14 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
   }
   table_.schedule(work);
   return false;
+}
+
+// Whether `take` would end it, so that it is no reason to activate the entity.
+bool Scheduler::is_moot(const EntityShard& shard, const Letter& letter) {
+  const std::uint64_t tick = letter.progress.tick;
+  return letter.expired(context_.recent()) ||
+         (tick != 0 && !activations_.timers().is_fired(tick)) ||
+         (letter.traits.has_operation && operations_.is_repeat(shard, letter));
 }
 
 // False: the message ended without needing the entity.
@@ -204,7 +219,7 @@ void Scheduler::control(Work& work, Letter& letter) {
     if (active)
       return start(work, Turn::Kind::deactivate, std::move(letters), StopReason::requested);
     activations_.timers().cancel_all(shard.key(), work.cell->id());
-    work.details.load_failed = false;
+    work.details.load_failed = work.details.has_timers = false;
     return turns_.answer_control(letters.pop(), std::exchange(work.details.saved, {}) != nullptr);
   }
   if (!active) return start(work, Turn::Kind::activate, std::move(letters));

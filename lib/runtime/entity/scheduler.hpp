@@ -35,6 +35,7 @@ class Scheduler {
   Letter* pick(Work& work);
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);
+  bool is_moot(const EntityShard& shard, const Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
   void control(Work& work, Letter& letter);
   void invoke(Work& work, Letter& letter);

@@ -135,6 +135,9 @@ void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
   }
   parts_.operations.restore(shard, std::move(records.operations));
   for (SavedTimer& one : records.timers) {
+    Work& work = parts_.table.work(shard, shard.cell(one.entity));
+    work.details.has_timers = true;
+    parts_.table.schedule(work);
     parts_.activations.timers().set(shard.key(), one.entity, std::move(one.timer), context_.now);
   }
 }
@@ -147,6 +150,7 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
   parts_.activations.end(shard, cell, std::nullopt);
   const std::shared_ptr<Cell> old = shard.cells.take(cell);
   work.cell = &shard.cell(old->id());
+  work.cell->failures = old->failures;
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
   parts_.turns.abandon(work, old, why);
@@ -161,7 +165,8 @@ void ShardMoves::force(EntityShard& shard) {
     Work& work = parts_.table.work(shard, *cell);
     const bool kept =
         work.details.saved || shard.backend->salvage(shard, *cell, work.details.saved);
-    const std::string_view method = work.turns.empty() ? "(deactivation)" : work.turns[0]->method();
+    const std::string_view method =
+        work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
     context_.count(Count::forced_stops);
     context_.listener->log(LogLevel::warn, "entity.forced_stop",
                            describe(shard, *cell) + " shard=" + std::to_string(shard.id.value) +
@@ -187,7 +192,9 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
 void ShardMoves::lose_saved(EntityShard& shard) {
   std::size_t states = 0;
   for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work != nullptr && std::exchange(cell->work->details.saved, {})) ++states;
+    if (cell->work == nullptr) continue;
+    cell->work->details.has_timers = false;
+    if (std::exchange(cell->work->details.saved, {})) ++states;
   }
   lost_.add(*shard.kind.info, shard.id, states);
 }

@@ -108,6 +108,8 @@ class Backend {
   // The runtime no longer waits for the turn. Its code may still be using `cell`.
   virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
 
+  // Whether a message may be sent behind the entity's turns in progress.
+  virtual bool may_pipeline(const Work& /*work*/, std::size_t /*bytes*/) { return false; }
   virtual void resume(const std::shared_ptr<Turn>& /*turn*/, std::coroutine_handle<> /*task*/) {}
   // Another handler is waiting for this entity.
   virtual void expedite(Cell& /*cell*/) {}

@@ -23,7 +23,10 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   turn->since = context_.recent();
   turn->letters = std::move(letters);
   if (kind == Turn::Kind::invoke) turn->access = turn->letters.front()->traits.access;
-  if (kind == Turn::Kind::activate) turn->state = work.details.saved;
+  if (kind == Turn::Kind::activate) {
+    turn->state = work.details.saved;
+    work.details.moved_timers = activations_.timers().last_serial();
+  }
   if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
   turn->concurrent = !work.turns.empty() && work.details.load.admits(turn->access);
   turn->activates = work.cell->phase == core::Phase::inactive && !shard.untracked;
@@ -60,7 +63,7 @@ void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
   const bool draining = work.shard->draining();
   const bool more = !work.mailbox.empty() || !work.wakes.empty() || details.stop ||
                     details.stop_when_idle ||
-                    (draining ? work.cell->phase == core::Phase::active : details.saved != nullptr);
+                    (draining ? work.cell->phase == core::Phase::active : details.arrived());
   more ? table_.schedule(work) : table_.tidy(work);
 }
 
@@ -84,7 +87,7 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
   if (turn.kind == Turn::Kind::activate) {
     if (turn.activates) cell.phase = core::Phase::active;
     work.details.saved.reset();
-    work.details.load_failed = false;
+    work.details.load_failed = work.details.has_timers = false;
     work.details.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
     if (work.details.stop && !work.mailbox.empty() && turn.letters.empty()) {
@@ -93,6 +96,7 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
   } else {
     activations_.end(shard, cell, turn.reason);
     if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
+    work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
     if (failed && turn.reason == StopReason::moved) {
       context_.count(Count::states_lost);
       context_.listener->log(LogLevel::error, "entity.save_failed",
@@ -138,6 +142,7 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
   }
   activations_.handler_failed(*work.shard, *work.cell, turn.method(), error);
   if (!work.details.saved) {
+    work.details.has_timers = false;
     activations_.timers().cancel_all(work.shard->key(), work.cell->id());
     return std::string(error);
   }

@@ -7,11 +7,11 @@ namespace shardbus::runtime {
 void Watchdog::sweep() {
   const Raised queue_only(context_.in_user_code);
   table_.set_next_sweep(context_.now + milliseconds(50));
-  bool busy = false;
+  std::size_t busy = 0;
   for (std::size_t i = 0; i < table_.works().size(); ++i) {  // callbacks may add to it
-    Work& work = table_.works()[i];
+    Work& work = *table_.works()[i];
     if (work.cell == nullptr) continue;
-    busy = true;
+    ++busy;
     const Pause pause = work.shard->pause;
     if (pause == Pause::no_lease || pause == Pause::no_host) expire_stalled(work, pause);
     while (!work.mailbox.empty() && work.mailbox.front()->expired(context_.now)) {
@@ -30,7 +30,7 @@ void Watchdog::sweep() {
     table_.unpause(Pause::no_host);
     table_.unpause(Pause::no_lease);
   }
-  if (!busy) table_.shrink();
+  table_.shrink(busy);
 }
 
 void Watchdog::check_turns(Work& work) {

@@ -208,6 +208,12 @@ bool Sessions::has_credit(std::uint64_t number, std::size_t bytes) {
   return session != nullptr && session->grant.covers(bytes);
 }
 
+bool Sessions::has_spare_credit(std::uint64_t number, std::size_t bytes) {
+  const FrontSession* const session = find(number);
+  return session != nullptr && session->grant.left() > session->first_grant.envelopes / 2 &&
+         session->grant.covers(bytes + session->first_grant.bytes / 2);
+}
+
 void Sessions::send_on_credit(std::uint64_t number, std::string_view envelope) {
   if (FrontSession* const session = find(number)) session->grant.use(envelope.size());
   send_raw(number, envelope);

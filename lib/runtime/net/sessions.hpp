@@ -28,6 +28,7 @@ struct FrontSession {
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};
   core::CreditUse grant;  // what a worker granted us
+  wire::Credit first_grant;
   std::uint32_t in_flight = 0;
   std::uint32_t strikes = 0;  // envelopes over credit
   std::string batch;
@@ -74,6 +75,8 @@ class Sessions {
   void on_fence_ok(const wire::FenceOk& answer);
   void send_raw(std::uint64_t number, std::string_view envelope);
   [[nodiscard]] bool has_credit(std::uint64_t number, std::size_t bytes);
+  // Whether half of the credit in its HELLO would be left.
+  [[nodiscard]] bool has_spare_credit(std::uint64_t number, std::size_t bytes);
   void send_on_credit(std::uint64_t number, std::string_view envelope);
   // For what a shard's size bounds, so that a worker does not lose its session for the amount.
   void send_state(std::uint64_t number, std::string_view envelope);

@@ -10,4 +10,5 @@ shardbus_test(unit data_plane
                       data/front_door_test.cpp data/held_test.cpp data/hosts_test.cpp
                       data/kept_message_test.cpp data/links_test.cpp data/pause_test.cpp
                       data/peer_door_test.cpp data/placement_test.cpp
+                      data/turn_protocol_test.cpp
                       data/strict_test.cpp data/worker_parting_test.cpp data/worker_test.cpp)
