@@ -43,7 +43,7 @@ std::optional<std::string> Checker::check_strict(Time now, const Node& node) {
   if (strict_.empty()) return std::nullopt;
   const NodeKey self = node.info.key;
   Time& right = right_[self];
-  right = node.clock.world(node.process->told_right);
+  right = node.clock.world(node.driver->strict_until());
   if (now >= right) return std::nullopt;
   for (const OwnedShard& shard : owned_by_[self]) {
     if (!strict_.contains(shard.shard.type)) continue;
@@ -76,19 +76,20 @@ std::optional<std::string> Checker::check_right(const Node& node) {
 std::optional<std::string> Checker::check_progress(const Node& node) {
   Memory& memory = memory_[node.info.key];
   const Vote vote = node.control().vote();
-  const std::string who = to_text(node.info.key);
   if (vote.term < memory.vote.term) {
-    return who + " repeated a lower term: " + to_text(vote) + " after " + to_text(memory.vote);
+    return to_text(node.info.key) + " repeated a lower term: " + to_text(vote) + " after " +
+           to_text(memory.vote);
   }
   if (vote.term == memory.vote.term && memory.vote.term.value != 0 &&
       vote.claimant != memory.vote.claimant) {
-    return who + " repeated two claimants in one term: " + to_text(vote) + " after " +
-           to_text(memory.vote);
+    return to_text(node.info.key) + " repeated two claimants in one term: " + to_text(vote) +
+           " after " + to_text(memory.vote);
   }
   memory.vote = vote;
   const Stamp stamp = node.control().members().stamp;
   if (stamp < memory.stamp) {
-    return who + " went back from set " + to_text(memory.stamp) + " to " + to_text(stamp);
+    return to_text(node.info.key) + " went back from set " + to_text(memory.stamp) + " to " +
+           to_text(stamp);
   }
   memory.stamp = stamp;
   return check_table(memory, node);

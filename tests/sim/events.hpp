@@ -1,9 +1,9 @@
 // One queue of everything that will happen, ordered by (time, sequence).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <queue>
 #include <utility>
 #include <vector>
 
@@ -14,17 +14,19 @@ namespace shardbus::sim {
 class Events {
  public:
   void at(Time when, std::function<void()> what) {
-    queue_.push(Entry{std::max(when, now_), next_++, std::move(what)});
+    queue_.push_back(Entry{std::max(when, now_), next_++, std::move(what)});
+    std::push_heap(queue_.begin(), queue_.end());
   }
   void after(Duration delay, std::function<void()> what) { at(now_ + delay, std::move(what)); }
   // Runs the next one if it is due by `until`; otherwise moves the time there.
   bool run_next(Time until) {
-    if (queue_.empty() || queue_.top().when > until) {
+    if (queue_.empty() || queue_.front().when > until) {
       now_ = std::max(now_, until);
       return false;
     }
-    const Entry entry = queue_.top();
-    queue_.pop();
+    std::pop_heap(queue_.begin(), queue_.end());
+    const Entry entry = std::move(queue_.back());
+    queue_.pop_back();
     now_ = entry.when;
     ++ran_;
     entry.what();
@@ -42,7 +44,7 @@ class Events {
       return std::pair(when, sequence) > std::pair(other.when, other.sequence);
     }
   };
-  std::priority_queue<Entry> queue_;
+  std::vector<Entry> queue_;  // a heap; std::priority_queue would copy each entry out
   Time now_ = Time{} + std::chrono::seconds(1);
   std::uint64_t next_ = 0;
   std::uint64_t ran_ = 0;

@@ -6,27 +6,27 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "runtime/node/incarnations.hpp"
+#include "runtime/driver/driver.hpp"
+#include "runtime/driver/shutdown.hpp"
 #include "sim/clock.hpp"
 #include "sim/process.hpp"
 
 namespace shardbus::sim {
 
-// A graceful exit, step by step.
-enum class Exit : std::uint8_t { none, leaving, others_part, parting };
-
 struct Node {
   int machine = 0;
   std::string name;
   Clock clock;
-  std::uint64_t lives = 0;             // incarnations so far
-  runtime::Incarnations incarnations;  // of the process
+  std::uint64_t lives = 0;  // incarnations so far
   std::uint64_t starts = 0;
   NodeInfo info;
   std::unique_ptr<SimWire> wire;
+  std::unique_ptr<runtime::DriverPort> port;
+  std::unique_ptr<runtime::Driver> driver;
   std::unique_ptr<Process> process;   // empty: none runs
   std::vector<HostedType> hosts;      // that it announces
   Time hosts_since{};                 // the last change of it while it ran
@@ -37,8 +37,8 @@ struct Node {
   Duration control_lag{};  // and how late its control loop alone
   bool look_due = false;   // the late control loop will look
   Time judged{};           // when it looked last; of this machine's clock
-  Exit exit = Exit::none;
-  Time exit_until{};
+  bool leaving = false;    // was told to; a late control loop may not know yet
+  std::optional<runtime::Shutdown> shutdown;
   std::deque<std::function<void()>> inbox;    // what arrives while it stands still
   std::deque<std::function<void()>> unread;   // frames that a held process does not read
   std::deque<std::function<void()>> unheard;  // gossip for a control loop that is late
@@ -46,8 +46,13 @@ struct Node {
 
   [[nodiscard]] bool running() const { return process != nullptr; }
   [[nodiscard]] bool awake() const { return running() && !paused && !busy; }
-  [[nodiscard]] control::ControlPlane& control() const { return process->control; }
+  [[nodiscard]] control::ControlPlane& control() const { return driver->control(); }
   [[nodiscard]] runtime::DataPlane& data() const { return process->data; }
+  [[nodiscard]] Marks marks() const {
+    Marks all = control().marks();
+    all.add(data().marks());
+    return all;
+  }
 };
 
 }  // namespace shardbus::sim

@@ -2,13 +2,11 @@
 
 namespace shardbus::sim {
 
-Process::Process(Time now, control::ControlConfig control_config, runtime::DataConfig data_config,
-                 SimWire& wire, ProcessOptions options)
+Process::Process(runtime::DataConfig data_config, SimWire& wire, ProcessOptions options)
     : notes(std::move(options.log), std::move(options.awake)),
       pool(options.length
                ? std::make_unique<SimPool>(std::move(options.later), std::move(options.length))
                : nullptr),
-      control(now, std::move(control_config)),
       data(std::move(data_config), wire, notes, messenger, pool.get()) {
   messenger->plane = &data;
 }
@@ -18,14 +16,8 @@ Process::~Process() {
   data.end_entities();
 }
 
-Marks Process::marks() const {
-  Marks all = control.marks();
-  all.add(data.marks());
-  return all;
-}
-
 std::string Process::state_text() const {
-  std::string out = control.state_text() + "  data";
+  std::string out = "  data";
   for (const runtime::Type& type : data.shards().types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       const runtime::Shard& shard = type.shards[i];

@@ -1,5 +1,5 @@
-// One incarnation of a node: its control plane and its data plane, and what stands around the data
-// plane: the wires, the notes for the control plane, and the messenger of entities and callers.
+// The data plane of one incarnation of a node, and what surrounds it: the wires, the notes for the
+// control plane, and the messenger of entities and callers.
 #pragma once
 
 #include <functional>
@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/control/control_plane.hpp"
 #include "runtime/data/data_plane.hpp"
 #include "sim/wires.hpp"
 
@@ -140,8 +139,7 @@ struct ProcessOptions {
 };
 
 struct Process {
-  Process(Time now, control::ControlConfig control, runtime::DataConfig data, SimWire& wire,
-          ProcessOptions options);
+  Process(runtime::DataConfig data, SimWire& wire, ProcessOptions options);
   ~Process();
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
@@ -155,16 +153,12 @@ struct Process {
     data.end();
   }
   [[nodiscard]] std::string state_text() const;
-  [[nodiscard]] Marks marks() const;
 
   Notes notes;
   std::shared_ptr<SimMessenger> messenger = std::make_shared<SimMessenger>();
   std::unique_ptr<SimPool> pool;
-  control::ControlPlane control;
   runtime::DataPlane data;
-  std::uint64_t told_cluster = 0;
-  Time right{};       // see ControlPlane::strict_until
-  Time told_right{};  // what the data plane was told of it
+  std::function<Time()> lease_end;  // see Driver::strict_until
 };
 
 }  // namespace shardbus::sim

@@ -41,7 +41,7 @@ class Workload::Counter final : public Entity {
         right_of(process_.data, delivery.context->type(), delivery.context->id());
     const HostedType* type = find_hosted(workload_.types_, delivery.context->type());
     const bool strict = type != nullptr && type->placement.strict;
-    if (strict && process_.messenger->now() >= process_.right) {
+    if (strict && process_.messenger->now() >= process_.lease_end()) {
       workload_.ledger_.begun_without_right(process_.key(), *ticket);
     }
     const bool again = workload_.now_and_then(workload_.breaks_.handled_twice);

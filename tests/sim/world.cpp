@@ -98,8 +98,7 @@ void World::start(int machine, bool bootstrap) {
   while (lives_.contains(node_key(node.name, incarnation))) ++incarnation;  // as good as never
   // It will be refused until its number is the highest, and ends what it has accepted meanwhile.
   if (incarnation < node.info.incarnation) ledger_.clock_went_back();
-  node.incarnations = {};
-  begin_life(node, incarnation, bootstrap);
+  launch(node, incarnation, bootstrap);
   trace(node, bootstrap ? "start bootstrap" : "start");
   run(node, Side::data, [&] {
     for (EntityType& type : workload_.types_for(*node.process)) (void)node.data().host(type);
@@ -162,7 +161,7 @@ void World::jump_clock(int machine, Duration by) {
 
 void World::leave(int machine) {
   Node& node = this->node(machine);
-  if (!node.awake() || node.exit != Exit::none) return;
+  if (!node.awake() || node.leaving) return;
   if (config_.lossless) {
     // Whoever leaves in good order has ended its own work first.
     node.process->messenger->calling = !can_spare(machine);
@@ -174,8 +173,8 @@ void World::leave(int machine) {
     }
   }
   trace(node, "leave");
-  node.exit = Exit::leaving;
-  act(node, Side::control, [&node, this] { node.control().leave(here(node)); });
+  node.leaving = true;
+  act(node, Side::control, [&node, this] { node.driver->leave(here(node)); });
 }
 
 void World::down(int at, int machine) {
@@ -232,8 +231,7 @@ void World::host(int machine, std::vector<HostedType> types) {
   node.hosts_since = now();
   if (!node.running()) return;
   trace(node, "hosts " + std::to_string(node.hosts.size()));
-  act(node, Side::control,
-      [&node, this] { node.control().on_hosted_types(here(node), node.hosts); });
+  act(node, Side::control, [&node, this] { node.driver->on_hosted_types(here(node), node.hosts); });
 }
 
 void World::block(int from, int to) {
@@ -317,7 +315,7 @@ bool World::can_spare(int machine) const {
   if (!config_.lossless) return true;
   if (!is_up(node(machine))) return false;
   return std::any_of(nodes_.begin(), nodes_.end(), [&](const Node& node) {
-    if (node.machine == machine || !node.running() || node.exit != Exit::none) return false;
+    if (node.machine == machine || !node.running() || node.leaving) return false;
     // Gossip may be held up, and a type whose hosts nobody has heard of is given up.
     const bool heard_of = now() - node.hosts_since >= kGossipArrives;
     return node.hosts.size() == config_.types.size() && heard_of && is_up(node);
@@ -335,7 +333,7 @@ std::string World::unsettled() const {
   const AllocationTable* table = nullptr;
   for (const Node& node : nodes_) {
     if (!node.awake()) return node.name + " is not running";
-    if (node.exit != Exit::none) return node.name + " is leaving";
+    if (node.leaving) return node.name + " is leaving";
     const MemberSet& mine = node.control().members();
     if (mine.members.size() != nodes_.size()) return node.name + " sees " + to_text(mine);
     if (!mine.counted) return node.name + " has an uncounted set " + to_text(mine);
@@ -387,7 +385,8 @@ std::string World::unsettled_owners(const AllocationTable& table) const {
 std::string World::state_text() const {
   std::string out;
   for (const Node& node : nodes_) {
-    out += node.running() ? node.process->state_text() : node.name + " has no process\n";
+    out += node.running() ? node.control().state_text() + node.process->state_text()
+                          : node.name + " has no process\n";
   }
   return readable(out);
 }
@@ -414,7 +413,7 @@ std::string World::readable(const std::string& text) const {
 Marks World::marks() const {
   Marks all = marks_;
   for (const Node& node : nodes_) {
-    if (node.running()) all.add(node.process->marks());
+    if (node.running()) all.add(node.marks());
   }
   return all;
 }

@@ -60,7 +60,7 @@ class World : private WireEvents {
   void heal();  // links and clocks work again, and nobody is slow any more
   void reset_link(int a, int b) { wires_.reset(a, b); }
   void garble(int from, int to, Garble how) { wires_.garble(from, to, how); }
-  // Of lives that begin from now on.
+  // Of processes that start from now on.
   void set_rules(const downing::Rules& rules) { config_.downing = rules; }
   void set_min_members(std::uint32_t members) { config_.min_members = members; }
   void quiet() { workload_.quiet(); }  // callers send nothing more
@@ -101,16 +101,18 @@ class World : private WireEvents {
   [[nodiscard]] std::string readable(const std::string& text) const;
 
  private:
+  class NodePort;
   enum class Side : std::uint8_t { control, data };
   struct Life {
     int machine = 0;
     std::string label;
   };
 
-  // --- world_process.cpp: what one process does, as NodeCore and ControlLoop do it ---
-  void begin_life(Node& node, std::uint64_t incarnation, bool bootstrap);
+  // --- world_process.cpp: schedules the threads of one process ---
+  void launch(Node& node, std::uint64_t incarnation, bool bootstrap);
+  void begin_life(Node& node, const NodeInfo& self);
   ProcessOptions process_options(Node& node);
-  void renew(Node& node);
+  void renew(Node& node, const NodeInfo& self);
   void stop(Node& node, const char* why);
   void act(Node& node, Side side, const std::function<void()>& what);
   void wake_up(Node& node);
@@ -119,20 +121,16 @@ class World : private WireEvents {
   void look(Node& node);
   [[nodiscard]] bool held(const Node& node) const;
   void run(Node& node, Side side, const std::function<void()>& what);
-  void share_right(Node& node);
-  bool pump(Node& node);
-  bool hand_over(Node& node);
-  void step_exit(Node& node);
+  void pump(Node& node);
+  void hand_over(Node& node);
+  void step_exit(Node& node, runtime::Shutdown& shutdown);
   void check(Node& node);
   void schedule_wake(Node& node);
 
-  // --- world_outputs.cpp: what a control plane wants done ---
-  void carry_out(Node& node, control::ControlOutput& output);
-  void tell_region(Node& node, const ControlMessage& command);
+  // --- world_network.cpp: gossip, probes and seeds ---
+  void observe(const Node& node, const control::ControlOutput& output);
   void forge(const Node& node, const ControlMessage& command);
-  void connect(Node& node, const NodeInfo& to);
-  void disconnect(Node& node, const control::DisconnectNode& output);
-  void publish(const Node& node, const ControlMessage& message);
+  void publish(const Node& node, const std::string& bytes);
   void deliver_gossip(int from, int to, const std::string& bytes);
   void probe(Node& at, NodeKey node);
   void look_for_seeds(int machine, std::uint64_t starts);
@@ -166,7 +164,6 @@ class World : private WireEvents {
   Ledger ledger_;
   Workload workload_;
   std::vector<Node> nodes_;
-  bool lost_place_ = false;  // of the process that is pumped
   std::uint64_t checks_ = 0;
   std::optional<std::string> broken_;
   std::uint64_t trace_hash_;

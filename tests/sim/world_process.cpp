@@ -1,9 +1,9 @@
-// One process of the simulated cluster: what NodeCore, Link and ControlLoop do between the two
-// planes, on virtual time.
+// Schedules one simulated process on virtual time: when its data plane and its driver run.
 #include <algorithm>
 
 #include "base/hash.hpp"
 #include "base/model/text.hpp"
+#include "sim/node_port.hpp"
 #include "sim/world.hpp"
 
 namespace shardbus::sim {
@@ -12,7 +12,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kRestartAfterLeave = 2s;
-constexpr Duration kExitStep = 2ms;
 // A pass that takes longer is a pause to the others.
 constexpr Duration kStandsStill = 300ms;
 // As ControlLoop: half of the pause that costs a node its place.
@@ -20,8 +19,7 @@ const Duration kUnjudgedMax = failure::Config{}.pause_limit / 2;
 
 }  // namespace
 
-void World::begin_life(Node& node, std::uint64_t incarnation, bool bootstrap) {
-  ++node.lives;
+void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   const std::string port = ":" + std::to_string(7000 + node.machine);
   node.info = NodeInfo{node.name,
                        incarnation,
@@ -29,25 +27,33 @@ void World::begin_life(Node& node, std::uint64_t incarnation, bool bootstrap) {
                        "tcp://10.0.0.1" + port,
                        "tcp://10.0.0.2" + port,
                        "tcp://10.0.0.3" + port};
-  lives_[node.info.key] = Life{node.machine, node.name + std::to_string(node.lives)};
   control::ControlConfig control;
   control.cluster = "sim";
   control.self = node.info;
-  control.bootstrap = bootstrap;
   control.seed = random_.next();
   control.downing = config_.downing;
   control.min_members = config_.min_members;
   control.hosts = node.hosts;
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
+  node.port = std::make_unique<NodePort>(*this, node);
+  node.driver = std::make_unique<runtime::Driver>(std::move(control), *node.port);
+  node.driver->start(here(node), bootstrap);
+  begin_life(node, node.driver->self());
+}
+
+void World::begin_life(Node& node, const NodeInfo& self) {
+  ++node.lives;
+  node.info = self;
+  lives_[node.info.key] = Life{node.machine, node.name + std::to_string(node.lives)};
   runtime::DataConfig data = config_.data;
   data.self = node.info;
   data.cluster = "sim";
   data.seed = random_.next();
   data.clock = [this, &node] { return here(node); };
-  node.process = std::make_unique<Process>(here(node), std::move(control), std::move(data),
-                                           *node.wire, process_options(node));
+  node.process = std::make_unique<Process>(std::move(data), *node.wire, process_options(node));
   node.process->messenger->now = [this, &node] { return here(node); };
+  node.process->lease_end = [&node] { return node.driver->strict_until(); };
   node.connected.clear();
   node.judged = here(node);
   ledger_.awake(here(node), node.info.key);
@@ -75,12 +81,11 @@ ProcessOptions World::process_options(Node& node) {
 }
 
 // What a process does that lost its place in the cluster: its sockets stay, all else is new.
-void World::renew(Node& node) {
+void World::renew(Node& node, const NodeInfo& self) {
   checker_.gone(now(), node);
   const std::unique_ptr<Process> old = std::move(node.process);
   const NodeKey key = node.info.key;
-  const bool joined = old->control.cluster_id() != 0;
-  begin_life(node, node.incarnations.after(node.info.incarnation, joined), false);
+  begin_life(node, self);
   trace(node, "goes on as a new incarnation");
   node.process->pass(here(node), [&] {
     old->messenger->plane = &node.data();
@@ -88,17 +93,17 @@ void World::renew(Node& node) {
     old->data.begin(here(node));
     old->data.retire("the node lost its place in the cluster");
   });
-  if (node.exit == Exit::leaving) node.control().leave(here(node));
   node.process->notes.hosted.clear();
   ledger_.closed(key);
-  marks_.add(old->marks());
+  marks_.add(old->data.marks());
+  marks_.add(node.control().marks());
 }
 
 void World::stop(Node& node, const char* why) {
   trace(node, std::string("process ends: ") + why);
   checker_.gone(now(), node);
   ledger_.gone(node.info.key);
-  marks_.add(node.process->marks());
+  marks_.add(node.marks());
   node.process.reset();
   node.inbox.clear();
   node.unread.clear();
@@ -106,7 +111,9 @@ void World::stop(Node& node, const char* why) {
   node.paused = false;
   node.busy = false;
   node.look_due = false;
-  node.exit = Exit::none;
+  node.leaving = false;
+  node.shutdown.reset();
+  node.driver.reset();
   wires_.end_process(node.machine);
 }
 
@@ -141,7 +148,7 @@ void World::stall(Node& node) {
 void World::wake_up(Node& node) {
   ledger_.awake(here(node), node.info.key);
   node.control().on_tick(here(node));
-  while (!pump(node)) renew(node);
+  pump(node);
   node.judged = here(node);
   check(node);  // a late control loop looks again only later, and what it owns may have changed
   run(node, Side::control, [&] { node.control().on_tick(here(node)); });
@@ -178,7 +185,7 @@ void World::look(Node& node) {
   if (held(node)) ledger_.awake(here(node), node.info.key);
   node.control().on_tick(here(node));
   for (const auto& heard : std::exchange(node.unheard, {})) heard();
-  while (!pump(node)) renew(node);
+  pump(node);
   node.judged = here(node);
   for (const auto& frame : std::exchange(node.unread, {})) {
     if (node.running()) run(node, Side::data, frame);
@@ -209,47 +216,31 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     if (late) {
       look_later(node);
     } else {
-      while (!pump(node)) renew(node);
+      pump(node);
     }
   }
-  if (node.exit >= Exit::others_part) step_exit(node);
+  if (node.shutdown) step_exit(node, *node.shutdown);
   if (!node.running()) return;
   check(node);
   schedule_wake(node);
 }
 
-// False: the process lost its place.
-bool World::pump(Node& node) {
-  lost_place_ = false;
+// Runs the control loop until neither plane has anything left for the other.
+void World::pump(Node& node) {
+  runtime::Driver& driver = *node.driver;
   for (bool again = true; again;) {
-    again = hand_over(node);
-    node.control().on_tick(here(node));
-    for (control::ControlOutput& output : node.control().take_outputs()) {
-      again = true;
-      carry_out(node, output);
-    }
-    if (lost_place_) return false;
+    hand_over(node);
+    again = driver.step(here(node)) || node.process->notes.wake();
+    if (driver.removed() && !config_.breaks.place_kept) driver.rejoin(here(node), random_.next());
   }
-  if (node.process->told_cluster != node.control().cluster_id()) {
-    node.process->told_cluster = node.control().cluster_id();
-    node.data().set_cluster_id(node.process->told_cluster);
+  if (config_.breaks.lease_ignored) {
+    node.process->pass(here(node), [&] { node.data().set_strict_until(kNever); });
   }
-  share_right(node);
-  return true;
-}
-
-void World::share_right(Node& node) {
-  node.process->right = node.control().strict_until();
-  const Time until = config_.breaks.lease_ignored ? kNever : node.process->right;
-  if (until == node.process->told_right || checker_.strict().empty()) return;
-  node.process->told_right = until;
-  node.process->pass(here(node), [&] { node.data().set_strict_until(until); });
 }
 
 // What the data plane noted down goes to the control plane.
-bool World::hand_over(Node& node) {
+void World::hand_over(Node& node) {
   Notes& notes = node.process->notes;
-  const bool any = notes.wake();
   for (const NodeKey from : std::exchange(notes.traffic, {})) {
     node.control().on_traffic(here(node), from);
   }
@@ -257,22 +248,17 @@ bool World::hand_over(Node& node) {
     node.control().on_message(here(node), from, message);
   }
   for (const NodeKey lost : std::exchange(notes.lost, {})) {
-    node.control().on_link_lost(here(node), lost);
-    probe(node, lost);
+    node.driver->on_link_lost(here(node), lost);
   }
   notes.hosted.clear();  // the types never change here; what is announced does
-  return any;
 }
 
-// As NodeCore::leave: the others say goodbye once nothing of theirs is under way through this node,
-// then it has the last word on its links, and stops when that was heard.
-void World::step_exit(Node& node) {
-  const bool late = now() >= node.exit_until;
-  if (node.exit == Exit::others_part && (late || node.data().parted())) {
-    node.exit = Exit::parting;
-    node.process->pass(here(node), [&] { node.data().links().say_goodbye(); });
+void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
+  for (bool advanced = true; advanced;) {
+    node.process->pass(here(node), [&] { advanced = shutdown.step(here(node), node.data()); });
+    if (shutdown.closed()) node.process->messenger->calling = false;
   }
-  if (node.exit != Exit::parting || !(late || node.data().links().parted())) return;
+  if (!shutdown.done()) return;
   const NodeKey key = node.info.key;
   node.process->messenger->plane = nullptr;
   node.data().begin(here(node));
@@ -297,7 +283,7 @@ void World::check(Node& node) {
 void World::schedule_wake(Node& node) {
   Time when = node.look_due ? kNever : node.control().next_deadline();
   if (!config_.breaks.wake_lost) when = std::min(when, node.data().next_deadline());
-  if (node.exit >= Exit::others_part) when = std::min(when, here(node) + kExitStep);
+  if (node.shutdown) when = std::min(when, here(node) + runtime::Shutdown::kStepInterval);
   if (when <= here(node)) fail(node.name + " asks to be woken at once, for ever");
   if (node.control_lag > Duration{}) when = std::min(when, node.judged + kUnjudgedMax);
   when = node.clock.world(when);

@@ -7,13 +7,10 @@
 #include <charconv>
 #include <utility>
 
-#include "base/hash.hpp"
 #include "runtime/node/admin.hpp"
 #include "runtime/node/admin_orders.hpp"
 #include "transport/now.hpp"
 #include "transport/threads.hpp"
-#include "wire/codec.hpp"
-#include "wire/limits.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -53,6 +50,7 @@ ControlLoop::ControlLoop(transport::ZmqContext& context, transport::GossipSocket
       readiness_(readiness),
       options_(std::move(options)),
       renew_(std::move(renew)),
+      driver_(options_.control, *this),
       seeds_(context, options_.seeds,
              [this](LogLevel level, std::string_view event, const std::string& text) {
                tell(level, event, text);
@@ -65,7 +63,7 @@ ControlLoop::~ControlLoop() {
 
 void ControlLoop::start() {
   judged_ = last_round_ = transport::now();
-  thread_ = transport::start_thread("sb-control", [this] { run(); });
+  thread_ = transport::start_thread("sb-control", [this] { loop(); });
 }
 
 void ControlLoop::stop() {
@@ -125,7 +123,7 @@ void ControlLoop::log(LogLevel level, std::string_view event, std::string text) 
 
 // --- the loop ---
 
-void ControlLoop::run() {
+void ControlLoop::loop() {
   seeds_.open(transport::now());
   next_seed_report_ = transport::now() + kSeedReport;
   if (seeds_.none()) begin_control(options_.may_bootstrap);
@@ -139,11 +137,9 @@ void ControlLoop::run() {
     decide_bootstrap();
     report_placement();
     const Time now = transport::now();
-    if (plane_ != nullptr) {
-      plane_->on_tick(now);
-      carry_out();
-    }
-    if (!rejoin_reason_.empty()) rejoin(std::exchange(rejoin_reason_, {}));
+    driver_.step(now);
+    if (driver_.in_cluster()) was_member_ = true;
+    if (driver_.removed()) rejoin();
     readiness_.update(view());
     // It may have stood still since, and that is for the next round to judge.
     link_.watch(now);
@@ -171,7 +167,7 @@ void ControlLoop::wait() {
   for (const int descriptor : seeds_.descriptors()) items.push_back({descriptor, POLLIN, 0});
   death_probe_.add_waits(items);
   Time wake = std::min(transport::now() + kNet, death_probe_.next_deadline());
-  if (plane_ != nullptr) wake = std::min(wake, plane_->next_deadline());
+  if (driver_.started()) wake = std::min(wake, driver_.control().next_deadline());
   // Their descriptors speak only on a change: look at the sockets themselves before sleeping.
   const bool ready = gossip_.readable() || seeds_.readable();
   const auto left = std::max<Duration>(wake - transport::now(), Duration::zero());
@@ -190,8 +186,8 @@ void ControlLoop::take_inputs() {
     traffic.swap(traffic_);
     admin_waiting_ = 0;
   }
-  if (plane_ != nullptr) {
-    for (const NodeKey node : traffic) plane_->on_traffic(transport::now(), node);
+  if (driver_.started()) {
+    for (const NodeKey node : traffic) driver_.control().on_traffic(transport::now(), node);
   }
   for (Input& input : inputs) {
     std::visit([this](auto& value) { take(value); }, input);
@@ -199,40 +195,26 @@ void ControlLoop::take_inputs() {
 }
 
 void ControlLoop::take(FromNode& input) {
-  if (plane_ != nullptr) plane_->on_message(transport::now(), input.from, input.message);
+  if (driver_.started()) driver_.control().on_message(transport::now(), input.from, input.message);
 }
 
 void ControlLoop::take(LinkLost& input) {
-  if (plane_ == nullptr) return;
-  plane_->on_link_lost(transport::now(), input.node);
-  const auto known = known_.find(input.node);
-  if (options_.death_proof && known != known_.end()) {
-    death_probe_.start(input.node.value, known->second.peer, transport::now());
-  }
+  driver_.on_link_lost(transport::now(), input.node);
 }
 
 void ControlLoop::take(Hosted& input) {
-  hosts_ = std::move(input.types);
-  options_.control.hosts = hosts_;
-  if (plane_ != nullptr) plane_->on_hosted_types(transport::now(), hosts_);
+  driver_.on_hosted_types(transport::now(), std::move(input.types));
 }
 
 void ControlLoop::take(Leave& input) {
   (void)input;
-  leaving_ = true;
-  begin_leave();
-}
-
-void ControlLoop::begin_leave() {
-  link_.run([](DataPlane& plane) { plane.begin_leave(); });
-  if (plane_ == nullptr) return note_left();
-  plane_->leave(transport::now());
+  driver_.leave(transport::now());
 }
 
 // What only members can do. It says why this node cannot, rather than whom it does not know.
 bool ControlLoop::refuse_outside(const AdminCall& call) {
   static constexpr std::array kOfMembers{"down", "order", "plan", "moves", "history"};
-  const bool outside = plane_ == nullptr || plane_->cluster_id() == 0;
+  const bool outside = !driver_.in_cluster();
   if (!outside || std::find(kOfMembers.begin(), kOfMembers.end(), call.method) == kOfMembers.end())
     return false;
   link_.run([to = ReplyAddress{call.asker.value, call.slot},
@@ -244,7 +226,7 @@ bool ControlLoop::refuse_outside(const AdminCall& call) {
 
 void ControlLoop::down(const AdminCall& call) {
   const Result<DownArguments> given = admin_down(call.payload);
-  const std::vector<Member>& members = plane_->members().members;
+  const std::vector<Member>& members = driver_.control().members().members;
   const bool member = given && std::any_of(members.begin(), members.end(), [&](const Member& m) {
                         return m.node.name == given->node;
                       });
@@ -254,7 +236,7 @@ void ControlLoop::down(const AdminCall& call) {
   } else if (!member) {
     refused = {Errc::no_such_node, "no member is called '" + given->node + "'"};
   } else {
-    plane_->down(transport::now(), given->node, given->actor);
+    driver_.control().down(transport::now(), given->node, given->actor);
   }
   link_.run([to = ReplyAddress{call.asker.value, call.slot}, refused](DataPlane& plane) {
     plane.answer(to, refused.ok() ? ReplyView{Errc::ok, {}, "\xc0"}
@@ -265,8 +247,8 @@ void ControlLoop::down(const AdminCall& call) {
 void ControlLoop::take(AdminCall& input) {
   if (refuse_outside(input)) return;
   if (input.method == "down") return down(input);
-  if (plane_ != nullptr) {
-    if (const auto answered = answer_orders(input, transport::now(), *plane_)) {
+  if (driver_.started()) {
+    if (const auto answered = answer_orders(input, transport::now(), driver_.control())) {
       link_.run([call = std::move(input), answer = *answered](DataPlane& plane) {
         const ReplyAddress to{call.asker.value, call.slot};
         if (answer) return plane.answer(to, {Errc::ok, {}, *answer});
@@ -284,33 +266,21 @@ void ControlLoop::take(AdminCall& input) {
 void ControlLoop::read_gossip() {
   transport::Frame frame;
   while (gossip_.receive(frame)) {
-    if (plane_ == nullptr) continue;
-    std::string_view rest = frame.to_string_view();
-    wire::Envelope envelope;
-    ControlMessage message;
-    if (wire::next_envelope(rest, envelope) != Errc::ok ||
-        wire::decode(envelope, message) != Errc::ok) {
-      continue;
-    }
-    if (const auto* digest = std::get_if<Digest>(&message)) {
-      gossip_.heard(digest->from.key, transport::now());
-      plane_->on_digest(transport::now(), *digest);
-    } else if (const auto* delta = std::get_if<TableDelta>(&message)) {
-      plane_->on_delta(transport::now(), delta->to.claimant, *delta);
-    }
+    const NodeKey from = driver_.on_gossip(transport::now(), frame.to_string_view()).digest_from;
+    if (from != kNoNode) gossip_.heard(from, transport::now());
   }
 }
 
 void ControlLoop::read_probes() {
   for (const std::uint64_t peer : death_probe_.collect(transport::now())) {
-    if (plane_ != nullptr) plane_->on_proof_of_death(transport::now(), NodeKey{peer});
+    if (driver_.started()) driver_.control().on_proof_of_death(transport::now(), NodeKey{peer});
   }
 }
 
 // --- seeds ---
 
 void ControlLoop::ask_seeds() {
-  if (plane_ != nullptr && plane_->cluster_id() != 0) return look_for_others();
+  if (driver_.in_cluster()) return look_for_others();
   seeds_.ask(transport::now());
   if (seeds_.none() || transport::now() < next_seed_report_) return;
   next_seed_report_ = transport::now() + kSeedReport;
@@ -338,12 +308,12 @@ std::string ControlLoop::waits_for() const {
   if (unanswered.empty() && !refusal_.empty()) return refusal_;
   std::string text = "no answer from seeds " + unanswered + "; trying on";
   if (unanswered.empty()) {
-    text = plane_ == nullptr ? "seeds answer, but none is in a cluster yet"
-                             : "a seed is in a cluster, which has not taken this node in yet";
+    text = !driver_.started() ? "seeds answer, but none is in a cluster yet"
+                              : "a seed is in a cluster, which has not taken this node in yet";
   }
-  if (const std::string unfit = seeds_.unfit(); plane_ == nullptr && !unfit.empty())
+  if (const std::string unfit = seeds_.unfit(); !driver_.started() && !unfit.empty())
     text = unanswered.empty() ? unfit : text + "; " + unfit;
-  if (plane_ == nullptr && !options_.may_bootstrap) {
+  if (!driver_.started() && !options_.may_bootstrap) {
     text += seeds_.list_is_plain()
                 ? "; only the first seed of the list, " + seeds_.first() + ", may found the cluster"
                 : "; only a node with bootstrap may found the cluster";
@@ -357,7 +327,7 @@ void ControlLoop::read_seeds() {
 
 void ControlLoop::take(const Seeds::Answer& answer) {
   const wire::Here& here = answer.here;
-  if (here.node.key == options_.control.self.key) {
+  if (here.node.key == driver_.self().key) {
     // Our own address under another name, such as that of the host.
     options_.may_bootstrap = options_.may_bootstrap || answer.first;
     return seeds_.set_unfit(answer.address, std::string(Seeds::kItself));
@@ -375,19 +345,19 @@ void ControlLoop::take(const Seeds::Answer& answer) {
     return;
   }
   refounding_.heard(here.node.name, here.cluster_id != 0, transport::now());
-  if (plane_ == nullptr && here.cluster_id != 0 && !leaving_) begin_control(false);
-  if (plane_ != nullptr)
-    plane_->on_seed(transport::now(), here.node, here.cluster, here.cluster_id);
+  if (!driver_.started() && here.cluster_id != 0 && !driver_.leaving()) begin_control(false);
+  if (driver_.started())
+    driver_.control().on_seed(transport::now(), here.node, here.cluster, here.cluster_id);
 }
 
 // The first seed, or the node with `bootstrap`, makes a cluster only when no other seed is in one.
 void ControlLoop::decide_bootstrap() {
-  if (!options_.may_bootstrap || leaving_) return;
-  if (plane_ == nullptr) {
+  if (!options_.may_bootstrap || driver_.leaving()) return;
+  if (!driver_.started()) {
     if (seeds_.heard_out(transport::now())) begin_control(true);
     return;
   }
-  if (plane_->cluster_id() != 0) return refounding_.over();
+  if (driver_.in_cluster()) return refounding_.over();
   if (!refounding_.due(transport::now())) return;
   refounding_.over();
   founded_anew_ = transport::now();
@@ -396,109 +366,23 @@ void ControlLoop::decide_bootstrap() {
 }
 
 void ControlLoop::begin_control(bool bootstrap) {
-  control::ControlConfig config = options_.control;
-  config.bootstrap = bootstrap;
   founder_ = bootstrap;
-  config.hosts = hosts_;
-  plane_ = std::make_unique<control::ControlPlane>(transport::now(), std::move(config));
-  table_ = std::make_shared<AllocationTable>();
+  driver_.start(transport::now(), bootstrap);
 }
 
-// --- outputs ---
+// --- for the driver ---
 
-void ControlLoop::carry_out() {
-  for (const control::ControlOutput& output : plane_->take_outputs()) {
-    std::visit([this](const auto& value) { carry_out(value); }, output);
-  }
-  if (plane_->cluster_id() != told_cluster_) {
-    told_cluster_ = plane_->cluster_id();
-    if (told_cluster_ != 0) was_member_ = true;
-    link_.run([id = told_cluster_](DataPlane& plane) { plane.set_cluster_id(id); });
-  }
-  if (plane_->known_types() != told_types_) {
-    told_types_ = plane_->known_types();
-    link_.run([types = told_types_](DataPlane& plane) { plane.set_known_types(types); });
-  }
-  share_right();
-  send_workers_away();
+void ControlLoop::probe(const NodeInfo& node) {
+  if (options_.death_proof) death_probe_.start(node.key.value, node.peer, transport::now());
 }
 
-// Again when another host is gone meanwhile, or a worker had just come.
-void ControlLoop::send_workers_away() {
-  std::vector<std::string> types = plane_->only_here();
-  if (types == told_only_here_) return;
-  told_only_here_ = std::move(types);
-  if (told_only_here_.empty()) return;
-  link_.run([types = told_only_here_](DataPlane& plane) { plane.send_workers_away(types); });
-}
-
-// Only where it matters: each is a pass of the link.
-void ControlLoop::share_right() {
-  const bool strict = std::any_of(hosts_.begin(), hosts_.end(),
-                                  [](const HostedType& type) { return type.placement.strict; });
-  const Time until = plane_->strict_until();
-  if (!strict || until == told_right_) return;
-  told_right_ = until;
-  link_.run([until](DataPlane& plane) { plane.set_strict_until(until); });
-}
-
-void ControlLoop::carry_out(const control::PublishDigest& output) {
-  std::string frame;
-  wire::encode(frame, ControlMessage(output.digest));
-  gossip_.publish(frame);
-}
-
-void ControlLoop::carry_out(const control::PublishDelta& output) {
-  std::string frame;
-  wire::encode(frame, ControlMessage(output.delta));
-  // What is too long for a frame is pulled over the links, as if it had been lost.
-  if (frame.size() <= wire::kFrameBytesMax) gossip_.publish(frame);
-}
-
-void ControlLoop::carry_out(const control::SendControl& output) {
-  link_.run([output](DataPlane& plane) {
-    plane.reach(output.node);
-    (void)plane.links().send_control(output.to, output.message);
-  });
-}
-
-void ControlLoop::carry_out(const control::TellRegion& output) {
-  link_.run([self = options_.control.self.key, output](DataPlane& plane) {
-    plane.on_region_command(self, output.message);
-  });
-}
-
-void ControlLoop::carry_out(const control::ConnectNode& output) {
-  known_[output.node.key] = output.node;
-  gossip_.connect(output.node.key, output.node.gossip);
-  link_.run([output](DataPlane& plane) { plane.connect(output.node); });
-}
-
-void ControlLoop::carry_out(const control::DisconnectNode& output) {
-  known_.erase(output.node);
-  gossip_.disconnect(output.node);
-  link_.run([output](DataPlane& plane) {
-    switch (output.how) {
-      case control::Parting::stranger:
-        return plane.let_go(output.node);
-      case control::Parting::left:
-        return plane.part_from(output.node);
-      case control::Parting::dead:
-        return plane.bury(output.node);
-    }
-  });
-}
-
-void ControlLoop::carry_out(const control::TableChanged& output) {
-  table_ = std::make_shared<AllocationTable>(output.table);
-  link_.run([table = table_](DataPlane& plane) { plane.on_table(*table); });
-}
-
-void ControlLoop::carry_out(const control::Event& output) {
-  refused_ = refused_ || output.name == "join.refused";
-  if (output.name == "join.refused") refusal_ = "refused: " + output.text + way_out(output);
-  if (output.name == "join.accepted") refusal_.clear();
-  tell(level_of(output.severity), output.name, with_names(output.text) + way_out(output));
+void ControlLoop::observe(const control::ControlOutput& output) {
+  const auto* event = std::get_if<control::Event>(&output);
+  if (event == nullptr) return;
+  refused_ = refused_ || event->name == "join.refused";
+  if (event->name == "join.refused") refusal_ = "refused: " + event->text + way_out(*event);
+  if (event->name == "join.accepted") refusal_.clear();
+  tell(level_of(event->severity), event->name, with_names(event->text) + way_out(*event));
 }
 
 // The cores speak of nodes by key; a person knows their names.
@@ -515,19 +399,14 @@ std::string ControlLoop::with_names(const std::string& text) const {
     if (!is_key) end = at + 1;
     result.append(text, at, end - at);
     at = end;
-    if (!is_key || plane_ == nullptr) continue;
-    const std::string name = plane_->name_of(NodeKey{key});
+    if (!is_key || !driver_.started()) continue;
+    const std::string name = driver_.control().name_of(NodeKey{key});
     if (!name.starts_with('#')) result += "(" + name + ")";
   }
   return result;
 }
 
-void ControlLoop::carry_out(const control::LeaveDone& output) {
-  (void)output;
-  note_left();
-}
-
-void ControlLoop::note_left() {
+void ControlLoop::on_left() {
   {
     const std::lock_guard lock(mutex_);
     left_ = true;
@@ -540,43 +419,30 @@ bool ControlLoop::wait_left(Time until) {
   return left_signal_.wait_for(lock, until - transport::now(), [this] { return left_; });
 }
 
-void ControlLoop::carry_out(const control::DownSelf& output) {
-  rejoin_reason_ = output.reason;
-}
-
 // A node that lost its place starts again as a new incarnation: nothing of the old one goes on.
-void ControlLoop::rejoin(const std::string& reason) {
+void ControlLoop::rejoin() {
   tell(LogLevel::warn, "membership.down_self",
-       reason + (leaving_ ? "; it was about to leave" : "; joining again as a new incarnation"));
+       driver_.removal_reason() + (driver_.leaving() ? "; it was about to leave"
+                                                     : "; joining again as a new incarnation"));
   std::vector<std::string> others;
-  for (const auto& member : plane_->status().members) {
-    if (member.member.node.key == options_.control.self.key) continue;
+  for (const auto& member : driver_.control().status().members) {
+    if (member.member.node.key == driver_.self().key) continue;
     seeds_.add(member.member.node.front, transport::now());
     others.push_back(member.member.node.name);
   }
   if (!others.empty()) refounding_.lost(std::move(others));
-  for (const auto& [key, info] : known_) gossip_.disconnect(key);
-  known_.clear();
-  NodeInfo& self = options_.control.self;
-  self.incarnation = incarnations_.after(self.incarnation, plane_->cluster_id() != 0);
-  self.key = node_key(self.name, self.incarnation);
-  renew_(self);
-  told_cluster_ = 0;
-  told_types_.clear();
-  told_right_ = Time{};
-  told_only_here_.clear();
-  begin_control(false);
-  if (leaving_) begin_leave();
+  founder_ = false;
+  driver_.rejoin(transport::now(), options_.control.seed);
 }
 
 std::shared_ptr<const ClusterView> ControlLoop::view() const {
   auto view = std::make_shared<ClusterView>();
-  view->table = table_;
-  view->hosts = hosts_;
-  if (plane_ != nullptr) {
-    view->status = plane_->status();
+  view->table = driver_.table();
+  view->hosts = driver_.hosts();
+  if (driver_.started()) {
+    view->status = driver_.control().status();
   } else {
-    view->status.self = options_.control.self;
+    view->status.self = driver_.self();
   }
   if (!view->status.in_cluster) view->waits_for = waits_for();
   view->founded_anew = founded_anew_;

@@ -1,14 +1,13 @@
 // The control loop of a node: gossip, membership, election and coordination, on a thread of its own
 // that data never blocks.
 //
-// Owns the gossip sockets and the control plane. What the data plane notes down for it comes in by
+// Owns the gossip sockets and the driver. What the data plane notes down for it comes in by
 // `DataListener`; what it decides goes to the link as work.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -18,8 +17,7 @@
 #include <vector>
 
 #include "observe/log.hpp"
-#include "runtime/control/control_plane.hpp"
-#include "runtime/node/incarnations.hpp"
+#include "runtime/driver/driver.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
 #include "runtime/node/refounding.hpp"
@@ -38,7 +36,7 @@ struct ControlOptions {
   bool death_proof = true;
 };
 
-class ControlLoop final : public DataListener {
+class ControlLoop final : public DataListener, private DriverPort {
  public:
   // Makes the data plane of a new incarnation; called before a node joins again.
   using Renew = std::function<void(const NodeInfo& self)>;
@@ -81,7 +79,17 @@ class ControlLoop final : public DataListener {
   struct Leave {};
   using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave>;
 
-  void run();
+  // --- DriverPort ---
+  void run(Work work) override { link_.run(std::move(work)); }
+  void renew(const NodeInfo& self) override { renew_(self); }
+  void publish(const std::string& gossip) override { gossip_.publish(gossip); }
+  void subscribe(const NodeInfo& node) override { gossip_.connect(node.key, node.gossip); }
+  void unsubscribe(NodeKey node) override { gossip_.disconnect(node); }
+  void probe(const NodeInfo& node) override;
+  void observe(const control::ControlOutput& output) override;
+  void on_left() override;
+
+  void loop();
   void wait();
   bool caught_up(Time now);
   bool post(Input input);
@@ -91,22 +99,8 @@ class ControlLoop final : public DataListener {
   void take(Hosted& input);
   void take(AdminCall& input);
   void take(Leave& input);
-  void begin_leave();
   void read_gossip();
   void read_probes();
-  void carry_out();
-  void share_right();
-  void send_workers_away();
-  void carry_out(const control::PublishDigest& output);
-  void carry_out(const control::PublishDelta& output);
-  void carry_out(const control::SendControl& output);
-  void carry_out(const control::TellRegion& output);
-  void carry_out(const control::ConnectNode& output);
-  void carry_out(const control::DisconnectNode& output);
-  void carry_out(const control::TableChanged& output);
-  void carry_out(const control::Event& output);
-  void carry_out(const control::LeaveDone& output);
-  void carry_out(const control::DownSelf& output);
   void ask_seeds();
   void look_for_others();
   void report_waiting();
@@ -118,8 +112,7 @@ class ControlLoop final : public DataListener {
   void take(const Seeds::Answer& answer);
   void decide_bootstrap();
   void begin_control(bool bootstrap);
-  void note_left();
-  void rejoin(const std::string& reason);
+  void rejoin();
   [[nodiscard]] std::shared_ptr<const ClusterView> view() const;
   void report_placement();
   void tell(LogLevel level, std::string_view event, const std::string& text);
@@ -135,10 +128,7 @@ class ControlLoop final : public DataListener {
   Renew renew_;
   transport::Wakeup wakeup_;
   transport::DeathProbe death_probe_;
-  std::map<NodeKey, NodeInfo> known_;             // whom the plane told us to reach
-  std::unique_ptr<control::ControlPlane> plane_;  // once this node knows whom to join
-  std::shared_ptr<const AllocationTable> table_ =
-      std::make_shared<AllocationTable>();  // its newest
+  Driver driver_;  // started once this node knows whom to join
   Seeds seeds_;
   Time next_seed_report_{};
   Time next_seed_look_{};
@@ -146,16 +136,8 @@ class ControlLoop final : public DataListener {
   std::string refusal_;   // by the cluster that it last asked; empty: none
   Time founded_anew_ = kNever;
   Repeats repeats_;
-  std::vector<HostedType> hosts_;
-  std::vector<HostedType> told_types_;
-  std::vector<std::string> told_only_here_;
-  std::uint64_t told_cluster_ = 0;
-  Time told_right_{};  // see ControlPlane::strict_until
-  std::string rejoin_reason_;
   bool founder_ = false;  // of the cluster that it is in
-  bool leaving_ = false;  // the process, through all its incarnations
   Refounding refounding_;
-  Incarnations incarnations_;
   bool placement_reported_ = false;
 
   std::mutex mutex_;

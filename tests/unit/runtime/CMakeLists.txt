@@ -3,7 +3,9 @@
 shardbus_test(unit control_plane
               SOURCES control/heard_test.cpp control/listener_test.cpp control_plane_test.cpp
                       type_settings_test.cpp)
-shardbus_test(unit node SOURCES node/incarnations_test.cpp node/readiness_test.cpp
+shardbus_test(unit driver SOURCES driver/driver_test.cpp driver/incarnations_test.cpp
+              driver/shutdown_test.cpp)
+shardbus_test(unit node SOURCES node/readiness_test.cpp
               node/refounding_test.cpp node/repeats_test.cpp)
 shardbus_test(unit data_plane
               SOURCES data/cell_map_test.cpp data/data_plane_test.cpp data/dispatch_nodes_test.cpp

@@ -1,4 +1,4 @@
-#include "runtime/node/incarnations.hpp"
+#include "runtime/driver/incarnations.hpp"
 
 #include <gtest/gtest.h>
 

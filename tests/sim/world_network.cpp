@@ -1,13 +1,7 @@
-// What a control plane of the simulated cluster wants done, as ControlLoop does it.
-#include <algorithm>
-
-#include "base/hash.hpp"
-#include "base/model/table.hpp"
+// What reaches a simulated node from outside: gossip, probe results, seeds and frames.
 #include "base/model/text.hpp"
-#include "base/overloaded.hpp"
 #include "sim/frame_text.hpp"
 #include "sim/world.hpp"
-#include "wire/codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -15,57 +9,17 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kSeedInterval = 300ms;
-constexpr Duration kExitPatience = 4s;
-
-std::string encoded(const ControlMessage& message) {
-  std::string bytes;
-  wire::encode(bytes, message);
-  return bytes;
-}
-
-std::optional<ControlMessage> decoded(const std::string& bytes) {
-  std::string_view rest = bytes;
-  wire::Envelope envelope;
-  ControlMessage message;
-  if (wire::next_envelope(rest, envelope) != Errc::ok) return std::nullopt;
-  if (wire::decode(envelope, message) != Errc::ok) return std::nullopt;
-  return message;
-}
 
 }  // namespace
 
-void World::carry_out(Node& node, control::ControlOutput& output) {
+void World::observe(const Node& node, const control::ControlOutput& output) {
   if (config_.hash_trace || config_.trace) {
     const std::string text = to_text(output);
     hash(text);
     if (!std::holds_alternative<control::PublishDigest>(output)) trace(node, text);
   }
-  const auto pass = [&](auto&& what) { node.process->pass(here(node), what); };
-  std::visit(
-      Overloaded{[&](control::ConnectNode& o) { connect(node, o.node); },
-                 [&](control::DisconnectNode& o) { disconnect(node, o); },
-                 [&](control::TellRegion& o) { tell_region(node, o.message); },
-                 [&](control::SendControl& o) {
-                   pass([&] {
-                     node.data().reach(o.node);
-                     (void)node.data().links().send_control(o.to, o.message);
-                   });
-                 },
-                 [&](control::PublishDelta& o) { publish(node, o.delta); },
-                 [&](control::PublishDigest& o) { publish(node, o.digest); },
-                 [&](control::TableChanged& o) { pass([&] { node.data().on_table(o.table); }); },
-                 [](control::Event&) {},
-                 [&](control::LeaveDone&) {
-                   node.exit = Exit::others_part;
-                   node.exit_until = now() + kExitPatience;
-                 },
-                 [&](control::DownSelf&) { lost_place_ = !config_.breaks.place_kept; }},
-      output);
-}
-
-void World::tell_region(Node& node, const ControlMessage& command) {
-  node.process->pass(here(node), [&] { node.data().on_region_command(node.info.key, command); });
-  if (config_.breaks.command_forged) forge(node, command);
+  const auto* command = std::get_if<control::TellRegion>(&output);
+  if (command != nullptr && config_.breaks.command_forged) forge(node, command->message);
 }
 
 // Somebody else hears that the shard is his, too.
@@ -79,28 +33,7 @@ void World::forge(const Node& node, const ControlMessage& command) {
       [&other, forged] { other.data().on_region_command(other.info.key, forged); });
 }
 
-void World::connect(Node& node, const NodeInfo& to) {
-  // Until the subscription stands, publications are missed.
-  node.connected[to.key] = now() + network_.delay() * 2;
-  node.process->pass(here(node), [&] { node.data().connect(to); });
-}
-
-void World::disconnect(Node& node, const control::DisconnectNode& output) {
-  node.connected.erase(output.node);
-  node.process->pass(here(node), [&] {
-    switch (output.how) {
-      case control::Parting::stranger:
-        return node.data().let_go(output.node);
-      case control::Parting::left:
-        return node.data().part_from(output.node);
-      case control::Parting::dead:
-        return node.data().bury(output.node);
-    }
-  });
-}
-
-void World::publish(const Node& node, const ControlMessage& message) {
-  const std::string bytes = encoded(message);
+void World::publish(const Node& node, const std::string& bytes) {
   for (const Node& other : nodes_) {
     const auto connected = other.connected.find(node.info.key);
     if (!other.running() || connected == other.connected.end()) continue;
@@ -111,21 +44,15 @@ void World::publish(const Node& node, const ControlMessage& message) {
 void World::deliver_gossip(int from, int to, const std::string& bytes) {
   Node& receiver = node(to);
   if (!receiver.running()) return;
-  const auto message = decoded(bytes);
   hash(bytes);
-  if (!message) return fail("undecodable gossip from " + node(from).name);
-  act(receiver, Side::control, [&receiver, message, this] {
-    if (const auto* digest = std::get_if<Digest>(&*message)) {
-      receiver.control().on_digest(here(receiver), *digest);
-    } else if (const auto* delta = std::get_if<TableDelta>(&*message)) {
-      receiver.control().on_delta(here(receiver), delta->to.claimant, *delta);
-    }
+  act(receiver, Side::control, [&receiver, from, bytes, this] {
+    if (receiver.driver->on_gossip(here(receiver), bytes).valid) return;
+    fail("undecodable gossip from " + node(from).name);
   });
 }
 
 // The kernel of a machine without the process refuses the connection, if it can be reached.
 void World::probe(Node& at, NodeKey dead) {
-  if (!at.connected.contains(dead)) return;
   const int machine = machine_of(dead);
   events_.after(
       network_.delay() * 2, [this, observing = at.machine, starts = at.starts, dead, machine] {

@@ -1,0 +1,1 @@
+shardbus_module(runtime_driver SOURCES driver.cpp shutdown.cpp)

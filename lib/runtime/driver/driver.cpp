@@ -1,0 +1,178 @@
+#include "runtime/driver/driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.hpp"
+#include "base/overloaded.hpp"
+#include "runtime/data/data_plane.hpp"
+#include "wire/codec.hpp"
+#include "wire/limits.hpp"
+
+namespace shardbus::runtime {
+
+Driver::Driver(control::ControlConfig config, DriverPort& port)
+    : config_(std::move(config)), port_(port) {}
+
+void Driver::start(Time now, bool bootstrap) {
+  config_.bootstrap = bootstrap;
+  control_ = std::make_unique<control::ControlPlane>(now, config_);
+  table_ = std::make_shared<AllocationTable>();
+}
+
+// --- inputs ---
+
+Driver::Gossip Driver::on_gossip(Time now, std::string_view frame) {
+  wire::Envelope envelope;
+  ControlMessage message;
+  if (wire::next_envelope(frame, envelope) != Errc::ok) return {};
+  if (wire::decode(envelope, message) != Errc::ok) return {};
+  if (const auto* digest = std::get_if<Digest>(&message)) {
+    if (started()) control_->on_digest(now, *digest);
+    return {true, digest->from.key};
+  }
+  const auto* delta = std::get_if<TableDelta>(&message);
+  if (delta != nullptr && started()) control_->on_delta(now, delta->to.claimant, *delta);
+  return {delta != nullptr, kNoNode};
+}
+
+void Driver::on_link_lost(Time now, NodeKey node) {
+  if (!started()) return;
+  control_->on_link_lost(now, node);
+  const auto found = connected_.find(node);
+  if (found != connected_.end()) port_.probe(found->second);
+}
+
+void Driver::on_hosted_types(Time now, std::vector<HostedType> types) {
+  config_.hosts = std::move(types);
+  if (started()) control_->on_hosted_types(now, config_.hosts);
+}
+
+void Driver::leave(Time now) {
+  leaving_ = true;
+  port_.run([](DataPlane& plane) { plane.begin_leave(); });
+  if (!started()) return port_.on_left();
+  control_->leave(now);
+}
+
+// --- outputs ---
+
+bool Driver::step(Time now) {
+  if (!started()) return false;
+  control_->on_tick(now);
+  std::vector<control::ControlOutput> outputs = control_->take_outputs();
+  for (control::ControlOutput& output : outputs) {
+    port_.observe(output);
+    apply(output);
+  }
+  sync_cluster();
+  sync_lease();
+  send_workers_away();
+  return !outputs.empty();
+}
+
+void Driver::apply(control::ControlOutput& output) {
+  const Overloaded cases{
+      [this](control::PublishDigest& o) { publish(std::move(o.digest)); },
+      [this](control::PublishDelta& o) { publish(std::move(o.delta)); },
+      [this](control::ConnectNode& o) { connect(o.node); },
+      [this](control::DisconnectNode& o) { disconnect(o); },
+      [this](control::SendControl& o) {
+        port_.run([send = std::move(o)](DataPlane& plane) {
+          plane.reach(send.node);
+          (void)plane.links().send_control(send.to, send.message);
+        });
+      },
+      [this](control::TellRegion& o) {
+        port_.run([self = config_.self.key, command = std::move(o.message)](DataPlane& plane) {
+          plane.on_region_command(self, command);
+        });
+      },
+      [this](control::TableChanged& o) {
+        table_ = std::make_shared<AllocationTable>(std::move(o.table));
+        port_.run([table = table_](DataPlane& plane) { plane.on_table(*table); });
+      },
+      [](control::Event&) {},  // only observed
+      [this](control::LeaveDone&) { port_.on_left(); },
+      [this](control::DownSelf& o) {
+        removed_ = true;
+        removal_reason_ = std::move(o.reason);
+      }};
+  std::visit(cases, output);
+}
+
+void Driver::publish(const ControlMessage& message) {
+  std::string frame;
+  wire::encode(frame, message);
+  // Members pull the table over their links instead, as if the delta had been lost.
+  if (std::holds_alternative<TableDelta>(message) && frame.size() > wire::kFrameBytesMax) return;
+  port_.publish(frame);
+}
+
+void Driver::connect(const NodeInfo& node) {
+  connected_[node.key] = node;
+  port_.subscribe(node);
+  port_.run([node](DataPlane& plane) { plane.connect(node); });
+}
+
+void Driver::disconnect(const control::DisconnectNode& output) {
+  connected_.erase(output.node);
+  port_.unsubscribe(output.node);
+  port_.run([output](DataPlane& plane) {
+    switch (output.how) {
+      case control::Parting::stranger:
+        return plane.let_go(output.node);
+      case control::Parting::left:
+        return plane.part_from(output.node);
+      case control::Parting::dead:
+        return plane.bury(output.node);
+    }
+  });
+}
+
+void Driver::sync_cluster() {
+  if (control_->cluster_id() != synced_.cluster_id) {
+    synced_.cluster_id = control_->cluster_id();
+    port_.run([id = synced_.cluster_id](DataPlane& plane) { plane.set_cluster_id(id); });
+  }
+  if (control_->known_types() != synced_.known_types) {
+    synced_.known_types = control_->known_types();
+    port_.run([types = synced_.known_types](DataPlane& plane) { plane.set_known_types(types); });
+  }
+}
+
+// The lease changes with almost every digest, so nodes without strict types skip it.
+void Driver::sync_lease() {
+  const bool strict = std::any_of(config_.hosts.begin(), config_.hosts.end(),
+                                  [](const HostedType& type) { return type.placement.strict; });
+  const Time until = control_->strict_until();
+  const bool granted = synced_.strict_until != Time{};  // must stay revocable
+  if (!(strict || granted) || until == synced_.strict_until) return;
+  synced_.strict_until = until;
+  port_.run([until](DataPlane& plane) { plane.set_strict_until(until); });
+}
+
+// The list can grow during a leave: another host may fail, or a worker may have just connected.
+void Driver::send_workers_away() {
+  std::vector<std::string> types = control_->only_here();
+  if (types == synced_.only_here) return;
+  synced_.only_here = types;
+  if (types.empty()) return;
+  port_.run([types = std::move(types)](DataPlane& plane) { plane.send_workers_away(types); });
+}
+
+void Driver::rejoin(Time now, std::uint64_t seed) {
+  for (const auto& [key, node] : connected_) port_.unsubscribe(key);
+  connected_.clear();
+  NodeInfo& self = config_.self;
+  self.incarnation = incarnations_.after(self.incarnation, in_cluster());
+  self.key = node_key(self.name, self.incarnation);
+  config_.seed = seed;
+  port_.renew(self);
+  synced_ = {};
+  removed_ = false;
+  start(now, false);
+  if (leaving_) leave(now);
+}
+
+}  // namespace shardbus::runtime

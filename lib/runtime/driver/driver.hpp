@@ -1,0 +1,88 @@
+// Connects the control plane of a process to its data plane, across all its incarnations.
+//
+// It has no threads, clocks or sockets, so the real node and the simulator share it. Use it from
+// one thread; it reaches the data plane only through DriverPort::run.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/control/control_plane.hpp"
+#include "runtime/driver/driver_port.hpp"
+#include "runtime/driver/incarnations.hpp"
+
+namespace shardbus::runtime {
+
+class Driver {
+ public:
+  // `config.self` is the first incarnation.
+  Driver(control::ControlConfig config, DriverPort& port);
+
+  // Creates the control plane, or replaces one that is in no cluster.
+  void start(Time now, bool bootstrap);
+  [[nodiscard]] bool started() const { return control_ != nullptr; }
+  // Valid once started, until the next `start` or `rejoin`.
+  [[nodiscard]] control::ControlPlane& control() { return *control_; }
+  [[nodiscard]] const control::ControlPlane& control() const { return *control_; }
+
+  // --- inputs; all may come before `start` ---
+  struct Gossip {
+    bool valid = false;
+    NodeKey digest_from;  // kNoNode unless the frame was a digest
+  };
+  Gossip on_gossip(Time now, std::string_view frame);
+  void on_link_lost(Time now, NodeKey node);
+  void on_hosted_types(Time now, std::vector<HostedType> types);
+  // Begins a graceful leave, which later incarnations continue. Ends in DriverPort::on_left.
+  void leave(Time now);
+
+  // Lets the control plane decide, and applies the result. Returns whether there was any output.
+  bool step(Time now);
+  // True once this incarnation is out of the cluster: call `rejoin`.
+  [[nodiscard]] bool removed() const { return removed_; }
+  [[nodiscard]] const std::string& removal_reason() const { return removal_reason_; }
+  // Replaces both planes by those of a new incarnation. `seed`: see ControlConfig.
+  void rejoin(Time now, std::uint64_t seed);
+
+  [[nodiscard]] const NodeInfo& self() const { return config_.self; }
+  [[nodiscard]] const std::vector<HostedType>& hosts() const { return config_.hosts; }
+  [[nodiscard]] const std::shared_ptr<const AllocationTable>& table() const { return table_; }
+  [[nodiscard]] bool in_cluster() const { return started() && control_->cluster_id() != 0; }
+  [[nodiscard]] bool leaving() const { return leaving_; }
+  // The end of the lease for strict types, as last given to the data plane.
+  [[nodiscard]] Time strict_until() const { return synced_.strict_until; }
+
+ private:
+  // What the current data plane has been given. Each update costs a pass, so only changes are sent.
+  struct Synced {
+    std::uint64_t cluster_id = 0;
+    std::vector<HostedType> known_types;
+    Time strict_until{};
+    std::vector<std::string> only_here;
+  };
+
+  void apply(control::ControlOutput& output);
+  void publish(const ControlMessage& message);
+  void connect(const NodeInfo& node);
+  void disconnect(const control::DisconnectNode& output);
+  void sync_cluster();
+  void sync_lease();
+  void send_workers_away();
+
+  control::ControlConfig config_;
+  DriverPort& port_;
+  std::unique_ptr<control::ControlPlane> control_;
+  std::shared_ptr<const AllocationTable> table_ = std::make_shared<AllocationTable>();
+  std::map<NodeKey, NodeInfo> connected_;
+  Synced synced_;
+  Incarnations incarnations_;
+  std::string removal_reason_;
+  bool removed_ = false;
+  bool leaving_ = false;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,49 @@
+#include "runtime/driver/shutdown.hpp"
+
+#include <algorithm>
+
+#include "runtime/data/data_plane.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+// Must stay below the three seconds after which peers close their links to a node that has left.
+constexpr Duration kOwnAsksWait = std::chrono::seconds(2);
+
+}  // namespace
+
+Shutdown::Shutdown(Time now, Time deadline)
+    : deadline_(std::min(deadline, now + kLimit)), own_asks_until_(now + kOwnAsksWait) {}
+
+bool Shutdown::step(Time now, DataPlane& plane) {
+  switch (stage_) {
+    case Stage::created:
+      plane.give_up_states();
+      plane.front().say_goodbye();
+      stage_ = Stage::draining;
+      return true;
+    case Stage::draining:
+      if (!plane.parted() || (now < own_asks_until_ && plane.asks().asks_itself())) {
+        if (now < deadline_) return false;
+        problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
+      }
+      stage_ = Stage::drained;
+      return true;
+    case Stage::drained:
+      plane.links().say_goodbye();
+      stage_ = Stage::confirming;
+      return true;
+    case Stage::confirming:
+      if (!plane.links().parted()) {
+        if (now < deadline_) return false;
+        if (problem_.empty()) problem_ = "a node did not answer our goodbye in time";
+      }
+      stage_ = Stage::done;
+      return true;
+    case Stage::done:
+      break;
+  }
+  return false;
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,62 @@
+#include "runtime/driver/shutdown.hpp"
+
+#include "../data/plane_fixture.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+// Node A shuts down; node B owns the shards.
+class ShutdownTest : public TwoPlanesTest {
+ protected:
+  ShutdownTest() {
+    connect();
+    b_owns();
+  }
+  void b_sees_the_leave() {
+    pass(b_, [&] { b_.plane->part_from(key_of(1)); });
+  }
+  // Returns how long it took.
+  Duration run_until(Shutdown& shutdown, bool (Shutdown::*reached)() const, bool network = true) {
+    const Time begin = now_;
+    while (!(shutdown.*reached)() && now_ < begin + 10s) {
+      later(Shutdown::kStepInterval);
+      pass(a_, [&] { shutdown.step(now_, *a_.plane); });
+      if (network) exchange();
+    }
+    return now_ - begin;
+  }
+};
+
+TEST_F(ShutdownTest, EndsOnceThePeerHasConfirmed) {
+  Shutdown shutdown(now_);
+  b_sees_the_leave();
+  EXPECT_LT(run_until(shutdown, &Shutdown::done), 500ms);
+  EXPECT_EQ(shutdown.problem(), "");
+}
+
+TEST_F(ShutdownTest, WaitsTwoSecondsForItsOwnAsks) {
+  Outcome outcome;
+  ask_a(outcome, "silence", 60s);
+  Shutdown shutdown(now_);
+  b_sees_the_leave();
+  EXPECT_EQ(run_until(shutdown, &Shutdown::closed), 2s);
+  EXPECT_EQ(shutdown.problem(), "");
+}
+
+TEST_F(ShutdownTest, StopsDrainingAtTheDeadline) {
+  Shutdown shutdown(now_, now_ + 300ms);
+  EXPECT_EQ(run_until(shutdown, &Shutdown::closed), 300ms);
+  EXPECT_LT(run_until(shutdown, &Shutdown::done), 10ms);
+  EXPECT_TRUE(shutdown.problem().starts_with("asks or tells")) << shutdown.problem();
+}
+
+TEST_F(ShutdownTest, ReportsAnUnconfirmedGoodbye) {
+  Shutdown shutdown(now_, now_ + 1s);
+  b_sees_the_leave();
+  const Duration draining = run_until(shutdown, &Shutdown::closed);
+  EXPECT_EQ(draining + run_until(shutdown, &Shutdown::done, false), 1s);
+  EXPECT_TRUE(shutdown.problem().starts_with("a node did not")) << shutdown.problem();
+}
+
+}  // namespace
+}  // namespace shardbus::runtime
