@@ -44,6 +44,15 @@ std::uint64_t slot_of(std::string_view opaque) {
   return wire::load_big_endian(&opaque[1], 8);
 }
 
+// A re-bootstrapped cluster numbers its tables from the start again. A node that merely lags behind
+// `known` still lists the coordinator who wrote it.
+bool of_new_cluster(const wire::ClientTable& table, const TableVersion& known) {
+  const NodeKey author = table.table.version.claimant;
+  if (author == kNoNode || author == known.claimant) return false;
+  return std::ranges::none_of(table.nodes,
+                              [&](const NodeInfo& node) { return node.key == known.claimant; });
+}
+
 }  // namespace
 
 ClientPlane::ClientPlane(PlaneSettings settings, ClientPort& port)
@@ -328,7 +337,7 @@ void ClientPlane::count_anew(Type& type, std::uint32_t shard_count) {
 
 void ClientPlane::on_table(const wire::ClientTable& table) {
   const bool older = has_table_ && table.table.version < version_;
-  if (older && !anew_) return;
+  if (older && !anew_ && !of_new_cluster(table, version_)) return;
   if (older) forget_owners();
   anew_ = false;
   version_ = table.table.version;

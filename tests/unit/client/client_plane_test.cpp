@@ -275,6 +275,19 @@ TEST_F(SmartClient, TheTableOfAClusterThatWasFoundedAnewCounts) {
   EXPECT_THAT(sent("a"), ElementsAre("second")) << "an older one of the same cluster";
 }
 
+// A session with a node that is still waiting to join outlasts the old cluster.
+TEST_F(SmartClient, ANewClusterIsRecognisedWithoutLosingEverySession) {
+  const auto written_by = [](NodeKey node, Term term) {
+    const TypeTable rows{"cart", 1, {TableEntry{node, Generation{term, node, 1}}}};
+    return AllocationTable{TableVersion{term, node, 1}, {rows}};
+  };
+  receive("a", wire::ClientTable{{a_}, written_by(a_.key, Term{5})});
+  receive("b", wire::ClientTable{{b_}, written_by(b_.key, Term{2})});
+  receive("a", wire::ClientTable{{a_, b_}, written_by(a_.key, Term{1})});  // only lags
+  ask("get");
+  EXPECT_THAT(sent("b"), ElementsAre("get"));
+}
+
 // A node that stands still keeps its connections, and so do all that it had been asked.
 TEST_F(SmartClient, WhoIsNoMemberAnyMoreAndSilentIsGone) {
   table(b_.key, 2);
