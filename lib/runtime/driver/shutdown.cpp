@@ -9,6 +9,8 @@ namespace {
 
 // Must stay below the three seconds after which peers close their links to a node that has left.
 constexpr Duration kOwnAsksWait = std::chrono::seconds(2);
+// Closing a socket discards what it has not delivered, and clients confirm nothing.
+constexpr Duration kClientLinger = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -31,9 +33,11 @@ bool Shutdown::step(Time now, DataPlane& plane) {
       return true;
     case Stage::drained:
       plane.links().say_goodbye();
+      if (plane.status().sessions > 0) linger_until_ = std::min(deadline_, now + kClientLinger);
       stage_ = Stage::confirming;
       return true;
     case Stage::confirming:
+      if (now < linger_until_) return false;
       if (!plane.links().parted()) {
         if (now < deadline_) return false;
         if (problem_.empty()) problem_ = "a node did not answer our goodbye in time";

@@ -38,6 +38,7 @@ class Shutdown {
   Stage stage_ = Stage::created;
   Time deadline_;
   Time own_asks_until_;
+  Time linger_until_{};
   std::string_view problem_;
 };
 

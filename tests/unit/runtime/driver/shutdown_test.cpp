@@ -43,6 +43,18 @@ TEST_F(ShutdownTest, WaitsTwoSecondsForItsOwnAsks) {
   EXPECT_EQ(shutdown.problem(), "");
 }
 
+TEST_F(ShutdownTest, GivesTheLastRepliesTimeToReachClients) {
+  std::string hello;
+  wire::encode(hello, wire::Hello{});
+  pass(a_, [&] { a_.plane->front().on_frame(1, false, hello); });
+  Shutdown shutdown(now_);
+  b_sees_the_leave();
+  run_until(shutdown, &Shutdown::closed);
+  EXPECT_EQ(Envelopes(a_.wire.front[1]).of(wire::Kind::goodbye).size(), 1U);
+  EXPECT_GE(run_until(shutdown, &Shutdown::done), 50ms);
+  EXPECT_EQ(shutdown.problem(), "");
+}
+
 TEST_F(ShutdownTest, StopsDrainingAtTheDeadline) {
   Shutdown shutdown(now_, now_ + 300ms);
   EXPECT_EQ(run_until(shutdown, &Shutdown::closed), 300ms);
