@@ -1,9 +1,9 @@
 # The simulator: a library that other tests use too, the program shardbus-sim, and seeds as tests.
 
-add_library(shardbus_sim STATIC breaks.cpp checker.cpp faults.cpp frame_text.cpp growth.cpp
-            ledger.cpp
-            minimise.cpp network.cpp process.cpp runner.cpp scenario.cpp wires.cpp workload.cpp
-            world.cpp world_network.cpp world_process.cpp)
+add_library(shardbus_sim STATIC breaks.cpp checker.cpp client.cpp faults.cpp frame_text.cpp
+            front_wires.cpp growth.cpp ledger.cpp minimise.cpp network.cpp process.cpp runner.cpp
+            scenario.cpp shard_worker.cpp wires.cpp worker_session.cpp workload.cpp world.cpp
+            world_network.cpp world_peers.cpp world_process.cpp)
 shardbus_unity(shardbus_sim)
 target_include_directories(shardbus_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(shardbus_sim PUBLIC shardbus_all_objects PRIVATE shardbus_flags)

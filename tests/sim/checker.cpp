@@ -9,6 +9,7 @@ namespace shardbus::sim {
 
 std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
   std::vector<OwnedShard> owned;
+  owned.reserve(12);  // this runs after every event
   for (const runtime::Type& type : data.shards().types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       const core::Region& region = type.shards[i].region;
@@ -159,6 +160,11 @@ std::optional<std::string> Checker::check_owner(Time now, NodeKey self, const Ow
   }
   if (overlap_since_.try_emplace(shard.shard, now).second) ++overlaps_;
   return std::nullopt;
+}
+
+Generation Checker::last_owned(const Node& node, const ShardName& shard) {
+  const core::Region& region = node.process->region(shard);
+  return region.owns() ? region.generation() : last_owned_[{node.info.key, shard}];
 }
 
 void Checker::gone(Time now, const Node& node) {

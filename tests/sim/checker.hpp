@@ -45,7 +45,8 @@ class Checker {
   void allow_overlap(bool allowed) { overlap_allowed_ = allowed; }
   void confirmed() { confirmed_ = true; }  // see ControlPlane::confirm
 
-  [[nodiscard]] const std::set<std::string>& strict() const { return strict_; }
+  // The generation under which the node owns the shard, or last did.
+  [[nodiscard]] Generation last_owned(const Node& node, const ShardName& shard);
   [[nodiscard]] std::uint64_t overlaps() const { return overlaps_; }
   [[nodiscard]] Duration longest_overlap() const { return longest_overlap_; }
 

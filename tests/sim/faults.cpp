@@ -12,9 +12,10 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kKinds = static_cast<std::size_t>(Fault::count_of_faults);
 constexpr std::array<const char*, kKinds> kNames = {
-    "crash",  "restart", "pause",   "slow",  "late_control", "clock_jump", "drift",
-    "split",  "one_way", "isolate", "lossy", "bad_link",     "clog",       "reset",
-    "garble", "leave",   "hosts",   "down",  "stuck",        "moves",      "drain"};
+    "crash", "restart", "pause",   "slow",        "late_control", "clock_jump",
+    "drift", "split",   "one_way", "isolate",     "lossy",        "bad_link",
+    "clog",  "reset",   "garble",  "leave",       "hosts",        "down",
+    "stuck", "moves",   "drain",   "front_reset", "worker_crash", "worker_leave"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -22,12 +23,13 @@ struct Range {
   std::uint64_t high = 0;
 };
 constexpr std::array<Range, kKinds> kLasts = {
-    {{5, 4000},   {0, 0},      {100, 5000}, {200, 6000}, {200, 6000},  {10, 2000},   {0, 0},
-     {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},  {100, 12000}, {0, 0},
-     {0, 0},      {0, 0},      {5, 4000},   {0, 0},      {2500, 7000}, {0, 60},      {5, 4000}}};
+    {{5, 4000},    {0, 0},      {100, 5000}, {200, 6000}, {200, 6000}, {10, 2000},
+     {0, 0},       {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},
+     {100, 12000}, {0, 0},      {0, 0},      {0, 0},      {5, 4000},   {0, 0},
+     {2500, 7000}, {0, 60},     {5, 4000},   {0, 0},      {0, 0},      {0, 0}}};
 
-// Drawn apart, see add_orders.
-constexpr std::size_t kOrderKinds = 2;
+// Drawn apart, see add_orders and add_peer_faults.
+constexpr std::size_t kSeparateKinds = 5;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -83,7 +85,7 @@ bool FaultMix::overlap_allowed() const {
 FaultMix draw_mix(Random& random, bool lossless) {
   FaultMix mix;
   mix.lossless = lossless;
-  for (std::size_t kind = 0; kind < kKinds - kOrderKinds; ++kind) {
+  for (std::size_t kind = 0; kind < kKinds - kSeparateKinds; ++kind) {
     const auto fault = static_cast<Fault>(kind);
     if (random.chance(0.5) && (is_gentle(fault) || !lossless)) mix.kinds.push_back(fault);
   }
@@ -149,6 +151,19 @@ void add_orders(std::uint64_t seed, const FaultMix& mix, int machines, Duration 
   }
 }
 
+void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Duration until,
+                     std::vector<PlannedFault>& plan) {
+  Random random(seed);
+  FaultMix own;
+  if (random.chance(0.7)) own.kinds.push_back(Fault::worker_leave);
+  if (random.chance(0.7) && !mix.lossless) own.kinds.push_back(Fault::front_reset);
+  if (random.chance(0.5) && !mix.lossless) own.kinds.push_back(Fault::worker_crash);
+  for (PlannedFault fault : draw_faults(random.next(), own, machines, until)) {
+    fault.index = static_cast<int>(plan.size());
+    plan.push_back(fault);
+  }
+}
+
 void FaultDriver::schedule(const std::vector<PlannedFault>& plan, const std::set<int>& without) {
   for (const PlannedFault& fault : plan) {
     if (without.contains(fault.index)) continue;
@@ -193,6 +208,12 @@ void FaultDriver::begin(const PlannedFault& fault) {
     case Fault::moves:
     case Fault::drain:
       return of_operator(fault);
+    case Fault::front_reset:
+      return world_.reset_front(fault.machine);
+    case Fault::worker_crash:
+      return world_.crash_worker(fault.seed);
+    case Fault::worker_leave:
+      return world_.restart_worker(fault.seed);
   }
 }
 

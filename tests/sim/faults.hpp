@@ -31,9 +31,12 @@ enum class Fault : std::uint8_t {
   leave,
   hosts,
   down,
-  stuck,  // cut off, and its control loop comes late
-  moves,  // an operator moves one shard, or several, about
-  drain,  // and empties a node
+  stuck,        // cut off, and its control loop comes late
+  moves,        // an operator moves one shard, or several, about
+  drain,        // and empties a node
+  front_reset,  // connections of clients and workers break
+  worker_crash,
+  worker_leave,
   count_of_faults,
 };
 
@@ -70,6 +73,9 @@ std::vector<PlannedFault> draw_faults(std::uint64_t seed, const FaultMix& mix, i
 // Operators' orders in most runs, with faults right behind them: what moves is what breaks.
 void add_orders(std::uint64_t seed, const FaultMix& mix, int machines, Duration until,
                 std::vector<PlannedFault>& plan);
+// Faults of clients and workers.
+void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Duration until,
+                     std::vector<PlannedFault>& plan);
 
 class FaultDriver {
  public:

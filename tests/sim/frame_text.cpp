@@ -45,6 +45,12 @@ std::string stream_text(const char* name, const wire::Envelope& envelope) {
   return out;
 }
 
+template <class T>
+std::string shard_text(const std::string& name, const wire::Envelope& envelope) {
+  T item;
+  return wire::decode(envelope, item) == Errc::ok ? name + " " + to_text(item.shard) : name;
+}
+
 std::string link_text(const wire::Envelope& envelope) {
   wire::Link link;
   if (wire::decode(envelope, link) != Errc::ok) return "link?";
@@ -83,6 +89,12 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return stream_text<wire::StreamEnd>("end", envelope);
     case wire::Kind::stream_ack:
       return stream_text<wire::StreamEnd>("ack", envelope);
+    case wire::Kind::release:
+      return shard_text<wire::Release>("release", envelope);
+    case wire::Kind::released:
+      return shard_text<wire::Released>("released", envelope);
+    case wire::Kind::moved:
+      return shard_text<wire::Moved>("moved", envelope);
     case wire::Kind::link:
       return link_text(envelope);
     case wire::Kind::ping:

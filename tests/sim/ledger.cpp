@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstring>
+#include <stdexcept>
 
 #include "base/model/text.hpp"
+#include "wire/codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -30,6 +32,22 @@ std::optional<Ticket> Ticket::parse(std::string_view bytes) {
   std::memcpy(words, bytes.data(), sizeof words);
   return Ticket{NodeKey{words[0]}, words[1] != 0, static_cast<std::uint32_t>(words[2]),
                 static_cast<std::uint32_t>(words[3]), words[4]};
+}
+
+Ticket Ticket::of(std::string_view bytes) {
+  const std::optional<Ticket> ticket = parse(bytes);
+  if (!ticket) throw std::invalid_argument("not a ticket");
+  return *ticket;
+}
+
+std::vector<Ticket> tickets_in(std::string_view frame) {
+  std::vector<Ticket> tickets;
+  wire::Envelope envelope;
+  while (!frame.empty() && wire::next_envelope(frame, envelope) == Errc::ok) {
+    if (envelope.kind != wire::Kind::tell && envelope.kind != wire::Kind::ask) continue;
+    if (const auto ticket = Ticket::parse(envelope.message.payload)) tickets.push_back(*ticket);
+  }
+  return tickets;
 }
 
 std::string Ledger::text(const Ticket& ticket) const {
@@ -165,6 +183,7 @@ void Ledger::handled(NodeKey at, Generation generation, const Ticket& ticket, st
     return fail(text(ticket) + " ended in " + std::string(error_info(fate->code).name) +
                 ", which says not delivered, but is handled by " + to_text(at));
   }
+  if (fate->cut_off) return;
   check_order(at, generation, ticket, flows_[{ticket.caller, ticket.inside, ticket.entity}]);
   check_right(at, generation, ticket);
   EntityRecord& record = entities_[ticket.entity];
@@ -173,6 +192,13 @@ void Ledger::handled(NodeKey at, Generation generation, const Ticket& ticket, st
          std::to_string(count) + " messages of " + std::to_string(record.handled) +
          ": its state was lost on a planned move");
   }
+}
+
+void Ledger::handled_by_worker(NodeKey at, bool connected, const Ticket& ticket,
+                               std::uint64_t count) {
+  Fate& fate = *find(ticket);
+  fate.cut_off = !connected && !config_.lossless;
+  handled(at, fate.generation, ticket, count);
 }
 
 void Ledger::forget_rights() {
@@ -188,7 +214,7 @@ void Ledger::check_order(NodeKey at, Generation generation, const Ticket& ticket
       generation.term == flow.last_right.term && generation.claimant == flow.last_right.claimant;
   const bool other_side = config_.two_sides && !same_reign;
   const bool cut_off = config_.overlap_allowed && (other_side || generation < flow.last_right);
-  if (late && !cut_off) {
+  if (late && !cut_off && !flow.fates[ticket.number - 1].unordered) {
     fail(text(ticket) + " was handled after message " + std::to_string(flow.last) + ", by " +
          to_text(at) + " " + to_text(generation) + " after " + to_text(flow.last_right));
   }

@@ -38,7 +38,11 @@ struct Ticket {
 
   [[nodiscard]] std::string bytes() const;
   static std::optional<Ticket> parse(std::string_view bytes);
+  static Ticket of(std::string_view bytes);  // throws if it is none
 };
+
+// Of the tells and asks in a frame.
+std::vector<Ticket> tickets_in(std::string_view frame);
 
 // Buffers are small here, and handlers slow: a full one is no loss.
 bool is_full(Errc code);
@@ -62,6 +66,8 @@ class Ledger {
   Ticket asked(const Ticket& ticket, Time deadline, bool must);
   void refused(const Ticket& ticket, Errc code);  // a tell, at once
   void ended(Time now, const Ticket& ticket, const ReplyView& reply);
+  // The client session that carried it is over: later messages may overtake it.
+  void session_ended(const Ticket& ticket) { find(ticket)->unordered = true; }
   // Its process ended: nothing of it comes to an end any more.
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
@@ -77,9 +83,17 @@ class Ledger {
   // A handler of a strict type begins on a node whose lease is over.
   void begun_without_right(NodeKey at, const Ticket& ticket);
   void handled(NodeKey at, Generation generation, const Ticket& ticket, std::uint64_t count);
+  void sent_to_worker(const Ticket& ticket, Generation generation) {
+    find(ticket)->generation = generation;
+  }
+  // A worker that is not `connected` any more is a cut-off owner until its lease ends.
+  void handled_by_worker(NodeKey at, bool connected, const Ticket& ticket, std::uint64_t count);
   // A new cluster is made: its terms begin anew, and its rights do not compare with older ones.
   void forget_rights();
 
+  void fail(const std::string& what) {
+    if (!broken_) broken_ = what;
+  }
   // Why not everything that was sent has come to its end; empty if it has.
   [[nodiscard]] std::string unfinished() const;
   // An ask of the caller is open.
@@ -96,6 +110,9 @@ class Ledger {
     bool must = false;
     bool handled = false;
     bool over = false;  // ended, or refused
+    bool unordered = false;
+    bool cut_off = false;   // its worker was
+    Generation generation;  // under which it was sent to a worker
     Errc code = Errc::ok;
     Time deadline = kNever;
   };
@@ -133,9 +150,6 @@ class Ledger {
   void check_time(Time now, const OpenAsk& ask);
   void check_order(NodeKey at, Generation generation, const Ticket& ticket, Flow& flow);
   void check_right(NodeKey at, Generation generation, const Ticket& ticket);
-  void fail(const std::string& what) {
-    if (!broken_) broken_ = what;
-  }
 
   LedgerConfig config_;
   std::map<FlowName, Flow> flows_;

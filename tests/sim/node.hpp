@@ -28,7 +28,8 @@ struct Node {
   std::unique_ptr<runtime::DriverPort> port;
   std::unique_ptr<runtime::Driver> driver;
   std::unique_ptr<Process> process;   // empty: none runs
-  std::vector<HostedType> hosts;      // that it announces
+  std::vector<HostedType> hosts;      // that it announces, unless workers host them
+  std::vector<HostedType> attached;   // that its workers host
   Time hosts_since{};                 // the last change of it while it ran
   std::map<NodeKey, Time> connected;  // and since when it hears their gossip
   bool paused = false;

@@ -16,6 +16,10 @@ Process::~Process() {
   data.end_entities();
 }
 
+const core::Region& Process::region(const ShardName& shard) {
+  return data.shards().find_type(shard.type)->shards[shard.shard.value].region;
+}
+
 std::string Process::state_text() const {
   std::string out = "  data";
   for (const runtime::Type& type : data.shards().types()) {

@@ -4,24 +4,35 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "runtime/data/data_plane.hpp"
+#include "sim/caller.hpp"
 #include "sim/wires.hpp"
 
 namespace shardbus::sim {
 
-// The data plane's exit to the network. Clients are not simulated.
+// The data plane's exit to the network.
 class SimWire final : public runtime::WirePort {
  public:
   using MachineOf = std::function<int(NodeKey)>;
-  SimWire(int machine, Wires& wires, MachineOf machine_of)
-      : machine_(machine), wires_(wires), machine_of_(std::move(machine_of)) {}
+  using Tap = std::function<void(std::string_view frame)>;
+  SimWire(int machine, Wires& wires, Wires& front, MachineOf machine_of, Tap on_front_send)
+      : machine_(machine),
+        wires_(wires),
+        front_(front),
+        machine_of_(std::move(machine_of)),
+        on_front_send_(std::move(on_front_send)) {}
 
-  bool send_front(std::uint32_t, bool, std::string_view) override { return false; }
+  bool send_front(std::uint32_t connection, bool, std::string_view frame) override {
+    if (!front_.reply(machine_, connection, frame)) return false;
+    on_front_send_(frame);
+    return true;
+  }
   bool send_peer(std::uint32_t connection, std::string_view frame) override {
     return wires_.reply(machine_, connection, frame);
   }
@@ -32,13 +43,17 @@ class SimWire final : public runtime::WirePort {
     wires_.open(machine_, node.key, machine_of_(node.key));
   }
   void close_link(NodeKey node) override { wires_.close(machine_, node); }
-  void kick_front(std::uint32_t) override {}
-  [[nodiscard]] bool front_is_gone(std::uint32_t) const override { return true; }
+  void kick_front(std::uint32_t connection) override { front_.kick(connection); }
+  [[nodiscard]] bool front_is_gone(std::uint32_t connection) const override {
+    return front_.gone(connection);
+  }
 
  private:
   int machine_;
   Wires& wires_;
+  Wires& front_;
   MachineOf machine_of_;
+  Tap on_front_send_;
 };
 
 // What the data plane noted down for the control plane.
@@ -61,12 +76,14 @@ class Notes final : public runtime::DataListener {
   [[nodiscard]] bool awake(Time now) const override { return awake_(now); }
 
   // Traffic alone does not wake the control loop.
-  [[nodiscard]] bool wake() const { return !messages.empty() || !lost.empty() || !hosted.empty(); }
+  [[nodiscard]] bool wake() const {
+    return !messages.empty() || !lost.empty() || hosted.has_value();
+  }
 
   std::vector<std::pair<NodeKey, ControlMessage>> messages;
   std::set<NodeKey> traffic;
   std::vector<NodeKey> lost;
-  std::vector<HostedType> hosted;
+  std::optional<std::vector<HostedType>> hosted;
 
  private:
   Log log_;
@@ -74,7 +91,7 @@ class Notes final : public runtime::DataListener {
 };
 
 // Of whatever runs on the node; says `stopped` once the plane is gone.
-class SimMessenger final : public runtime::NodeMessenger {
+class SimMessenger final : public runtime::NodeMessenger, public Caller {
  public:
   Status tell(const Outgoing& message) override {
     return Status(plane == nullptr ? Errc::stopped : plane->tell(message));
@@ -97,12 +114,10 @@ class SimMessenger final : public runtime::NodeMessenger {
     return {};
   }
   // Whoever calls now: the incarnation whose plane it is; 0: none any more.
-  [[nodiscard]] NodeKey caller() const {
+  [[nodiscard]] NodeKey caller() const override {
     return plane == nullptr ? kNoNode : plane->config().self.key;
   }
   runtime::DataPlane* plane = nullptr;
-  std::function<Time()> now;  // of its machine
-  bool calling = true;        // callers, handlers and callbacks still send something new
 };
 
 // Threads for handlers, as many as there are handlers: each one begins at once, and is done after a
@@ -152,6 +167,7 @@ struct Process {
     what();
     data.end();
   }
+  [[nodiscard]] const core::Region& region(const ShardName& shard);
   [[nodiscard]] std::string state_text() const;
 
   Notes notes;

@@ -18,6 +18,8 @@ constexpr Duration kOperatorAfter = 3s;
 constexpr Duration kSidesAfter = 15s;
 constexpr std::uint64_t kStrictSalt = 0x57121c7;
 constexpr std::uint64_t kOrdersSalt = 0x08de85;
+constexpr std::uint64_t kPeersSalt = 0x9ee25;
+constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
 constexpr Duration kCalmingDown = 2500ms;
@@ -37,6 +39,7 @@ class Scenario {
     plan_ = draw_faults(random_.next(), mix_, world_.machines(), kSafetyPhase);
     add_orders(options_.seed ^ kOrdersSalt, mix_, world_.machines(), kSafetyPhase, plan_);
     world_.start(0, true);
+    add_peers();
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
     }
@@ -57,7 +60,6 @@ class Scenario {
     types_ = {HostedType{"cart", shards}, HostedType{"user", 1 + shards / 3}};
     // Drawn apart, so that it changes nothing else of a seed.
     types_.front().placement.strict = Random(options_.seed ^ kStrictSalt).chance(0.4);
-    config.types = types_;
     config.lossless = random_.chance(0.25);
     mix_ = draw_mix(random_, config.lossless);
     config.overlap_allowed = mix_.overlap_allowed();
@@ -67,6 +69,8 @@ class Scenario {
     config.workload.threaded = random_.chance(0.3);
     if (!config.lossless && random_.chance(0.3)) narrow(config.data);
     if (options_.entities != 0) config.workload.entities = options_.entities;
+    if (!options_.plain) draw_peers(config);
+    config.types = types_;
     config.breaks = breaks_named(options_.break_name);
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
@@ -76,6 +80,22 @@ class Scenario {
     config.hash_trace = options_.hash_trace;
     config.trace = options_.trace;
     return config;
+  }
+
+  void draw_peers(WorldConfig& config) {
+    Random random(options_.seed ^ kPeersSalt);
+    if (random.chance(0.6)) clients_ = static_cast<int>(random.between(1, 3));
+    if (random.chance(0.4)) workers_ = static_cast<int>(random.between(1, 4));
+    types_.back().attached = workers_ > 0;
+    // Clients take a share of the load instead of adding to it.
+    config.workload.pace = config.workload.pace * (config.machines + clients_) / config.machines;
+  }
+
+  void add_peers() {
+    if (clients_ + workers_ == 0) return;
+    for (int i = 0; i < clients_; ++i) world_.add_client(i != 1);
+    for (int i = 0; i < workers_; ++i) world_.add_worker(types_.back());
+    add_peer_faults(options_.seed ^ kPeerFaultsSalt, mix_, world_.machines(), kSafetyPhase, plan_);
   }
 
   // Limits that a few messages reach.
@@ -190,6 +210,8 @@ class Scenario {
   Random random_;
   std::vector<HostedType> types_;
   FaultMix mix_;
+  int clients_ = 0;
+  int workers_ = 0;
   World world_;
   std::vector<PlannedFault> plan_;
   Time healed_at_{};

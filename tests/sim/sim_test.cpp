@@ -52,6 +52,7 @@ INSTANTIATE_TEST_SUITE_P(Beside, Policies,
 TEST(Mended, OneTermOfTwoSidesIsNoReign) {
   ScenarioOptions options;
   options.seed = 320351;
+  options.plain = true;
   options.machines = 8;
   options.calm = true;
   options.downing = {DowningPolicy::keep_oldest, 0, false};
@@ -63,6 +64,7 @@ TEST(Mended, OneTermOfTwoSidesIsNoReign) {
 TEST(Mended, OneOfTwoSidesIsEndedBeforeTheOtherIsConfirmed) {
   ScenarioOptions options;
   options.seed = 200239;
+  options.plain = true;
   options.machines = 2;
   const ScenarioResult result = run_scenario(options);
   EXPECT_FALSE(result.broken) << *result.broken;

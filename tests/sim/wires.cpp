@@ -82,6 +82,15 @@ bool Wires::reply(int at, std::uint32_t connection, std::string_view frame) {
   return true;
 }
 
+void Wires::kick(std::uint32_t connection) {
+  if (connections_.contains(connection)) end_router(connection);
+}
+
+bool Wires::gone(std::uint32_t connection) const {
+  const auto found = connections_.find(connection);
+  return found == connections_.end() || !found->second.router;
+}
+
 // --- flows ---
 
 void Wires::put(std::uint32_t id, bool out, ItemKind kind, std::string_view bytes) {
@@ -89,7 +98,7 @@ void Wires::put(std::uint32_t id, bool out, ItemKind kind, std::string_view byte
   Flow& flow = out ? connection.out : connection.back;
   const int from = out ? connection.from : connection.to;
   const int to = out ? connection.to : connection.from;
-  flow.last = std::max(flow.last, clock_.now() + network_.delay(from, to));
+  flow.last = std::max(flow.last, clock_.now() + std::min(network_.delay(from, to), delay_max_));
   flow.items.push_back({flow.last, kind, std::string(bytes)});
   if (out && !garbles_.empty()) garble_last(connection, flow);
   arm(id, out);
@@ -224,6 +233,10 @@ void Wires::end_process(int machine) {
     if (name.first == machine) peers.push_back(name.second);
   }
   for (const NodeKey peer : peers) close(machine, peer);
+  end_listener(machine);
+}
+
+void Wires::end_listener(int machine) {
   std::vector<std::uint32_t> ids;
   for (const auto& [id, connection] : connections_) {
     if (connection.to == machine) ids.push_back(id);

@@ -44,9 +44,17 @@ class Wires {
   void close(int from, NodeKey peer);
   bool send(int from, NodeKey peer, std::string_view frame);
   bool reply(int at, std::uint32_t connection, std::string_view frame);
+  void kick(std::uint32_t connection);
+  [[nodiscard]] bool gone(std::uint32_t connection) const;
+  [[nodiscard]] std::uint32_t connection_of(int from, NodeKey peer) const {
+    return dealers_.at({from, peer}).connection;
+  }
 
   // --- faults ---
   void end_process(int machine);
+  // Its dealers stay.
+  void end_listener(int machine);
+  void limit_delay(Duration most) { delay_max_ = most; }
   void reset(int a, int b);  // everything in flight between them is lost
   // One of the next frames; as soon as there is one to do it to.
   void garble(int from, int to, Garble how) { garbles_[{from, to}] = how; }
@@ -111,6 +119,7 @@ class Wires {
   std::map<DealerName, Dealer> dealers_;
   std::map<std::uint32_t, Connection> connections_;
   std::map<std::pair<int, int>, Garble> garbles_;
+  Duration delay_max_ = Duration::max();
   std::uint32_t last_connection_ = 0;
   std::uint64_t last_dial_ = 0;
 };

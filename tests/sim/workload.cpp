@@ -20,13 +20,6 @@ std::pair<std::string, std::string> name_of(std::uint32_t entity,
   return {types[entity % types.size()].name, "e" + std::to_string(entity)};
 }
 
-// The right under which a node runs an entity now.
-Generation right_of(runtime::DataPlane& data, std::string_view type, std::string_view id) {
-  const runtime::Type* known = data.shards().find_type(type);
-  if (known == nullptr) return {};
-  return known->shards[shard_of(id, known->shard_count).value].region.generation();
-}
-
 }  // namespace
 
 // Counts what it handled, and takes the count along when it moves.
@@ -37,8 +30,7 @@ class Workload::Counter final : public Entity {
   void handle(Delivery& delivery) override {
     const std::optional<Ticket> ticket = Ticket::parse(delivery.payload);
     if (!ticket) throw std::invalid_argument("not a ticket");
-    const Generation right =
-        right_of(process_.data, delivery.context->type(), delivery.context->id());
+    const Generation right = process_.region(workload_.shard(ticket->entity)).generation();
     const HostedType* type = find_hosted(workload_.types_, delivery.context->type());
     const bool strict = type != nullptr && type->placement.strict;
     if (strict && process_.messenger->now() >= process_.lease_end()) {
@@ -52,7 +44,7 @@ class Workload::Counter final : public Entity {
     // A handler is a caller too: what it sends goes out in the name of its node.
     if (workload_.quiet_ || !process_.messenger->calling || !workload_.random_.chance(0.03)) return;
     const Call call{true, kChainMax, workload_.any_entity(), workload_.timeout(), false};
-    workload_.send(process_.messenger, call, workload_.random_.chance(0.5));
+    workload_.send(process_.messenger.get(), call, workload_.random_.chance(0.5));
   }
 
   bool save(std::string& state) override {
@@ -100,6 +92,7 @@ std::vector<std::string> Workload::names(const WorkloadConfig& config,
 std::vector<EntityType> Workload::types_for(Process& process) {
   std::vector<EntityType> definitions;
   for (const HostedType& type : types_) {
+    if (type.attached) continue;
     EntityType& definition = definitions.emplace_back();
     definition.name = type.name;
     definition.options.shard_count = type.shard_count;
@@ -109,6 +102,11 @@ std::vector<EntityType> Workload::types_for(Process& process) {
     };
   }
   return definitions;
+}
+
+ShardName Workload::shard(std::uint32_t entity) const {
+  const HostedType& type = types_[entity % types_.size()];
+  return {type.name, shard_of(targets_[entity].id, type.shard_count)};
 }
 
 // --- callers ---
@@ -141,9 +139,8 @@ milliseconds Workload::timeout() {
   return config_.patient ? kPatience : kTimeouts[random_.below(std::size(kTimeouts))];
 }
 
-void Workload::call(Process& process) {
-  if (idle() || !process.messenger->calling) return;
-  const Line& via = process.messenger;
+void Workload::call(Line via) {
+  if (idle() || !via->calling) return;
   const bool burst = random_.chance(0.02);
   const auto count =
       static_cast<int>(burst ? random_.between(4, kBurstMax) : random_.between(1, 3));
@@ -156,33 +153,33 @@ void Workload::call(Process& process) {
 }
 
 // One after the other: all at once would fill the small buffers, which is no fault.
-void Workload::ask_all(Process& process) {
-  ask_from(process.messenger, 0);
+void Workload::ask_all(Line via) {
+  ask_from(via, 0);
 }
 
-void Workload::go_on(Process& process) {
-  const auto stopped = stopped_at_.find(process.messenger->caller());
+void Workload::go_on(Line via) {
+  const auto stopped = stopped_at_.find(via->caller());
   if (stopped == stopped_at_.end()) return;
   const std::uint32_t entity = stopped->second;
   stopped_at_.erase(stopped);
-  ask_from(process.messenger, entity);
+  ask_from(via, entity);
 }
 
-void Workload::ask_from(const Line& via, std::uint32_t entity) {
+void Workload::ask_from(Line via, std::uint32_t entity) {
   ask(via, {false, kChainMax, entity, kLastAskTimeout, true});
 }
 
-Ticket Workload::blank(const Line& via, const Call& call) {
+Ticket Workload::blank(Line via, const Call& call) {
   return {via->caller(), call.inside, call.entity, 0, random_.next()};
 }
 
-void Workload::send(const Line& via, const Call& call, bool asks) {
+void Workload::send(Line via, const Call& call, bool asks) {
   if (asks) return ask(via, call);
   const Ticket ticket = ledger_.told(blank(via, call));
   if (!now_and_then(breaks_.tell_lost)) transmit(via, ticket);
 }
 
-void Workload::send_swapped(const Line& via, std::uint32_t entity) {
+void Workload::send_swapped(Line via, std::uint32_t entity) {
   const Call call{false, 0, entity, {}, false};
   const Ticket first = ledger_.told(blank(via, call));
   const Ticket second = ledger_.told(blank(via, call));
@@ -190,15 +187,16 @@ void Workload::send_swapped(const Line& via, std::uint32_t entity) {
   transmit(via, first);
 }
 
-void Workload::transmit(const Line& via, const Ticket& ticket) {
+void Workload::transmit(Line via, const Ticket& ticket) {
   const Target& target = targets_[ticket.entity];
   const std::string payload = ticket.bytes();
   const Status outcome = via->tell({target.type, target.id, kMethod, payload});
   if (!outcome.ok()) ledger_.refused(ticket, outcome.code());
 }
 
-void Workload::ask(const Line& via, const Call& call) {
-  const Ticket ticket = ledger_.asked(blank(via, call), via->now() + call.timeout, call.must);
+void Workload::ask(Line via, const Call& call) {
+  const Ticket ticket =
+      ledger_.asked(blank(via, call), via->now() + call.timeout + via->grace, call.must);
   const Target& target = targets_[call.entity];
   const std::string payload = ticket.bytes();
   via->ask({target.type, target.id, kMethod, payload}, call.timeout,
@@ -215,7 +213,7 @@ void Workload::ask(const Line& via, const Call& call) {
            });
 }
 
-void Workload::ended(const Line& via, const Ticket& ticket, ReplyView reply, int depth) {
+void Workload::ended(Line via, const Ticket& ticket, ReplyView reply, int depth) {
   if (now_and_then(breaks_.ask_forgotten)) return;
   const bool unknown = reply.error == Errc::timeout || reply.error == Errc::unknown_outcome;
   if (unknown && breaks_.outcome_denied) reply.error = Errc::expired;

@@ -26,18 +26,22 @@ struct WorkloadConfig {
 
 class Workload {
  public:
+  // Callers live as long as the world, because callbacks outlast incarnations.
+  using Line = Caller*;
+
   Workload(const WorkloadConfig& config, std::vector<HostedType> types, std::uint64_t seed,
            Ledger& ledger, const Breaks& breaks);
 
   // The types that `process` hosts.
   [[nodiscard]] std::vector<EntityType> types_for(Process& process);
   // Within a pass: a few messages, now and then many.
-  void call(Process& process);
+  void call(Line via);
   // Within a pass: one ask to every entity, which nothing but a full buffer may keep from its
   // answer; there it waits to be told to go on.
-  void ask_all(Process& process);
-  void go_on(Process& process);
+  void ask_all(Line via);
+  void go_on(Line via);
   [[nodiscard]] bool waits() const { return !stopped_at_.empty(); }
+  [[nodiscard]] ShardName shard(std::uint32_t entity) const;
   [[nodiscard]] Duration pause();
   [[nodiscard]] bool threaded() const { return config_.threaded; }
   // Mostly short; where a message may be lost, now and then longer than a move waits for it.
@@ -56,7 +60,6 @@ class Workload {
     std::string id;
   };
 
-  using Line = std::shared_ptr<SimMessenger>;
   // Who sends: code that runs within passes, how deep in a chain of answers, and to whom.
   struct Call {
     bool inside = false;
@@ -65,13 +68,13 @@ class Workload {
     milliseconds timeout{};
     bool must = false;
   };
-  void send(const Line& via, const Call& call, bool asks);
-  void send_swapped(const Line& via, std::uint32_t entity);
-  void transmit(const Line& via, const Ticket& ticket);
-  void ask(const Line& via, const Call& call);
-  void ask_from(const Line& via, std::uint32_t entity);
-  Ticket blank(const Line& via, const Call& call);
-  void ended(const Line& via, const Ticket& ticket, ReplyView reply, int depth);
+  void send(Line via, const Call& call, bool asks);
+  void send_swapped(Line via, std::uint32_t entity);
+  void transmit(Line via, const Ticket& ticket);
+  void ask(Line via, const Call& call);
+  void ask_from(Line via, std::uint32_t entity);
+  Ticket blank(Line via, const Call& call);
+  void ended(Line via, const Ticket& ticket, ReplyView reply, int depth);
   [[nodiscard]] milliseconds timeout();
   [[nodiscard]] std::uint32_t any_entity();
   [[nodiscard]] bool now_and_then(bool broken) { return broken && random_.chance(0.01); }

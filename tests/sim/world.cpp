@@ -12,7 +12,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kWorkEnds = 10ms;
-constexpr Duration kGossipArrives = 5s;
+// A leaving node waits only 100 ms for what clients sent before they received its GOODBYE.
+constexpr Duration kLosslessFrontDelay = 25ms;
 
 std::set<std::string> strict_names(const std::vector<HostedType>& types) {
   std::set<std::string> names;
@@ -31,17 +32,20 @@ World::World(WorldConfig config)
           events_, random_,
           [this](int from, int to, const std::string& bytes) { deliver_gossip(from, to, bytes); }),
       wires_(events_, random_, network_, *this),
+      front_(events_, random_, network_, front_nodes()),
       checker_(config_.overlap_allowed, strict_names(config_.types)),
       ledger_(ledger_config()),
       workload_(config_.workload, config_.types, config_.seed + 1, ledger_, config_.breaks),
       nodes_(static_cast<std::size_t>(config_.machines)),
       trace_hash_(fnv1a64("")) {
+  if (config_.lossless) front_.wires().limit_delay(kLosslessFrontDelay);
   for (int i = 0; i < config_.machines; ++i) {
     node(i).machine = i;
     node(i).name = std::string(1, static_cast<char>('a' + i));
     node(i).hosts = config_.types;
-    node(i).wire =
-        std::make_unique<SimWire>(i, wires_, [this](NodeKey key) { return machine_of(key); });
+    node(i).wire = std::make_unique<SimWire>(
+        i, wires_, front_.wires(), [this](NodeKey key) { return machine_of(key); },
+        [this, i](std::string_view frame) { on_front_send(node(i), frame); });
     if (!workload_.idle()) call_later(i);
   }
 }
@@ -55,7 +59,7 @@ LedgerConfig World::ledger_config() {
   ledger.lossless = config_.lossless;
   if (config_.trace) {
     ledger.trace = [this](NodeKey at, const std::string& line) {
-      trace(node(machine_of(at)), line);
+      trace(lives_.at(at).label, line);
     };
   }
   return ledger;
@@ -67,22 +71,25 @@ void World::call_later(int machine) {
   events_.after(workload_.pause(), [this, machine] {
     if (workload_.idle()) return;
     Node& node = this->node(machine);
-    // A process that stands still calls nobody.
-    if (node.awake()) act(node, Side::data, [&] { workload_.call(*node.process); });
+    // A process that stands still calls nobody, and one that shuts down refuses calls.
+    if (node.awake() && !node.shutdown)
+      act(node, Side::data, [&] { workload_.call(node.process->messenger.get()); });
     call_later(machine);
   });
 }
 
 void World::ask_everything() {
   for (Node& node : nodes_) {
-    act(node, Side::data, [&] { workload_.ask_all(*node.process); });
+    act(node, Side::data, [&] { workload_.ask_all(node.process->messenger.get()); });
   }
+  for (const auto& client : clients_) client->pass([&] { workload_.ask_all(client.get()); });
 }
 
 void World::go_on_asking() {
   for (Node& node : nodes_) {
-    act(node, Side::data, [&] { workload_.go_on(*node.process); });
+    act(node, Side::data, [&] { workload_.go_on(node.process->messenger.get()); });
   }
+  for (const auto& client : clients_) client->pass([&] { workload_.go_on(client.get()); });
 }
 
 // --- faults and commands ---
@@ -231,7 +238,7 @@ void World::host(int machine, std::vector<HostedType> types) {
   node.hosts_since = now();
   if (!node.running()) return;
   trace(node, "hosts " + std::to_string(node.hosts.size()));
-  act(node, Side::control, [&node, this] { node.driver->on_hosted_types(here(node), node.hosts); });
+  act(node, Side::control, [&node, this] { announce(node); });
 }
 
 void World::block(int from, int to) {
@@ -243,6 +250,7 @@ void World::unblock(int from, int to) {
   if (!network_.unblock(from, to)) return;
   trace(node(from), "unblocked to " + node(to).name);
   wires_.on_unblocked(from, to);
+  front_.wires().on_unblocked(from, to);
 }
 
 void World::clog(int from, int to) {
@@ -254,11 +262,17 @@ void World::release(int from, int to) {
   if (!network_.release(from, to)) return;
   trace(node(from), "released to " + node(to).name);
   wires_.on_released(from, to);
+  front_.wires().on_released(from, to);
 }
 
 void World::set_weather(int from, int to, const LinkWeather& weather) {
   trace(node(from), "weather to " + node(to).name + " changes");
   network_.set_weather(from, to, weather);
+}
+
+void World::reset_front(int machine) {
+  trace(node(machine), "front connections are reset");
+  for (int other = 0; other < machines(); ++other) front_.wires().reset(machine, other);
 }
 
 void World::heal() {
@@ -277,6 +291,7 @@ void World::heal() {
 
 bool World::run_until(Time when) {
   while (!broken_ && events_.run_next(when)) {
+    if (const auto& broken = ledger_.broken()) fail(*broken);
   }
   return !broken_;
 }
@@ -426,10 +441,10 @@ void World::fail(const std::string& what) {
   if (!broken_) broken_ = readable(what);
 }
 
-void World::trace(const Node& node, const std::string& line) {
+void World::trace(const std::string& who, const std::string& line) {
   if (!config_.trace) return;
-  config_.trace("[" + to_text(events_.now().time_since_epoch() - Duration(1s)) + "] " + node.name +
-                " " + readable(line));
+  config_.trace("[" + to_text(events_.now().time_since_epoch() - Duration(1s)) + "] " + who + " " +
+                readable(line));
 }
 
 }  // namespace shardbus::sim

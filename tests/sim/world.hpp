@@ -8,10 +8,12 @@
 
 #include "sim/breaks.hpp"
 #include "sim/checker.hpp"
+#include "sim/client.hpp"
 #include "sim/ledger.hpp"
 #include "sim/network.hpp"
 #include "sim/node.hpp"
 #include "sim/wires.hpp"
+#include "sim/worker_session.hpp"
 #include "sim/workload.hpp"
 
 namespace shardbus::sim {
@@ -19,7 +21,7 @@ namespace shardbus::sim {
 struct WorldConfig {
   std::uint64_t seed = 1;
   int machines = 3;
-  std::vector<HostedType> types;
+  std::vector<HostedType> types;  // at most one is `attached`: workers host it
   bool overlap_allowed = false;
   bool lossless = false;  // nothing will be done to it that may lose a message
   WorkloadConfig workload;
@@ -34,6 +36,9 @@ struct WorldConfig {
 class World : private WireEvents {
  public:
   explicit World(WorldConfig config);
+
+  void add_client(bool smart);
+  void add_worker(const HostedType& type);
 
   // --- faults and commands ---
   void start(int machine, bool bootstrap);  // a new incarnation; joins through the others
@@ -59,12 +64,15 @@ class World : private WireEvents {
   void set_weather(int from, int to, const LinkWeather& weather);
   void heal();  // links and clocks work again, and nobody is slow any more
   void reset_link(int a, int b) { wires_.reset(a, b); }
+  void reset_front(int machine);  // all connections of clients and workers to or from it
+  void crash_worker(std::uint64_t pick);
+  void restart_worker(std::uint64_t pick);  // gracefully
   void garble(int from, int to, Garble how) { wires_.garble(from, to, how); }
   // Of processes that start from now on.
   void set_rules(const downing::Rules& rules) { config_.downing = rules; }
   void set_min_members(std::uint32_t members) { config_.min_members = members; }
   void quiet() { workload_.quiet(); }  // callers send nothing more
-  void ask_everything();               // from every node
+  void ask_everything();               // from every node and client
   void go_on_asking();                 // where a buffer was full
   [[nodiscard]] bool waits_to_ask() const { return workload_.waits(); }
 
@@ -101,6 +109,7 @@ class World : private WireEvents {
   [[nodiscard]] std::string readable(const std::string& text) const;
 
  private:
+  static constexpr Duration kGossipArrives = std::chrono::seconds(5);
   class NodePort;
   enum class Side : std::uint8_t { control, data };
   struct Life {
@@ -123,6 +132,7 @@ class World : private WireEvents {
   void run(Node& node, Side side, const std::function<void()>& what);
   void pump(Node& node);
   void hand_over(Node& node);
+  void announce(Node& node);
   void step_exit(Node& node, runtime::Shutdown& shutdown);
   void check(Node& node);
   void schedule_wake(Node& node);
@@ -134,6 +144,12 @@ class World : private WireEvents {
   void deliver_gossip(int from, int to, const std::string& bytes);
   void probe(Node& at, NodeKey node);
   void look_for_seeds(int machine, std::uint64_t starts);
+
+  // --- world_peers.cpp: clients and workers ---
+  FrontWires::Nodes front_nodes();
+  void on_front_send(const Node& node, std::string_view frame);
+  PeerContext peer_context(const std::string& name);
+  void call_later(SimClient& client);
 
   // --- WireEvents ---
   [[nodiscard]] Port port(int machine) const override;
@@ -149,7 +165,8 @@ class World : private WireEvents {
   void order(Node& node, const coordinator::Order& order);
   void call_later(int machine);
   void fail(const std::string& what);
-  void trace(const Node& node, const std::string& line);
+  void trace(const Node& node, const std::string& line) { trace(node.name, line); }
+  void trace(const std::string& who, const std::string& line);
   void hash(std::string_view bytes);
   void trace_frame(const Node& node, const std::string& from, const std::string& frame);
   [[nodiscard]] int machine_of(NodeKey key) const { return lives_.at(key).machine; }
@@ -160,10 +177,14 @@ class World : private WireEvents {
   Events events_;
   Network network_;
   Wires wires_;
+  FrontWires front_;
   Checker checker_;
   Ledger ledger_;
   Workload workload_;
+  std::vector<std::shared_ptr<SimMessenger>> messengers_;  // of all incarnations
   std::vector<Node> nodes_;
+  std::vector<std::unique_ptr<SimClient>> clients_;
+  std::vector<std::unique_ptr<WorkerSession::Host>> workers_;
   std::uint64_t checks_ = 0;
   std::optional<std::string> broken_;
   std::uint64_t trace_hash_;

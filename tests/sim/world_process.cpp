@@ -12,10 +12,18 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kRestartAfterLeave = 2s;
+constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
 // A pass that takes longer is a pause to the others.
 constexpr Duration kStandsStill = 300ms;
 // As ControlLoop: half of the pause that costs a node its place.
 const Duration kUnjudgedMax = failure::Config{}.pause_limit / 2;
+
+std::vector<HostedType> announced(const Node& node) {
+  std::vector<HostedType> types = node.hosts;
+  std::erase_if(types, [](const HostedType& type) { return type.attached; });
+  types.insert(types.end(), node.attached.begin(), node.attached.end());
+  return types;
+}
 
 }  // namespace
 
@@ -24,7 +32,7 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   node.info = NodeInfo{node.name,
                        incarnation,
                        node_key(node.name, incarnation),
-                       "tcp://10.0.0.1" + port,
+                       front_address(node.machine),
                        "tcp://10.0.0.2" + port,
                        "tcp://10.0.0.3" + port};
   control::ControlConfig control;
@@ -33,7 +41,8 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.seed = random_.next();
   control.downing = config_.downing;
   control.min_members = config_.min_members;
-  control.hosts = node.hosts;
+  node.attached.clear();
+  control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
   node.port = std::make_unique<NodePort>(*this, node);
@@ -48,12 +57,14 @@ void World::begin_life(Node& node, const NodeInfo& self) {
   lives_[node.info.key] = Life{node.machine, node.name + std::to_string(node.lives)};
   runtime::DataConfig data = config_.data;
   data.self = node.info;
+  data.worker_lease = kWorkerLease;
   data.cluster = "sim";
   data.seed = random_.next();
   data.clock = [this, &node] { return here(node); };
   node.process = std::make_unique<Process>(std::move(data), *node.wire, process_options(node));
   node.process->messenger->now = [this, &node] { return here(node); };
   node.process->lease_end = [&node] { return node.driver->strict_until(); };
+  messengers_.push_back(node.process->messenger);
   node.connected.clear();
   node.judged = here(node);
   ledger_.awake(here(node), node.info.key);
@@ -93,7 +104,6 @@ void World::renew(Node& node, const NodeInfo& self) {
     old->data.begin(here(node));
     old->data.retire("the node lost its place in the cluster");
   });
-  node.process->notes.hosted.clear();
   ledger_.closed(key);
   marks_.add(old->data.marks());
   marks_.add(node.control().marks());
@@ -111,6 +121,7 @@ void World::stop(Node& node, const char* why) {
   node.paused = false;
   node.busy = false;
   node.look_due = false;
+  front_.wires().end_listener(node.machine);
   node.leaving = false;
   node.shutdown.reset();
   node.driver.reset();
@@ -187,9 +198,6 @@ void World::look(Node& node) {
   for (const auto& heard : std::exchange(node.unheard, {})) heard();
   pump(node);
   node.judged = here(node);
-  for (const auto& frame : std::exchange(node.unread, {})) {
-    if (node.running()) run(node, Side::data, frame);
-  }
   if (node.running()) run(node, Side::data, [] {});
 }
 
@@ -203,6 +211,13 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     checker_.gone(now(), node);
     node.unread.push_back(what);
     return look_later(node);
+  }
+  // Frames keep their order, whatever ended the hold.
+  if (!node.unread.empty()) {
+    for (const auto& frame : std::exchange(node.unread, {})) {
+      run(node, Side::data, frame);
+      if (!node.running()) return;
+    }
   }
   if (side == Side::control) {
     what();
@@ -230,8 +245,10 @@ void World::pump(Node& node) {
   runtime::Driver& driver = *node.driver;
   for (bool again = true; again;) {
     hand_over(node);
-    again = driver.step(here(node)) || node.process->notes.wake();
-    if (driver.removed() && !config_.breaks.place_kept) driver.rejoin(here(node), random_.next());
+    driver.step(here(node));
+    const bool rejoins = driver.removed() && !config_.breaks.place_kept;
+    if (rejoins) driver.rejoin(here(node), random_.next());
+    again = rejoins || node.process->notes.wake();
   }
   if (config_.breaks.lease_ignored) {
     node.process->pass(here(node), [&] { node.data().set_strict_until(kNever); });
@@ -250,7 +267,16 @@ void World::hand_over(Node& node) {
   for (const NodeKey lost : std::exchange(notes.lost, {})) {
     node.driver->on_link_lost(here(node), lost);
   }
-  notes.hosted.clear();  // the types never change here; what is announced does
+  if (auto hosted = std::exchange(notes.hosted, std::nullopt)) {
+    // In-process types are announced as the `hosts` fault says.
+    std::erase_if(*hosted, [](const HostedType& type) { return !type.attached; });
+    node.attached = std::move(*hosted);
+    if (announced(node) != node.driver->hosts()) announce(node);
+  }
+}
+
+void World::announce(Node& node) {
+  node.driver->on_hosted_types(here(node), announced(node));
 }
 
 void World::step_exit(Node& node, runtime::Shutdown& shutdown) {

@@ -57,18 +57,16 @@ void Driver::leave(Time now) {
 
 // --- outputs ---
 
-bool Driver::step(Time now) {
-  if (!started()) return false;
+void Driver::step(Time now) {
+  if (!started()) return;
   control_->on_tick(now);
-  std::vector<control::ControlOutput> outputs = control_->take_outputs();
-  for (control::ControlOutput& output : outputs) {
+  for (control::ControlOutput& output : control_->take_outputs()) {
     port_.observe(output);
     apply(output);
   }
   sync_cluster();
   sync_lease();
   send_workers_away();
-  return !outputs.empty();
 }
 
 void Driver::apply(control::ControlOutput& output) {

@@ -40,8 +40,8 @@ class Driver {
   // Begins a graceful leave, which later incarnations continue. Ends in DriverPort::on_left.
   void leave(Time now);
 
-  // Lets the control plane decide, and applies the result. Returns whether there was any output.
-  bool step(Time now);
+  // Lets the control plane decide, and applies the result.
+  void step(Time now);
   // True once this incarnation is out of the cluster: call `rejoin`.
   [[nodiscard]] bool removed() const { return removed_; }
   [[nodiscard]] const std::string& removal_reason() const { return removal_reason_; }

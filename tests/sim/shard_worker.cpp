@@ -1,0 +1,88 @@
+#include "sim/shard_worker.hpp"
+
+#include "base/hash.hpp"
+
+namespace shardbus::sim {
+namespace {
+
+wire::Hello shard_hello(const HostedType& type) {
+  wire::Hello hello;
+  hello.minor = 0;
+  hello.types = {type};
+  return hello;
+}
+
+}  // namespace
+
+ShardWorker::ShardWorker(PeerContext context, const HostedType& type)
+    : type_(type), session_(std::move(context), shard_hello(type), *this) {}
+
+ShardWorker::Counter& ShardWorker::counter(std::string_view id) {
+  Counter& entity = entities_[std::string(id)];
+  entity.shard = shard_of(id, type_.shard_count);
+  return entity;
+}
+
+void ShardWorker::on_envelope(const wire::Envelope& envelope) {
+  if (envelope.kind == wire::Kind::tell || envelope.kind == wire::Kind::ask) {
+    counter(envelope.message.id).mailbox.emplace_back(envelope.raw);
+  } else if (envelope.kind == wire::Kind::restore) {
+    const wire::EntityState saved = session_.decoded<wire::Restore>(envelope).entity;
+    counter(saved.id).count = std::stoull(saved.state);
+  } else if (envelope.kind == wire::Kind::release) {
+    release(session_.decoded<wire::Release>(envelope).shard.shard);
+  }
+}
+
+void ShardWorker::start_handlers() {
+  if (!session_.leased()) return;
+  for (auto& [id, entity] : entities_) {
+    if (!entity.running && !entity.mailbox.empty()) start(entity);
+  }
+}
+
+void ShardWorker::start(Counter& entity) {
+  std::string raw = std::move(entity.mailbox.front());
+  entity.mailbox.pop_front();
+  entity.running = true;
+  const PeerContext& context = session_.context();
+  context.ledger.handled_by_worker(session_.node(), session_.established(),
+                                   Ticket::of(wire::own_envelope(raw).message.payload),
+                                   ++entity.count);
+  session_.after(context.workload.handler_length(), [this, &entity, raw = std::move(raw)] {
+    const wire::Message message = wire::own_envelope(raw).message;
+    if (message.kind == wire::Kind::ask) {
+      session_.send(wire::Reply{message.correlation, 0, {}, message.payload});
+    }
+    session_.consumed();
+    entity.running = false;
+    if (releasing_.contains(entity.shard)) release(entity.shard);
+    start_handlers();
+  });
+}
+
+// Returns all that can be returned now. Running entities follow in later parts.
+void ShardWorker::release(ShardId shard) {
+  wire::Released part;
+  part.shard = {type_.name, shard};
+  for (auto& [id, entity] : entities_) {
+    if (entity.shard != shard) continue;
+    for (std::string& raw : std::exchange(entity.mailbox, {})) {
+      part.unbegun.push_back(std::move(raw));
+      session_.consumed();
+    }
+    part.more = part.more || entity.running;
+    if (!entity.running) part.states.push_back({id, std::to_string(entity.count)});
+  }
+  for (const wire::EntityState& saved : part.states) entities_.erase(saved.id);
+  releasing_.erase(shard);
+  if (part.more) releasing_.insert(shard);
+  session_.send(part);
+}
+
+void ShardWorker::on_session_end() {
+  entities_.clear();
+  releasing_.clear();
+}
+
+}  // namespace shardbus::sim

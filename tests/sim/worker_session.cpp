@@ -1,0 +1,136 @@
+#include "sim/worker_session.hpp"
+
+#include "sim/frame_text.hpp"
+
+namespace shardbus::sim {
+namespace {
+
+constexpr Duration kHandshakeTimeout = milliseconds(3000);
+constexpr Duration kReconnectDelay = milliseconds(20);
+constexpr Duration kSendRetry = milliseconds(5);
+
+}  // namespace
+
+WorkerSession::WorkerSession(PeerContext context, wire::Hello hello, Host& host)
+    : context_(std::move(context)),
+      hello_(std::move(hello)),
+      host_(host),
+      machine_(context_.position) {
+  Random random(context_.seed);
+  hello_.role = wire::Role::worker;
+  hello_.sender = (random.next() & kMaxWireInteger) | 1U;
+  hello_.max_batch = random.chance(0.2) ? 1 : wire::kBatchMax;
+  // Often small, so that messages also queue at the node.
+  hello_.credit = {random.chance(0.5) ? 8U : 256U, kMaxWireInteger};
+  connect();
+}
+
+void WorkerSession::connect() {
+  socket_ = context_.front.open(*this, context_.position, machine_);
+  after(kHandshakeTimeout, [this] {
+    if (!ready_) reconnect(machine_ + 1);
+  });
+}
+
+void WorkerSession::reconnect(int machine) {
+  if (context_.trace && ready_) context_.trace("session ends");
+  context_.front.close(std::exchange(socket_, 0));
+  ready_ = leaving_ = false;
+  consumed_ = 0;
+  pings_.clear();
+  unsent_.clear();
+  host_.on_session_end();
+  machine_ = machine % context_.machines;
+  context_.events.after(kReconnectDelay, [this] { connect(); });
+}
+
+void WorkerSession::crash() {
+  if (socket_ != 0) reconnect(machine_ + 1);
+}
+
+void WorkerSession::leave() {
+  if (!ready_ || std::exchange(leaving_, true)) return;
+  wire::encode_offer(unsent_, {});
+  flush();
+}
+
+void WorkerSession::after(Duration delay, std::function<void()> what) {
+  context_.events.after(delay, [this, socket = socket_, what = std::move(what)] {
+    if (socket == socket_) what();
+  });
+}
+
+void WorkerSession::consumed() {
+  const wire::Credit& window = hello_.credit;
+  if (++consumed_ % (window.envelopes / 4) != 0) return;
+  send(wire::Credit{consumed_ + window.envelopes, window.bytes});
+}
+
+void WorkerSession::send_empty(wire::Kind kind) {
+  wire::encode_empty(unsent_, kind);
+  flush();
+}
+
+void WorkerSession::flush() {
+  if (unsent_.empty() || context_.front.send(socket_, unsent_)) return unsent_.clear();
+  after(kSendRetry, [this] { flush(); });
+}
+
+void WorkerSession::heartbeat() {
+  const Time now = context_.events.now();
+  if (now - heard_ >= 4 * milliseconds(welcome_.ping_ms)) return reconnect(machine_ + 1);
+  pings_.push_back(now);
+  send_empty(wire::Kind::ping);
+  after(milliseconds(welcome_.worker_lease_ms / 4), [this] { heartbeat(); });
+}
+
+void WorkerSession::on_pong() {
+  lease_end_ = pings_.at(0) + milliseconds(welcome_.worker_lease_ms);
+  pings_.pop_front();
+}
+
+void WorkerSession::on_connected(FrontWires::Socket) {
+  pings_.push_back(context_.events.now());
+  send(hello_);
+}
+
+void WorkerSession::on_disconnected(FrontWires::Socket) {
+  reconnect(ready_ ? machine_ : machine_ + 1);
+}
+
+void WorkerSession::on_frame(FrontWires::Socket socket, std::string_view frame) {
+  if (context_.trace) context_.trace("frame: " + frame_text(frame));
+  heard_ = context_.events.now();
+  wire::Envelope envelope;
+  while (!frame.empty() && socket == socket_) {
+    if (wire::next_envelope(frame, envelope) != Errc::ok) {
+      return context_.ledger.fail("a worker received a malformed frame");
+    }
+    on_envelope(envelope);
+  }
+  host_.start_handlers();
+}
+
+void WorkerSession::on_envelope(const wire::Envelope& envelope) {
+  switch (envelope.kind) {
+    case wire::Kind::welcome:
+      welcome_ = decoded<wire::Welcome>(envelope);
+      ready_ = true;
+      since_ = heard_;
+      on_pong();
+      return heartbeat();
+    case wire::Kind::pong:
+      return on_pong();
+    case wire::Kind::no_session:
+      return reconnect(machine_);
+    case wire::Kind::goodbye:
+      send_empty(wire::Kind::goodbye);
+      [[fallthrough]];
+    case wire::Kind::reject:
+      return reconnect(machine_ + 1);
+    default:
+      return host_.on_envelope(envelope);
+  }
+}
+
+}  // namespace shardbus::sim

@@ -1,0 +1,83 @@
+// A worker's connection: handshake, heartbeats, lease, credit and failover (PROTOCOL.md 10.3).
+#pragma once
+
+#include <deque>
+#include <string>
+
+#include "sim/peer_context.hpp"
+#include "wire/codec.hpp"
+
+namespace shardbus::sim {
+
+class WorkerSession final : private FrontWires::Peer {
+ public:
+  // What runs the entities.
+  class Host {
+   public:
+    virtual ~Host() = default;
+    virtual WorkerSession& session() = 0;
+    virtual void on_envelope(const wire::Envelope& envelope) = 0;
+    // Called after each frame, which may have brought work or renewed the lease.
+    virtual void start_handlers() = 0;
+    virtual void on_session_end() = 0;
+  };
+
+  WorkerSession(PeerContext context, wire::Hello hello, Host& host);
+
+  // Both start the worker again, at the next node.
+  void crash();
+  void leave();
+
+  template <class Envelope>
+  void send(const Envelope& envelope) {
+    wire::encode(unsent_, envelope);
+    flush();
+  }
+  template <class Body>
+  Body decoded(const wire::Envelope& envelope) {
+    Body body;
+    if (wire::decode(envelope, body) != Errc::ok) context_.ledger.fail("malformed for a worker");
+    return body;
+  }
+  // A message is finished or returned: grants credit for another one.
+  void consumed();
+  // Runs `what` later, unless this session ends first.
+  void after(Duration delay, std::function<void()> what);
+
+  [[nodiscard]] const PeerContext& context() const { return context_; }
+  [[nodiscard]] NodeKey node() const { return welcome_.node.key; }
+  [[nodiscard]] bool leased() const { return context_.events.now() < lease_end_; }
+  [[nodiscard]] bool established() const { return ready_ && context_.front.established(socket_); }
+  // Since when it has been serving its node; kNever if it is not, or is leaving.
+  [[nodiscard]] Time serving_since() const { return established() && !leaving_ ? since_ : kNever; }
+
+ private:
+  void on_connected(FrontWires::Socket socket) override;
+  void on_disconnected(FrontWires::Socket socket) override;
+  void on_frame(FrontWires::Socket socket, std::string_view frame) override;
+
+  void connect();
+  void reconnect(int machine);
+  void on_envelope(const wire::Envelope& envelope);
+  void on_pong();
+  void heartbeat();
+  void send_empty(wire::Kind kind);
+  void flush();
+
+  PeerContext context_;
+  wire::Hello hello_;
+  Host& host_;
+  int machine_;
+  FrontWires::Socket socket_ = 0;  // one per session; 0: between two
+  wire::Welcome welcome_;
+  bool ready_ = false;
+  bool leaving_ = false;
+  Time since_{};
+  Time heard_{};
+  Time lease_end_{};
+  std::deque<Time> pings_;  // when the unanswered ones were sent; HELLO is the first
+  std::uint64_t consumed_ = 0;
+  std::string unsent_;
+};
+
+}  // namespace shardbus::sim
