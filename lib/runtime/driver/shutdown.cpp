@@ -33,7 +33,7 @@ bool Shutdown::step(Time now, DataPlane& plane) {
       return true;
     case Stage::drained:
       plane.links().say_goodbye();
-      if (plane.status().sessions > 0) linger_until_ = std::min(deadline_, now + kClientLinger);
+      if (plane.sessions().size() > 0) linger_until_ = std::min(deadline_, now + kClientLinger);
       stage_ = Stage::confirming;
       return true;
     case Stage::confirming:

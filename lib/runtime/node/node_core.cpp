@@ -1,13 +1,14 @@
 #include "runtime/node/node_core.hpp"
 
 #include <algorithm>
-#include <condition_variable>
 #include <random>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include "base/hash.hpp"
 #include "core/delivery/refusals.hpp"
+#include "runtime/driver/shutdown.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
 #include "transport/endpoint.hpp"
@@ -17,8 +18,6 @@
 namespace shardbus::runtime {
 namespace {
 
-// For the answers to what a leaving node has asked: the others end its links after three seconds.
-constexpr Duration kOwnAnswers = std::chrono::seconds(2);
 constexpr const char* kInboxFull = "the node's inbox is full";
 
 std::string with_port(const transport::Endpoint& base, unsigned offset) {
@@ -330,46 +329,29 @@ Status NodeCore::leave(milliseconds deadline) {
   const Time until = transport::now() + deadline;
   control_->leave();
   const bool left = control_->wait_left(until);
-  link_->run_and_wait([](DataPlane& plane) { plane.give_up_states(); });
-  if (left) part(std::min(until, transport::now() + std::chrono::seconds(4)));
+  if (left) {
+    part(until);
+  } else {
+    link_->run_and_wait([](DataPlane& plane) { plane.give_up_states(); });
+  }
   stop();
   if (left) return {};
   return {Errc::timeout, "shards were not handed over within the deadline"};
 }
 
-// Clients are told to go elsewhere, and get the answers to what they have asked. The others say
-// goodbye once nothing of theirs is under way through this node any more; what waits here for its
-// turn goes out, and this process gets its answers, if they come soon; then the node has the last
-// word on its links, and stops when that has been heard.
 void NodeCore::part(Time until) {
   stage_ = Stage::parting;
-  link_->run_and_wait([](DataPlane& plane) { plane.front().say_goodbye(); });
-  const Time answers_until = transport::now() + kOwnAnswers;
-  const bool heard = wait_until(until, [answers_until](DataPlane& plane) {
-    const bool asks = plane.asks().asks_itself() && transport::now() < answers_until;
-    return !asks && plane.parted();
-  });
-  stage_ = Stage::parted;
-  link_->run_and_wait([](DataPlane& plane) { plane.links().say_goodbye(); });
-  const bool answered = wait_until(until, [](DataPlane& plane) { return plane.links().parted(); });
-  if (heard && answered) return;
-  if (!control_->was_member()) return;  // nobody relied on it
-  log_.write(LogLevel::warn, "membership.left_unheard",
-             heard
-                 ? "a node did not answer our goodbye in time"
-                 : "asks or tells through this node were still open; asks end in unknown_outcome");
-}
-
-bool NodeCore::wait_until(Time until, const std::function<bool(DataPlane&)>& holds) {
-  std::mutex mutex;
-  std::condition_variable never;
-  std::unique_lock lock(mutex);
-  for (;;) {
-    bool done = false;
-    link_->run_and_wait([&](DataPlane& plane) { done = holds(plane); });
-    if (done || transport::now() >= until) return done;
-    never.wait_for(lock, std::chrono::milliseconds(2));
+  Shutdown shutdown(transport::now(), until);
+  while (!shutdown.done()) {
+    bool advanced = false;
+    link_->run_and_wait(
+        [&](DataPlane& plane) { advanced = shutdown.step(transport::now(), plane); });
+    if (shutdown.closed()) stage_ = Stage::parted;
+    if (!advanced) std::this_thread::sleep_for(Shutdown::kStepInterval);
   }
+  // Nobody relied on a node that never was a member.
+  if (shutdown.problem().empty() || !control_->was_member()) return;
+  log_.write(LogLevel::warn, "membership.left_unheard", std::string(shutdown.problem()));
 }
 
 void NodeCore::stop() {

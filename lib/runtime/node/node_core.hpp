@@ -63,7 +63,6 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   [[nodiscard]] NodeTraits traits() const;
   std::unique_ptr<DataPlane> make_plane(const NodeInfo& self);
   void part(Time until);
-  bool wait_until(Time until, const std::function<bool(DataPlane&)>& holds);
   void renew(const NodeInfo& self);
 
   NodeOptions options_;
