@@ -1,9 +1,11 @@
 # The simulator: a library that other tests use too, the program shardbus-sim, and seeds as tests.
 
-add_library(shardbus_sim STATIC breaks.cpp checker.cpp client.cpp faults.cpp frame_text.cpp
-            front_wires.cpp growth.cpp ledger.cpp minimise.cpp network.cpp process.cpp runner.cpp
-            scenario.cpp shard_worker.cpp wires.cpp worker_session.cpp workload.cpp world.cpp
-            world_network.cpp world_peers.cpp world_process.cpp)
+add_library(shardbus_sim STATIC breaks.cpp checker.cpp client.cpp counter.cpp faults.cpp
+            features.cpp frame_text.cpp front_wires.cpp growth.cpp increments.cpp ledger.cpp
+            lifecycle_ledger.cpp local_counter.cpp minimise.cpp network.cpp process.cpp runner.cpp
+            scenario.cpp shard_worker.cpp turn_worker.cpp wires.cpp worker_calls.cpp
+            worker_session.cpp workload.cpp world.cpp world_network.cpp world_peers.cpp
+            world_process.cpp)
 shardbus_unity(shardbus_sim)
 target_include_directories(shardbus_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(shardbus_sim PUBLIC shardbus_all_objects PRIVATE shardbus_flags)

@@ -15,6 +15,8 @@ const std::vector<Break>& all_breaks() {
       {"limit-lowered", "buffers are held against a tenth of their limits", &Breaks::limit_lowered},
       {"lower-term-repeated", "members repeat a lower term after a higher one",
        &Breaks::lower_term_repeated},
+      {"operation-renamed", "each retry of an increment has a new operation id",
+       &Breaks::operation_renamed},
       {"order-swapped", "a caller now and then sends its next message first",
        &Breaks::order_swapped},
       {"outcome-denied", "callers are told that nothing happened when nobody knows",
@@ -26,6 +28,7 @@ const std::vector<Break>& all_breaks() {
       {"reply-repeated", "an asker is now and then called back twice", &Breaks::reply_repeated},
       {"state-lost", "an entity now and then saves nothing before it moves", &Breaks::state_lost},
       {"tell-lost", "a tell that was accepted now and then goes nowhere", &Breaks::tell_lost},
+      {"timer-lost", "a timer is occasionally not set", &Breaks::timer_lost},
       {"wake-lost", "nobody wakes a data plane at its deadline", &Breaks::wake_lost},
   };
   return kBreaks;

@@ -15,6 +15,7 @@ struct Breaks {
   bool lease_ignored = false;
   bool limit_lowered = false;
   bool lower_term_repeated = false;
+  bool operation_renamed = false;
   bool order_swapped = false;
   bool outcome_denied = false;
   bool place_kept = false;
@@ -22,6 +23,7 @@ struct Breaks {
   bool reply_repeated = false;
   bool state_lost = false;
   bool tell_lost = false;
+  bool timer_lost = false;
   bool wake_lost = false;
 };
 

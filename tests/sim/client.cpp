@@ -37,6 +37,10 @@ void SimClient::pass(const std::function<void()>& what) {
   });
 }
 
+void SimClient::reset_connections() {
+  for (const auto& [peer, socket] : sockets_) context_.front.reset(socket);
+}
+
 // Order is promised within a session. What a node accepted in an earlier one may be overtaken.
 void SimClient::end_ordering(Socket socket) {
   for (const Ticket& ticket : sent_[socket]) context_.ledger.session_ended(ticket);
@@ -63,6 +67,7 @@ bool SimClient::send(std::uint64_t peer, std::string_view frame) {
   for (const Ticket& ticket : tickets_in(frame)) {
     // A simple client cannot fence, so it starts a new ordering when it switches nodes.
     if (!smart_ && socket != last_used_) end_ordering(std::exchange(last_used_, socket));
+    context_.ledger.count(smart_ ? "smart_client_messages" : "simple_client_messages");
     sent_[socket].push_back(ticket);
   }
   return true;

@@ -15,6 +15,7 @@ class SimClient final : public Caller, private client::ClientPort, private Front
   SimClient(PeerContext context, NodeKey key, bool smart);
 
   void pass(const std::function<void()>& what);
+  void reset_connections();
   // Whether Client::connect would have returned.
   [[nodiscard]] bool connected() const { return connected_; }
 

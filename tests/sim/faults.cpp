@@ -12,10 +12,11 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kKinds = static_cast<std::size_t>(Fault::count_of_faults);
 constexpr std::array<const char*, kKinds> kNames = {
-    "crash", "restart", "pause",   "slow",        "late_control", "clock_jump",
-    "drift", "split",   "one_way", "isolate",     "lossy",        "bad_link",
-    "clog",  "reset",   "garble",  "leave",       "hosts",        "down",
-    "stuck", "moves",   "drain",   "front_reset", "worker_crash", "worker_leave"};
+    "crash",      "restart",     "pause",        "slow",         "late_control",
+    "clock_jump", "drift",       "split",        "one_way",      "isolate",
+    "lossy",      "bad_link",    "clog",         "reset",        "garble",
+    "leave",      "hosts",       "down",         "stuck",        "moves",
+    "drain",      "front_reset", "client_reset", "worker_crash", "worker_leave"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -23,13 +24,13 @@ struct Range {
   std::uint64_t high = 0;
 };
 constexpr std::array<Range, kKinds> kLasts = {
-    {{5, 4000},    {0, 0},      {100, 5000}, {200, 6000}, {200, 6000}, {10, 2000},
-     {0, 0},       {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},
-     {100, 12000}, {0, 0},      {0, 0},      {0, 0},      {5, 4000},   {0, 0},
-     {2500, 7000}, {0, 60},     {5, 4000},   {0, 0},      {0, 0},      {0, 0}}};
+    {{5, 4000},   {0, 0},      {100, 5000}, {200, 6000}, {200, 6000},  {10, 2000},   {0, 0},
+     {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},  {100, 12000}, {0, 0},
+     {0, 0},      {0, 0},      {5, 4000},   {0, 0},      {2500, 7000}, {0, 60},      {5, 4000},
+     {0, 0},      {0, 0},      {0, 0},      {0, 0}}};
 
 // Drawn apart, see add_orders and add_peer_faults.
-constexpr std::size_t kSeparateKinds = 5;
+constexpr std::size_t kSeparateKinds = 6;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -155,9 +156,11 @@ void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Dura
                      std::vector<PlannedFault>& plan) {
   Random random(seed);
   FaultMix own;
+  const bool loses_state = !mix.lossless && !mix.resets_only;
+  if (mix.resets_only) own.kinds.push_back(Fault::client_reset);
   if (random.chance(0.7)) own.kinds.push_back(Fault::worker_leave);
-  if (random.chance(0.7) && !mix.lossless) own.kinds.push_back(Fault::front_reset);
-  if (random.chance(0.5) && !mix.lossless) own.kinds.push_back(Fault::worker_crash);
+  if (random.chance(0.7) && loses_state) own.kinds.push_back(Fault::front_reset);
+  if (random.chance(0.5) && loses_state) own.kinds.push_back(Fault::worker_crash);
   for (PlannedFault fault : draw_faults(random.next(), own, machines, until)) {
     fault.index = static_cast<int>(plan.size());
     plan.push_back(fault);
@@ -210,6 +213,8 @@ void FaultDriver::begin(const PlannedFault& fault) {
       return of_operator(fault);
     case Fault::front_reset:
       return world_.reset_front(fault.machine);
+    case Fault::client_reset:
+      return world_.reset_client(fault.seed);
     case Fault::worker_crash:
       return world_.crash_worker(fault.seed);
     case Fault::worker_leave:
@@ -303,6 +308,8 @@ void FaultDriver::of_cluster(const PlannedFault& fault) {
       return world_.leave(machine);
     case Fault::hosts:
       if (!world_.can_spare(machine)) return;
+// Withdrawing a strict type ends the lease, which rightly fails its suspended handlers.
+if (lossless_ && types_.front().placement.strict && world_.handlers_wait()) return;
       world_.host(machine, random.chance(0.5)
                                ? std::vector<HostedType>{types_[random.below(types_.size())]}
                                : std::vector<HostedType>{});

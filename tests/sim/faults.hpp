@@ -35,6 +35,7 @@ enum class Fault : std::uint8_t {
   moves,        // an operator moves one shard, or several, about
   drain,        // and empties a node
   front_reset,  // connections of clients and workers break
+  client_reset,
   worker_crash,
   worker_leave,
   count_of_faults,
@@ -57,7 +58,8 @@ std::string describe(const PlannedFault& fault);
 
 struct FaultMix {
   std::vector<Fault> kinds;
-  bool lossless = false;  // only what must not lose a message
+  bool lossless = false;     // only what must not lose a message
+  bool resets_only = false;  // only what must not lose state
 
   [[nodiscard]] bool has(Fault kind) const;
   // Two nodes may run one shard at a time: "except when a crash or exit and a partition come

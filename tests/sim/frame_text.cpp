@@ -2,7 +2,7 @@
 
 #include "base/model/text.hpp"
 #include "sim/ledger.hpp"
-#include "wire/codec.hpp"
+#include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -14,12 +14,31 @@ std::string item_text(const ShardName& shard, Generation generation, std::uint64
 std::string payload_text(std::string_view payload) {
   const auto ticket = Ticket::parse(payload);
   if (!ticket) return " ?";
-  return " " + to_text(ticket->caller) + (ticket->inside ? "'s" : "") + " e" +
+  return " " + to_text(ticket->caller) +
+         std::string(static_cast<std::size_t>(ticket->sender), '\'') + " e" +
          std::to_string(ticket->entity) + "." + std::to_string(ticket->number);
 }
 
+std::string call_text(std::string_view id, std::string_view method, std::string_view payload) {
+  if (!method.starts_with('$') && Ticket::parse(payload)) return payload_text(payload);
+  return " " + std::string(id) + "." + std::string(method);
+}
+
+template <class T>
+std::string turn_text(std::string name, const wire::Envelope& envelope) {
+  T turn;
+  if (wire::decode(envelope, turn) != Errc::ok) return name;
+  name += " " + std::string(turn.head.id) + "#" + std::to_string(turn.head.activation);
+  if constexpr (requires { turn.calls; }) {
+    for (const wire::Call& call : turn.calls)
+      name += call_text(turn.head.id, call.method, call.payload);
+  }
+  return name;
+}
+
 std::string message_text(const wire::Message& message) {
-  return (message.kind == wire::Kind::ask ? "ask" : "tell") + payload_text(message.payload) + " @" +
+  return (message.kind == wire::Kind::ask ? "ask" : "tell") +
+         call_text(message.id, message.method, message.payload) + " @" +
          to_text(message.generation);
 }
 
@@ -95,6 +114,12 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return shard_text<wire::Released>("released", envelope);
     case wire::Kind::moved:
       return shard_text<wire::Moved>("moved", envelope);
+    case wire::Kind::invoke:
+      return turn_text<wire::Invoke>("invoke", envelope);
+    case wire::Kind::activate:
+      return turn_text<wire::Activate>("activate", envelope);
+    case wire::Kind::deactivate:
+      return turn_text<wire::Deactivate>("deactivate", envelope);
     case wire::Kind::link:
       return link_text(envelope);
     case wire::Kind::ping:

@@ -27,6 +27,10 @@ void FrontWires::close(Socket socket) {
   owners_.erase(socket);
 }
 
+void FrontWires::reset(Socket socket) {
+  wires_.kick(wires_.connection_of(owners_.at(socket).machine, NodeKey{socket}));
+}
+
 bool FrontWires::send(Socket socket, std::string_view frame) {
   return wires_.send(owners_.at(socket).machine, NodeKey{socket}, frame);
 }

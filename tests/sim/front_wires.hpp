@@ -36,6 +36,7 @@ class FrontWires final : private WireEvents {
   // The socket reconnects by itself until it is closed.
   Socket open(Peer& peer, int from, int to);
   void close(Socket socket);
+  void reset(Socket socket);
   bool send(Socket socket, std::string_view frame);
   // False as soon as the node's end is gone, even if the peer cannot know yet.
   [[nodiscard]] bool established(Socket socket) const;

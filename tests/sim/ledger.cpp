@@ -1,17 +1,19 @@
 #include "sim/ledger.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <stdexcept>
 
 #include "base/model/text.hpp"
-#include "wire/codec.hpp"
+#include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
 
 // Deadlines are kept in steps of 8 ms and looked at every 5 ms.
 constexpr Duration kLateAtMost = std::chrono::milliseconds(25);
+constexpr std::array kSenders{"", "'s handlers", "'s entities"};
 
 }  // namespace
 
@@ -20,7 +22,8 @@ bool is_full(Errc code) {
 }
 
 std::string Ticket::bytes() const {
-  const std::uint64_t words[] = {caller.value, inside ? 1U : 0U, entity, number, nonce};
+  const std::uint64_t words[] = {caller.value, static_cast<std::uint64_t>(sender), entity, number,
+                                 nonce};
   std::string out(sizeof words, '\0');
   std::memcpy(out.data(), words, sizeof words);
   return out;
@@ -30,8 +33,9 @@ std::optional<Ticket> Ticket::parse(std::string_view bytes) {
   std::uint64_t words[5] = {};
   if (bytes.size() != sizeof words) return std::nullopt;
   std::memcpy(words, bytes.data(), sizeof words);
-  return Ticket{NodeKey{words[0]}, words[1] != 0, static_cast<std::uint32_t>(words[2]),
-                static_cast<std::uint32_t>(words[3]), words[4]};
+  return Ticket{NodeKey{words[0]}, static_cast<Sender>(words[1]),
+                static_cast<std::uint32_t>(words[2]), static_cast<std::uint32_t>(words[3]),
+                words[4]};
 }
 
 Ticket Ticket::of(std::string_view bytes) {
@@ -42,28 +46,35 @@ Ticket Ticket::of(std::string_view bytes) {
 
 std::vector<Ticket> tickets_in(std::string_view frame) {
   std::vector<Ticket> tickets;
+  const auto add = [&](std::string_view payload) {
+    if (const auto ticket = Ticket::parse(payload)) tickets.push_back(*ticket);
+  };
   wire::Envelope envelope;
   while (!frame.empty() && wire::next_envelope(frame, envelope) == Errc::ok) {
-    if (envelope.kind != wire::Kind::tell && envelope.kind != wire::Kind::ask) continue;
-    if (const auto ticket = Ticket::parse(envelope.message.payload)) tickets.push_back(*ticket);
+    if (envelope.kind == wire::Kind::tell || envelope.kind == wire::Kind::ask)
+      add(envelope.message.payload);
+    wire::Invoke invoke;
+    if (envelope.kind != wire::Kind::invoke || wire::decode(envelope, invoke) != Errc::ok) continue;
+    for (const wire::Call& call : invoke.calls) add(call.payload);
   }
   return tickets;
 }
 
 std::string Ledger::text(const Ticket& ticket) const {
   return "message " + std::to_string(ticket.number) + " of " + to_text(ticket.caller) +
-         (ticket.inside ? "'s handlers" : "") + " to " + config_.entities.at(ticket.entity);
+         kSenders.at(static_cast<std::size_t>(ticket.sender)) + " to " +
+         config_.entities.at(ticket.entity);
 }
 
 std::string Ledger::text(const OpenAsk& ask) const {
-  return text(Ticket{ask.caller, ask.inside, ask.entity, ask.number, 0});
+  return text(Ticket{ask.caller, ask.sender, ask.entity, ask.number, 0});
 }
 
 // --- callers ---
 
 Ticket Ledger::issue(Ticket ticket, Fate fate) {
   ++sent_;
-  Flow& flow = flows_[{ticket.caller, ticket.inside, ticket.entity}];
+  Flow& flow = flows_[{ticket.caller, ticket.sender, ticket.entity}];
   fate.nonce = ticket.nonce;
   flow.fates.push_back(fate);
   ticket.number = static_cast<std::uint32_t>(flow.fates.size());
@@ -83,12 +94,12 @@ Ticket Ledger::asked(const Ticket& ticket, Time deadline, bool must) {
   fate.must = must;
   fate.deadline = deadline;
   const Ticket made = issue(ticket, fate);
-  open_.insert({made.caller, deadline, made.inside, made.entity, made.number});
+  open_.insert({made.caller, deadline, made.sender, made.entity, made.number});
   return made;
 }
 
 Ledger::Fate* Ledger::find(const Ticket& ticket) {
-  const auto flow = flows_.find({ticket.caller, ticket.inside, ticket.entity});
+  const auto flow = flows_.find({ticket.caller, ticket.sender, ticket.entity});
   if (flow == flows_.end() || ticket.number == 0) return nullptr;
   if (ticket.number > flow->second.fates.size()) return nullptr;
   return &flow->second.fates[ticket.number - 1];
@@ -117,7 +128,7 @@ void Ledger::ended(Time now, const Ticket& ticket, const ReplyView& reply) {
   }
   fate.over = true;
   fate.code = reply.error;
-  const OpenAsk ask{ticket.caller, fate.deadline, ticket.inside, ticket.entity, ticket.number};
+  const OpenAsk ask{ticket.caller, fate.deadline, ticket.sender, ticket.entity, ticket.number};
   open_.erase(ask);
   if (reply.ok()) {
     ++answered_;
@@ -126,6 +137,9 @@ void Ledger::ended(Time now, const Ticket& ticket, const ReplyView& reply) {
     if (!fate.handled) fail(text(ticket) + " was answered, but not handled");
   } else if (!info.may_have_happened && fate.handled) {
     fail(text(ticket) + " ended in " + name + ", which says not delivered, but was handled");
+  } else if (reply.error == Errc::call_cycle) {
+    count("call_cycles");
+    if (!config_.cycles) fail(text(ticket) + " is in no cycle: " + std::string(reply.text));
   } else if ((fate.must || config_.lossless) && !is_full(reply.error)) {
     fail(text(ticket) + " ended in " + name + " without a fault: " + std::string(reply.text));
   }
@@ -161,10 +175,6 @@ void Ledger::check_time(Time now, const OpenAsk& ask) {
 
 // --- entities ---
 
-void Ledger::begun_without_right(NodeKey at, const Ticket& ticket) {
-  fail(text(ticket) + " of a strict type is begun by " + to_text(at) + ", whose lease is over");
-}
-
 void Ledger::handled(NodeKey at, Generation generation, const Ticket& ticket, std::uint64_t count) {
   ++handled_;
   Fate* const fate = find(ticket);
@@ -184,20 +194,22 @@ void Ledger::handled(NodeKey at, Generation generation, const Ticket& ticket, st
                 ", which says not delivered, but is handled by " + to_text(at));
   }
   if (fate->cut_off) return;
-  check_order(at, generation, ticket, flows_[{ticket.caller, ticket.inside, ticket.entity}]);
+  check_order(at, generation, ticket, flows_[{ticket.caller, ticket.sender, ticket.entity}]);
   check_right(at, generation, ticket);
-  EntityRecord& record = entities_[ticket.entity];
-  if (++record.handled != count && config_.lossless) {
-    fail(config_.entities.at(ticket.entity) + " at " + to_text(at) + " remembers " +
-         std::to_string(count) + " messages of " + std::to_string(record.handled) +
-         ": its state was lost on a planned move");
-  }
+  check_state(ticket.entity, count);
+}
+
+void Ledger::check_state(std::uint32_t entity, std::uint64_t count) {
+  const std::uint64_t expected = ++entities_[entity].handled;
+  if (count == expected || !keeps_state()) return;
+  fail(entity, "remembers " + std::to_string(count) + " messages of " + std::to_string(expected) +
+                   ", although no host failed");
 }
 
 void Ledger::handled_by_worker(NodeKey at, bool connected, const Ticket& ticket,
                                std::uint64_t count) {
   Fate& fate = *find(ticket);
-  fate.cut_off = !connected && !config_.lossless;
+  fate.cut_off = !connected && !keeps_state();
   handled(at, fate.generation, ticket, count);
 }
 
@@ -243,8 +255,8 @@ std::string Ledger::unfinished() const {
   if (!config_.lossless) return {};
   for (const auto& [name, flow] : flows_) {
     for (std::uint32_t i = 0; i < flow.fates.size(); ++i) {
-      if (flow.fates[i].handled) continue;
-      const Ticket lost{name.caller, name.inside, name.entity, i + 1, 0};
+      if (flow.fates[i].handled || flow.fates[i].code == Errc::call_cycle) continue;
+      const Ticket lost{name.caller, name.sender, name.entity, i + 1, 0};
       return text(lost) + " was accepted, but never handled";
     }
   }

@@ -6,8 +6,8 @@
 //   owner that is cut off (`overlap_allowed`);
 // - where nothing fails (`lossless`) nothing is lost, and the entity's state is what was handled.
 //
-// A caller is one incarnation of a node, whose messages are void when its process dies; its code
-// that runs in passes (handlers, callbacks) is another one than its threads that call from outside.
+// A caller is an incarnation of a node, a client, or a session of a worker. Its messages are void
+// when it dies.
 #pragma once
 
 #include <compare>
@@ -28,10 +28,20 @@
 
 namespace shardbus::sim {
 
+// Which part of a caller sends. Each has its own message order.
+enum class Sender : std::uint8_t {
+  outside,  // an application thread
+  inside,   // a callback or handler, through its node or client
+  entity,   // a waiting handler, through its Context
+};
+
+// How often things happened, by name.
+using Activity = std::map<std::string_view, std::uint64_t>;
+
 // Names one message; it travels as the payload, and an answer brings the nonce back.
 struct Ticket {
   NodeKey caller;
-  bool inside = false;  // sent by a handler or a callback
+  Sender sender = Sender::outside;
   std::uint32_t entity = 0;
   std::uint32_t number = 0;  // from 1, per caller and entity
   std::uint64_t nonce = 0;
@@ -41,7 +51,7 @@ struct Ticket {
   static Ticket of(std::string_view bytes);  // throws if it is none
 };
 
-// Of the tells and asks in a frame.
+// Of the tells, asks and turns in a frame.
 std::vector<Ticket> tickets_in(std::string_view frame);
 
 // Buffers are small here, and handlers slow: a full one is no loss.
@@ -52,6 +62,8 @@ struct LedgerConfig {
   bool overlap_allowed = false;
   bool two_sides = false;  // the policy lets both sides of a split go on
   bool lossless = false;
+  bool hosts_survive = false;  // messages may be lost, but no state
+  bool cycles = false;         // handlers may wait for each other
   std::function<void(NodeKey at, const std::string& line)> trace;  // empty: none
 };
 
@@ -80,8 +92,10 @@ class Ledger {
   void check_due(Time now, NodeKey caller);
 
   // --- entities ---
-  // A handler of a strict type begins on a node whose lease is over.
-  void begun_without_right(NodeKey at, const Ticket& ticket);
+  [[nodiscard]] bool keeps_state() const { return config_.lossless || config_.hosts_survive; }
+  // The entity has counted another message, and says that it is its `count`-th.
+  void check_state(std::uint32_t entity, std::uint64_t count);
+  void forget_state(std::uint32_t entity) { entities_[entity].handled = 0; }
   void handled(NodeKey at, Generation generation, const Ticket& ticket, std::uint64_t count);
   void sent_to_worker(const Ticket& ticket, Generation generation) {
     find(ticket)->generation = generation;
@@ -93,6 +107,15 @@ class Ledger {
 
   void fail(const std::string& what) {
     if (!broken_) broken_ = what;
+  }
+  void fail(std::uint32_t entity, const std::string& what) { fail(name(entity) + " " + what); }
+  void note(std::uint32_t entity, const std::string& what) const {
+    if (config_.trace) config_.trace(kNoNode, name(entity) + " " + what);
+  }
+  void count(const char* what) { ++activity_[what]; }
+  [[nodiscard]] const Activity& activity() const { return activity_; }
+  [[nodiscard]] const std::string& name(std::uint32_t entity) const {
+    return config_.entities.at(entity);
   }
   // Why not everything that was sent has come to its end; empty if it has.
   [[nodiscard]] std::string unfinished() const;
@@ -128,14 +151,14 @@ class Ledger {
   };
   struct FlowName {
     NodeKey caller;
-    bool inside = false;
+    Sender sender = Sender::outside;
     std::uint32_t entity = 0;
     friend auto operator<=>(const FlowName&, const FlowName&) = default;
   };
   struct OpenAsk {
     NodeKey caller;
     Time deadline{};
-    bool inside = false;
+    Sender sender = Sender::outside;
     std::uint32_t entity = 0;
     std::uint32_t number = 0;
     friend auto operator<=>(const OpenAsk&, const OpenAsk&) = default;
@@ -157,6 +180,7 @@ class Ledger {
   std::set<OpenAsk> open_;
   std::set<NodeKey> gone_;
   std::map<NodeKey, Time> awake_;
+  Activity activity_;
   std::uint64_t sent_ = 0;
   std::uint64_t handled_ = 0;
   std::uint64_t answered_ = 0;

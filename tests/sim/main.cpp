@@ -92,6 +92,7 @@ void report_json(const Options& options, const RunReport& report, std::int64_t m
                      {"messages", report.messages},
                      {"handled", report.handled},
                      {"answered", report.answered},
+                     {"activity", report.activity},
                      {"overlaps", report.overlaps},
                      {"longest_overlap_ms", report.longest_overlap.count() / 1'000'000},
                      {"slowest_settling_ms", report.slowest_settling.count() / 1'000'000},
@@ -122,7 +123,9 @@ void report_text(const Options& options, const RunReport& report, std::int64_t m
             << " overlaps (partitions; longest " << shardbus::to_text(report.longest_overlap)
             << "), slowest settling " << shardbus::to_text(report.slowest_settling) << ", " << ms
             << " ms (" << static_cast<int>(per_second) << " seeds/s)\n"
-            << shardbus::sim::marks_text(report.marks) << '\n';
+            << shardbus::sim::marks_text(report.marks) << "\nactivity:";
+  for (const auto& [name, times] : report.activity) std::cout << ' ' << name << '=' << times;
+  std::cout << '\n';
 }
 
 int run(Options options) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -130,11 +131,14 @@ class SimPool final : public runtime::Executor {
       : later_(std::move(later)), length_(std::move(length)) {}
 
   void post(std::uint32_t, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
-    auto job = std::make_shared<Job>(Job{std::move(work), std::move(done)});
-    later_({}, [this, job] {
-      job->work();
-      later_(length_(), [job] { job->done(); });
-    });
+const auto job = jobs_.insert(jobs_.end(), {std::move(work), std::move(done)});
+later_({}, [this, job] {
+job->work();
+later_(length_(), [this, job] {
+job->done();
+jobs_.erase(job);
+});
+});
   }
 
  private:
@@ -142,6 +146,7 @@ class SimPool final : public runtime::Executor {
     UniqueFunction<void()> work;
     UniqueFunction<void()> done;
   };
+std::list<Job> jobs_;  // they can own entities, which must not outlive the process
   Later later_;
   std::function<Duration()> length_;
 };
@@ -174,7 +179,8 @@ struct Process {
   std::shared_ptr<SimMessenger> messenger = std::make_shared<SimMessenger>();
   std::unique_ptr<SimPool> pool;
   runtime::DataPlane data;
-  std::function<Time()> lease_end;  // see Driver::strict_until
+  std::function<Generation(const ShardName&)> generation;  // see Checker::last_owned
+  std::function<Time()> lease_end;                         // see Driver::strict_until
 };
 
 }  // namespace shardbus::sim

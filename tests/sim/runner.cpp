@@ -28,6 +28,7 @@ void add(RunReport& report, const Line& line) {
   report.overlaps += result.overlaps;
   report.longest_overlap = std::max(report.longest_overlap, result.longest_overlap);
   report.slowest_settling = std::max(report.slowest_settling, result.settled_after);
+  for (const auto& [name, times] : result.activity) report.activity[name] += times;
   report.marks.add(result.marks);
 }
 

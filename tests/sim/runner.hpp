@@ -30,6 +30,7 @@ struct RunReport {
   std::uint64_t overlaps = 0;
   Duration longest_overlap{};
   Duration slowest_settling{};
+  Activity activity;
   Marks marks;
   // Of the lowest seed whose promises broke, or that did not give the same run twice. What stands
   // above is of the seeds up to it.

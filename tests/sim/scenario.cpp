@@ -20,6 +20,7 @@ constexpr std::uint64_t kStrictSalt = 0x57121c7;
 constexpr std::uint64_t kOrdersSalt = 0x08de85;
 constexpr std::uint64_t kPeersSalt = 0x9ee25;
 constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
+constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
 constexpr Duration kCalmingDown = 2500ms;
@@ -69,7 +70,10 @@ class Scenario {
     config.workload.threaded = random_.chance(0.3);
     if (!config.lossless && random_.chance(0.3)) narrow(config.data);
     if (options_.entities != 0) config.workload.entities = options_.entities;
-    if (!options_.plain) draw_peers(config);
+    if (!options_.plain) {
+      draw_lifecycle(config);
+      draw_peers(config);
+    }
     config.types = types_;
     config.breaks = breaks_named(options_.break_name);
     config.downing = options_.downing;
@@ -82,10 +86,22 @@ class Scenario {
     return config;
   }
 
+  void draw_lifecycle(WorldConfig& config) {
+    Random random(options_.seed ^ kLifecycleSalt);
+    if (random.chance(0.6)) config.workload.features = draw_features(random);
+    config.resets_only = !config.lossless && random.chance(0.2);
+    config.workload.increments = config.resets_only || (config.lossless && random.chance(0.5));
+    if (!config.resets_only) return;
+    mix_ = {.kinds = {Fault::reset}, .resets_only = true};
+    config.overlap_allowed = false;
+  }
+
   void draw_peers(WorldConfig& config) {
     Random random(options_.seed ^ kPeersSalt);
     if (random.chance(0.6)) clients_ = static_cast<int>(random.between(1, 3));
     if (random.chance(0.4)) workers_ = static_cast<int>(random.between(1, 4));
+    if (!config.workload.features.any())
+      old_workers_ = random.chance(0.5) ? workers_ : workers_ / 2;
     types_.back().attached = workers_ > 0;
     // Clients take a share of the load instead of adding to it.
     config.workload.pace = config.workload.pace * (config.machines + clients_) / config.machines;
@@ -94,7 +110,7 @@ class Scenario {
   void add_peers() {
     if (clients_ + workers_ == 0) return;
     for (int i = 0; i < clients_; ++i) world_.add_client(i != 1);
-    for (int i = 0; i < workers_; ++i) world_.add_worker(types_.back());
+    for (int i = 0; i < workers_; ++i) world_.add_worker(types_.back(), i >= old_workers_);
     add_peer_faults(options_.seed ^ kPeerFaultsSalt, mix_, world_.machines(), kSafetyPhase, plan_);
   }
 
@@ -171,7 +187,7 @@ class Scenario {
     const Time begin = world_.now();
     std::string unfinished = "nothing was asked";
     while (!unfinished.empty() && world_.now() < begin + kLastPhase && world_.run_for(100ms)) {
-      unfinished = world_.waits_to_ask() ? "a buffer stays full" : world_.ledger().unfinished();
+      unfinished = world_.unfinished();
       world_.go_on_asking();
       // What rested after a move may be moved for balance only now.
       if (unfinished.empty()) unfinished = world_.unsettled();
@@ -200,6 +216,7 @@ class Scenario {
     result.longest_overlap = world_.checker().longest_overlap();
     result.settled_after = settled_after_;
     result.trace_hash = world_.trace_hash();
+    result.activity = world_.ledger().activity();
     result.marks = world_.marks();
     result.machines = world_.machines();
     return result;
@@ -212,6 +229,7 @@ class Scenario {
   FaultMix mix_;
   int clients_ = 0;
   int workers_ = 0;
+  int old_workers_ = 0;  // how many of them speak protocol 1.0
   World world_;
   std::vector<PlannedFault> plan_;
   Time healed_at_{};

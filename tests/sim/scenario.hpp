@@ -42,6 +42,7 @@ struct ScenarioResult {
   Duration settled_after{};  // from healing
   std::uint64_t trace_hash = 0;
   Marks marks;
+  Activity activity;
   int machines = 0;
 };
 

@@ -17,18 +17,19 @@ wire::Hello shard_hello(const HostedType& type) {
 ShardWorker::ShardWorker(PeerContext context, const HostedType& type)
     : type_(type), session_(std::move(context), shard_hello(type), *this) {}
 
-ShardWorker::Counter& ShardWorker::counter(std::string_view id) {
-  Counter& entity = entities_[std::string(id)];
+ShardWorker::Slot& ShardWorker::slot(std::string_view id) {
+  Slot& entity = entities_[std::string(id)];
   entity.shard = shard_of(id, type_.shard_count);
+  if (entity.counter == nullptr) entity.counter = session_.make_counter(id);
   return entity;
 }
 
 void ShardWorker::on_envelope(const wire::Envelope& envelope) {
   if (envelope.kind == wire::Kind::tell || envelope.kind == wire::Kind::ask) {
-    counter(envelope.message.id).mailbox.emplace_back(envelope.raw);
+    slot(envelope.message.id).mailbox.emplace_back(envelope.raw);
   } else if (envelope.kind == wire::Kind::restore) {
     const wire::EntityState saved = session_.decoded<wire::Restore>(envelope).entity;
-    counter(saved.id).count = std::stoull(saved.state);
+    slot(saved.id).counter->load(saved.state);
   } else if (envelope.kind == wire::Kind::release) {
     release(session_.decoded<wire::Release>(envelope).shard.shard);
   }
@@ -41,18 +42,18 @@ void ShardWorker::start_handlers() {
   }
 }
 
-void ShardWorker::start(Counter& entity) {
+void ShardWorker::start(Slot& entity) {
   std::string raw = std::move(entity.mailbox.front());
   entity.mailbox.pop_front();
   entity.running = true;
   const PeerContext& context = session_.context();
-  context.ledger.handled_by_worker(session_.node(), session_.established(),
-                                   Ticket::of(wire::own_envelope(raw).message.payload),
-                                   ++entity.count);
-  session_.after(context.workload.handler_length(), [this, &entity, raw = std::move(raw)] {
+  context.ledger.count("worker_1_0_messages");
+  const wire::Message call = wire::own_envelope(raw).message;
+  const std::string reply = entity.counter->handle(call.method, call.payload).reply;
+  session_.after(context.workload.handler_length(), [this, &entity, reply, raw = std::move(raw)] {
     const wire::Message message = wire::own_envelope(raw).message;
     if (message.kind == wire::Kind::ask) {
-      session_.send(wire::Reply{message.correlation, 0, {}, message.payload});
+      session_.send(wire::Reply{message.correlation, 0, {}, reply});
     }
     session_.consumed();
     entity.running = false;
@@ -72,7 +73,7 @@ void ShardWorker::release(ShardId shard) {
       session_.consumed();
     }
     part.more = part.more || entity.running;
-    if (!entity.running) part.states.push_back({id, std::to_string(entity.count)});
+    if (!entity.running) part.states.push_back({id, entity.counter->save()});
   }
   for (const wire::EntityState& saved : part.states) entities_.erase(saved.id);
   releasing_.erase(shard);

@@ -20,19 +20,19 @@ class ShardWorker final : public WorkerSession::Host {
   void on_session_end() override;
 
  private:
-  struct Counter {
+  struct Slot {
     ShardId shard;
-    std::uint64_t count = 0;
+    std::unique_ptr<Counter> counter;
     bool running = false;
     std::deque<std::string> mailbox;
   };
 
-  Counter& counter(std::string_view id);
-  void start(Counter& entity);
+  Slot& slot(std::string_view id);
+  void start(Slot& entity);
   void release(ShardId shard);
 
   HostedType type_;
-  std::map<std::string, Counter> entities_;
+  std::map<std::string, Slot> entities_;
   std::set<ShardId> releasing_;
   WorkerSession session_;
 };

@@ -34,12 +34,12 @@ void WorkerSession::connect() {
 
 void WorkerSession::reconnect(int machine) {
   if (context_.trace && ready_) context_.trace("session ends");
+  host_.on_session_end();
   context_.front.close(std::exchange(socket_, 0));
   ready_ = leaving_ = false;
   consumed_ = 0;
   pings_.clear();
   unsent_.clear();
-  host_.on_session_end();
   machine_ = machine % context_.machines;
   context_.events.after(kReconnectDelay, [this] { connect(); });
 }
@@ -58,6 +58,13 @@ void WorkerSession::after(Duration delay, std::function<void()> what) {
   context_.events.after(delay, [this, socket = socket_, what = std::move(what)] {
     if (socket == socket_) what();
   });
+}
+
+std::unique_ptr<Counter> WorkerSession::make_counter(std::string_view id) {
+  return std::make_unique<Counter>(
+      context_.workload, id, [this](const Ticket& ticket, std::uint64_t count) {
+        context_.ledger.handled_by_worker(node(), established(), ticket, count);
+      });
 }
 
 void WorkerSession::consumed() {

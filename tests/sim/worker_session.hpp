@@ -4,8 +4,9 @@
 #include <deque>
 #include <string>
 
+#include "sim/counter.hpp"
 #include "sim/peer_context.hpp"
-#include "wire/codec.hpp"
+#include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::sim {
 
@@ -39,12 +40,15 @@ class WorkerSession final : private FrontWires::Peer {
     if (wire::decode(envelope, body) != Errc::ok) context_.ledger.fail("malformed for a worker");
     return body;
   }
-  // A message is finished or returned: grants credit for another one.
+  // Grants credit for one more message.
   void consumed();
   // Runs `what` later, unless this session ends first.
   void after(Duration delay, std::function<void()> what);
 
   [[nodiscard]] const PeerContext& context() const { return context_; }
+  [[nodiscard]] std::unique_ptr<Counter> make_counter(std::string_view id);
+  // Names the session as a caller in the ledger.
+  [[nodiscard]] NodeKey key() const { return NodeKey{socket_}; }
   [[nodiscard]] NodeKey node() const { return welcome_.node.key; }
   [[nodiscard]] bool leased() const { return context_.events.now() < lease_end_; }
   [[nodiscard]] bool established() const { return ready_ && context_.front.established(socket_); }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.hpp"
+
 namespace shardbus::sim {
 namespace {
 
@@ -13,7 +15,7 @@ constexpr milliseconds kLastAskTimeout = 5s;
 constexpr Duration kHandlerMax = 6s;
 constexpr int kChainMax = 3;
 constexpr int kBurstMax = 24;
-constexpr const char* kMethod = "add";
+constexpr milliseconds kShortAwait = 1s;
 
 std::pair<std::string, std::string> name_of(std::uint32_t entity,
                                             const std::vector<HostedType>& types) {
@@ -22,56 +24,15 @@ std::pair<std::string, std::string> name_of(std::uint32_t entity,
 
 }  // namespace
 
-// Counts what it handled, and takes the count along when it moves.
-class Workload::Counter final : public Entity {
- public:
-  Counter(Workload& workload, Process& process) : workload_(workload), process_(process) {}
-
-  void handle(Delivery& delivery) override {
-    const std::optional<Ticket> ticket = Ticket::parse(delivery.payload);
-    if (!ticket) throw std::invalid_argument("not a ticket");
-    const Generation right = process_.region(workload_.shard(ticket->entity)).generation();
-    const HostedType* type = find_hosted(workload_.types_, delivery.context->type());
-    const bool strict = type != nullptr && type->placement.strict;
-    if (strict && process_.messenger->now() >= process_.lease_end()) {
-      workload_.ledger_.begun_without_right(process_.key(), *ticket);
-    }
-    const bool again = workload_.now_and_then(workload_.breaks_.handled_twice);
-    for (int times = again ? 2 : 1; times > 0; --times) {
-      workload_.ledger_.handled(process_.key(), right, *ticket, ++count_);
-    }
-    answer(delivery, *ticket);
-    // A handler is a caller too: what it sends goes out in the name of its node.
-    if (workload_.quiet_ || !process_.messenger->calling || !workload_.random_.chance(0.03)) return;
-    const Call call{true, kChainMax, workload_.any_entity(), workload_.timeout(), false};
-    workload_.send(process_.messenger.get(), call, workload_.random_.chance(0.5));
-  }
-
-  bool save(std::string& state) override {
-    if (workload_.now_and_then(workload_.breaks_.state_lost)) return false;
-    state = std::to_string(count_);
-    return true;
-  }
-  Status load(std::string_view state) override {
-    count_ = std::stoull(std::string(state));
-    return {};
-  }
-
- private:
-  void answer(Delivery& delivery, Ticket ticket) {
-    if (!delivery.port.valid()) return;
-    if (workload_.now_and_then(workload_.breaks_.reply_mixed_up)) ++ticket.nonce;
-    (void)delivery.port.answer({Errc::ok, {}, ticket.bytes()});
-  }
-
-  Workload& workload_;
-  Process& process_;
-  std::uint64_t count_ = 0;
-};
-
 Workload::Workload(const WorkloadConfig& config, std::vector<HostedType> types, std::uint64_t seed,
-                   Ledger& ledger, const Breaks& breaks)
-    : config_(config), types_(std::move(types)), random_(seed), ledger_(ledger), breaks_(breaks) {
+                   Ledger& ledger, const Events& clock, const Breaks& breaks)
+    : config_(config),
+      types_(std::move(types)),
+      random_(seed),
+      ledger_(ledger),
+      lifecycle_(ledger, clock),
+      increments_(ledger, ~seed, breaks.operation_renamed),
+      breaks_(breaks) {
   for (std::uint32_t i = 0; i < config_.entities; ++i) {
     auto [type, id] = name_of(i, types_);
     targets_.push_back({std::move(type), std::move(id)});
@@ -89,19 +50,15 @@ std::vector<std::string> Workload::names(const WorkloadConfig& config,
   return names;
 }
 
-std::vector<EntityType> Workload::types_for(Process& process) {
-  std::vector<EntityType> definitions;
-  for (const HostedType& type : types_) {
-    if (type.attached) continue;
-    EntityType& definition = definitions.emplace_back();
-    definition.name = type.name;
-    definition.options.shard_count = type.shard_count;
-    if (type.placement.strict) definition.options.consistency = Consistency::strict;
-    definition.create = [this, &process](const Context&) {
-      return std::make_unique<Counter>(*this, process);
-    };
-  }
-  return definitions;
+std::uint32_t Workload::entity_of(std::string_view id) {
+  return static_cast<std::uint32_t>(std::stoul(std::string(id.substr(1))));
+}
+
+std::string Workload::unfinished() const {
+  if (!stopped_at_.empty()) return "a buffer stays full";
+  if (std::string why = ledger_.unfinished(); !why.empty()) return why;
+  if (std::string why = increments_.unfinished(); !why.empty()) return why;
+  return lifecycle_.unfinished(features().behaviour.lifecycle.idle_timeout.count() > 0);
 }
 
 ShardName Workload::shard(std::uint32_t entity) const {
@@ -122,8 +79,9 @@ Duration Workload::handler_length() {
     return std::chrono::microseconds(random_.below(us));
   };
   // A mailbox that runs over loses tells, so it must not where nothing may be lost.
-  if (random_.chance(config_.patient ? 0.97 : 0.8)) return up_to(1000);
-  if (config_.patient || random_.chance(0.9)) return up_to(60'000);
+  const bool brief = config_.patient || config_.increments;
+  if (random_.chance(brief ? 0.97 : 0.8)) return up_to(1000);
+  if (brief || random_.chance(0.9)) return up_to(60'000);
   if (random_.chance(0.9)) return up_to(700'000);
   return kHandlerMax;
 }
@@ -141,15 +99,68 @@ milliseconds Workload::timeout() {
 
 void Workload::call(Line via) {
   if (idle() || !via->calling) return;
+  increments_.retry(*via);
   const bool burst = random_.chance(0.02);
   const auto count =
       static_cast<int>(burst ? random_.between(4, kBurstMax) : random_.between(1, 3));
   const std::uint32_t favourite = any_entity();
   for (int i = 0; i < count; ++i) {
     const std::uint32_t entity = burst ? favourite : any_entity();
+    const Target& target = targets_[entity];
+    if (config_.increments && random_.chance(0.25)) {
+      increments_.begin(*via, entity, target.type, target.id);
+      continue;
+    }
+// Only some entities, because the others can then be checked exactly.
+if (features().passivation && entity % 3 == 0 && random_.chance(0.05)) {
+lifecycle_.passivation_requested(entity);
+      (void)via->tell(
+          {target.type, target.id, random_.chance(0.7) ? kPassivateMethod : kActivateMethod, {}});
+    }
     if (now_and_then(breaks_.order_swapped)) send_swapped(via, entity);
-    send(via, {false, 0, entity, timeout(), false}, random_.chance(0.5));
+    send(via, {Sender::outside, 0, entity, timeout(), false}, random_.chance(0.5));
   }
+}
+
+std::string_view Workload::any_method() {
+  if (!features().waits || random_.chance(0.4)) return kAdd;
+  return random_.chance(0.5) ? kWait : kBulk;
+}
+
+void Workload::call_from_handler(Line via) {
+  if (quiet_ || !via->calling || !random_.chance(0.03)) return;
+  const Call call{Sender::inside, kChainMax, any_entity(), timeout(), false};
+  send(via, call, random_.chance(0.5));
+}
+
+// Half of the time one in the same shard, which a move stops together with the caller.
+std::optional<std::uint32_t> Workload::callee_of(std::uint32_t entity) {
+  const bool same_shard = random_.chance(0.5);
+const bool backwards = features().cycles && random_.chance(0.3);
+  const ShardName own = shard(entity);
+  std::vector<std::uint32_t> candidates;
+  for (std::uint32_t i = backwards ? 0 : entity + 1; i < config_.entities; ++i) {
+    if (!same_shard || shard(i) == own) candidates.push_back(i);
+  }
+  if (candidates.empty()) return std::nullopt;
+  if (same_shard) ledger_.count("awaits_in_shard");
+  return candidates[random_.below(candidates.size())];
+}
+
+void Workload::await(Line via, std::uint32_t callee, std::function<void()> done) {
+  ledger_.count("awaits");
+  // If a reset loses the ask, the handler has to end before a move would stop it by force.
+  const bool brief = config_.increments && !config_.patient;
+  const Call call{Sender::entity, kChainMax, callee, brief ? kShortAwait : timeout(), false};
+  if (random_.chance(0.3)) send(via, call, false);
+  const Ticket ticket =
+      ledger_.asked(blank(via, call), via->now() + call.timeout + via->grace, false);
+  const Target& target = targets_[callee];
+  via->ask({target.type, target.id, any_method(), ticket.bytes()}, call.timeout,
+           [this, now = via->now, ticket, done = std::move(done)](const ReplyView& reply) {
+             ledger_.ended(now(), ticket, reply);
+             done();
+           });
 }
 
 // One after the other: all at once would fill the small buffers, which is no fault.
@@ -158,6 +169,7 @@ void Workload::ask_all(Line via) {
 }
 
 void Workload::go_on(Line via) {
+  increments_.retry(*via);
   const auto stopped = stopped_at_.find(via->caller());
   if (stopped == stopped_at_.end()) return;
   const std::uint32_t entity = stopped->second;
@@ -166,11 +178,11 @@ void Workload::go_on(Line via) {
 }
 
 void Workload::ask_from(Line via, std::uint32_t entity) {
-  ask(via, {false, kChainMax, entity, kLastAskTimeout, true});
+  ask(via, {Sender::outside, kChainMax, entity, kLastAskTimeout, true});
 }
 
 Ticket Workload::blank(Line via, const Call& call) {
-  return {via->caller(), call.inside, call.entity, 0, random_.next()};
+  return {via->caller(), call.sender, call.entity, 0, random_.next()};
 }
 
 void Workload::send(Line via, const Call& call, bool asks) {
@@ -180,7 +192,7 @@ void Workload::send(Line via, const Call& call, bool asks) {
 }
 
 void Workload::send_swapped(Line via, std::uint32_t entity) {
-  const Call call{false, 0, entity, {}, false};
+  const Call call{Sender::outside, 0, entity, {}, false};
   const Ticket first = ledger_.told(blank(via, call));
   const Ticket second = ledger_.told(blank(via, call));
   transmit(via, second);
@@ -190,7 +202,7 @@ void Workload::send_swapped(Line via, std::uint32_t entity) {
 void Workload::transmit(Line via, const Ticket& ticket) {
   const Target& target = targets_[ticket.entity];
   const std::string payload = ticket.bytes();
-  const Status outcome = via->tell({target.type, target.id, kMethod, payload});
+  const Status outcome = via->tell({target.type, target.id, any_method(), payload});
   if (!outcome.ok()) ledger_.refused(ticket, outcome.code());
 }
 
@@ -199,7 +211,7 @@ void Workload::ask(Line via, const Call& call) {
       ledger_.asked(blank(via, call), via->now() + call.timeout + via->grace, call.must);
   const Target& target = targets_[call.entity];
   const std::string payload = ticket.bytes();
-  via->ask({target.type, target.id, kMethod, payload}, call.timeout,
+  via->ask({target.type, target.id, any_method(), payload}, call.timeout,
            [this, via, ticket, call](const ReplyView& reply) {
              ended(via, ticket, reply, call.depth);
              if (!call.must || via->caller() == kNoNode) return;
@@ -223,7 +235,7 @@ void Workload::ended(Line via, const Ticket& ticket, ReplyView reply, int depth)
       !random_.chance(0.2))
     return;
   const std::uint32_t entity = random_.chance(0.5) ? ticket.entity : any_entity();
-  send(via, {true, depth + 1, entity, timeout(), false}, random_.chance(0.7));
+  send(via, {Sender::inside, depth + 1, entity, timeout(), false}, random_.chance(0.7));
 }
 
 }  // namespace shardbus::sim

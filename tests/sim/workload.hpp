@@ -1,5 +1,4 @@
-// Entities that count, and callers on every node that tell and ask them; what comes of it is in the
-// ledger.
+// What callers send to the entities (counter.hpp). The ledgers check what comes of it.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +9,12 @@
 
 #include "base/model/allocation.hpp"
 #include "base/random.hpp"
-#include "shardbus/entity.hpp"
 #include "sim/breaks.hpp"
+#include "sim/caller.hpp"
+#include "sim/features.hpp"
+#include "sim/increments.hpp"
 #include "sim/ledger.hpp"
-#include "sim/process.hpp"
+#include "sim/lifecycle_ledger.hpp"
 
 namespace shardbus::sim {
 
@@ -22,6 +23,8 @@ struct WorkloadConfig {
   Duration pace{};             // mean time between two bursts of one node
   bool patient = false;        // asks wait for as long as any fault could take
   bool threaded = false;       // handlers run in a pool, and take their time
+  bool increments = false;     // only where no host fails or is stopped by force
+  Features features;
 };
 
 class Workload {
@@ -30,17 +33,16 @@ class Workload {
   using Line = Caller*;
 
   Workload(const WorkloadConfig& config, std::vector<HostedType> types, std::uint64_t seed,
-           Ledger& ledger, const Breaks& breaks);
+           Ledger& ledger, const Events& clock, const Breaks& breaks);
 
-  // The types that `process` hosts.
-  [[nodiscard]] std::vector<EntityType> types_for(Process& process);
   // Within a pass: a few messages, now and then many.
   void call(Line via);
   // Within a pass: one ask to every entity, which nothing but a full buffer may keep from its
   // answer; there it waits to be told to go on.
   void ask_all(Line via);
   void go_on(Line via);
-  [[nodiscard]] bool waits() const { return !stopped_at_.empty(); }
+  // What is still outstanding; empty if nothing is.
+  [[nodiscard]] std::string unfinished() const;
   [[nodiscard]] ShardName shard(std::uint32_t entity) const;
   [[nodiscard]] Duration pause();
   [[nodiscard]] bool threaded() const { return config_.threaded; }
@@ -53,16 +55,30 @@ class Workload {
   static std::vector<std::string> names(const WorkloadConfig& config,
                                         const std::vector<HostedType>& types);
 
+  // --- for entities ---
+  static std::uint32_t entity_of(std::string_view id);
+  void call_from_handler(Line via);
+  [[nodiscard]] std::optional<std::uint32_t> callee_of(std::uint32_t entity);
+  // Asks `callee`, sometimes behind a tell. `via` is not used after this call.
+  void await(Line via, std::uint32_t callee, std::function<void()> done);
+  // Whether a deliberate break strikes now.
+  [[nodiscard]] bool breaks(bool Breaks::*rule) { return now_and_then(breaks_.*rule); }
+  [[nodiscard]] const std::vector<HostedType>& types() const { return types_; }
+  [[nodiscard]] const Features& features() const { return config_.features; }
+  [[nodiscard]] Random& random() { return random_; }
+  [[nodiscard]] Ledger& ledger() { return ledger_; }
+  [[nodiscard]] LifecycleLedger& lifecycle() { return lifecycle_; }
+  [[nodiscard]] Increments& increments() { return increments_; }
+
  private:
-  class Counter;
   struct Target {
     std::string type;
     std::string id;
   };
 
-  // Who sends: code that runs within passes, how deep in a chain of answers, and to whom.
+  // Who sends, how deep in a chain of answers, and to whom.
   struct Call {
-    bool inside = false;
+    Sender sender = Sender::outside;
     int depth = 0;
     std::uint32_t entity = 0;
     milliseconds timeout{};
@@ -75,6 +91,7 @@ class Workload {
   void ask_from(Line via, std::uint32_t entity);
   Ticket blank(Line via, const Call& call);
   void ended(Line via, const Ticket& ticket, ReplyView reply, int depth);
+  [[nodiscard]] std::string_view any_method();
   [[nodiscard]] milliseconds timeout();
   [[nodiscard]] std::uint32_t any_entity();
   [[nodiscard]] bool now_and_then(bool broken) { return broken && random_.chance(0.01); }
@@ -84,6 +101,8 @@ class Workload {
   std::vector<Target> targets_;
   Random random_;
   Ledger& ledger_;
+  LifecycleLedger lifecycle_;
+  Increments increments_;
   Breaks breaks_;
   bool quiet_ = false;
   std::map<NodeKey, std::uint32_t> stopped_at_;  // entity whose buffer was full, by caller

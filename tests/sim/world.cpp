@@ -5,6 +5,7 @@
 #include "base/hash.hpp"
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
+#include "sim/local_counter.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -35,7 +36,8 @@ World::World(WorldConfig config)
       front_(events_, random_, network_, front_nodes()),
       checker_(config_.overlap_allowed, strict_names(config_.types)),
       ledger_(ledger_config()),
-      workload_(config_.workload, config_.types, config_.seed + 1, ledger_, config_.breaks),
+      workload_(config_.workload, config_.types, config_.seed + 1, ledger_, events_,
+                config_.breaks),
       nodes_(static_cast<std::size_t>(config_.machines)),
       trace_hash_(fnv1a64("")) {
   if (config_.lossless) front_.wires().limit_delay(kLosslessFrontDelay);
@@ -56,10 +58,12 @@ LedgerConfig World::ledger_config() {
   ledger.overlap_allowed = config_.overlap_allowed;
   ledger.two_sides =
       config_.downing.policy == DowningPolicy::keep_oldest && !config_.downing.down_if_alone;
+  ledger.hosts_survive = config_.resets_only;
+  ledger.cycles = config_.workload.features.cycles;
   ledger.lossless = config_.lossless;
   if (config_.trace) {
     ledger.trace = [this](NodeKey at, const std::string& line) {
-      trace(lives_.at(at).label, line);
+      trace(lives_.contains(at) ? lives_.at(at).label : "-", line);
     };
   }
   return ledger;
@@ -107,9 +111,7 @@ void World::start(int machine, bool bootstrap) {
   if (incarnation < node.info.incarnation) ledger_.clock_went_back();
   launch(node, incarnation, bootstrap);
   trace(node, bootstrap ? "start bootstrap" : "start");
-  run(node, Side::data, [&] {
-    for (EntityType& type : workload_.types_for(*node.process)) (void)node.data().host(type);
-  });
+  run(node, Side::data, [&] { host_counters(workload_, *node.process); });
   look_for_seeds(machine, node.starts);
 }
 

@@ -23,7 +23,8 @@ struct WorldConfig {
   int machines = 3;
   std::vector<HostedType> types;  // at most one is `attached`: workers host it
   bool overlap_allowed = false;
-  bool lossless = false;  // nothing will be done to it that may lose a message
+  bool lossless = false;     // nothing will be done to it that may lose a message
+  bool resets_only = false;  // nothing but planned moves and connection resets
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;
@@ -38,7 +39,7 @@ class World : private WireEvents {
   explicit World(WorldConfig config);
 
   void add_client(bool smart);
-  void add_worker(const HostedType& type);
+  void add_worker(const HostedType& type, bool lifecycle);
 
   // --- faults and commands ---
   void start(int machine, bool bootstrap);  // a new incarnation; joins through the others
@@ -65,6 +66,7 @@ class World : private WireEvents {
   void heal();  // links and clocks work again, and nobody is slow any more
   void reset_link(int a, int b) { wires_.reset(a, b); }
   void reset_front(int machine);  // all connections of clients and workers to or from it
+  void reset_client(std::uint64_t pick);
   void crash_worker(std::uint64_t pick);
   void restart_worker(std::uint64_t pick);  // gracefully
   void garble(int from, int to, Garble how) { wires_.garble(from, to, how); }
@@ -74,7 +76,7 @@ class World : private WireEvents {
   void quiet() { workload_.quiet(); }  // callers send nothing more
   void ask_everything();               // from every node and client
   void go_on_asking();                 // where a buffer was full
-  [[nodiscard]] bool waits_to_ask() const { return workload_.waits(); }
+  [[nodiscard]] std::string unfinished() const { return workload_.unfinished(); }
 
   void after(Duration delay, std::function<void()> what) { events_.after(delay, std::move(what)); }
   // Returns false once an invariant broke.
@@ -93,6 +95,7 @@ class World : private WireEvents {
   [[nodiscard]] int decider() const;  // a machine that may decide now; -1: none
   // Where nothing may be lost: somebody else stays who can take over all that `machine` has.
   [[nodiscard]] bool can_spare(int machine) const;
+[[nodiscard]] bool handlers_wait() const { return workload_.features().waits; }
   // Why the cluster is not in a settled state; empty if it is: all machines run and are up in one
   // counted set, all tables are equal, every shard of every type has its owner, and every node has
   // an open route to it.

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sim/shard_worker.hpp"
+#include "sim/turn_worker.hpp"
 #include "sim/world.hpp"
 
 namespace shardbus::sim {
@@ -50,9 +51,14 @@ void World::call_later(SimClient& client) {
   });
 }
 
-void World::add_worker(const HostedType& type) {
+void World::add_worker(const HostedType& type, bool lifecycle) {
   PeerContext context = peer_context("worker" + std::to_string(workers_.size()));
+  if (lifecycle) return workers_.push_back(std::make_unique<TurnWorker>(context, type));
   workers_.push_back(std::make_unique<ShardWorker>(std::move(context), type));
+}
+
+void World::reset_client(std::uint64_t pick) {
+  if (!clients_.empty()) clients_[pick % clients_.size()]->reset_connections();
 }
 
 void World::crash_worker(std::uint64_t pick) {
@@ -69,7 +75,7 @@ void World::restart_worker(std::uint64_t pick) {
     const Node& host = node(machine_of(other.node()));
     return is_up(host) && !host.leaving;
   });
-  if (replaced || !config_.lossless) leaver.leave();
+  if (replaced || !ledger_.keeps_state()) leaver.leave();
 }
 
 }  // namespace shardbus::sim

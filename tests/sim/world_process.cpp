@@ -3,6 +3,7 @@
 
 #include "base/hash.hpp"
 #include "base/model/text.hpp"
+#include "sim/local_counter.hpp"
 #include "sim/node_port.hpp"
 #include "sim/world.hpp"
 
@@ -64,6 +65,9 @@ void World::begin_life(Node& node, const NodeInfo& self) {
   node.process = std::make_unique<Process>(std::move(data), *node.wire, process_options(node));
   node.process->messenger->now = [this, &node] { return here(node); };
   node.process->lease_end = [&node] { return node.driver->strict_until(); };
+  node.process->generation = [this, &node](const ShardName& shard) {
+    return checker_.last_owned(node, shard);
+  };
   messengers_.push_back(node.process->messenger);
   node.connected.clear();
   node.judged = here(node);
@@ -100,7 +104,7 @@ void World::renew(Node& node, const NodeInfo& self) {
   trace(node, "goes on as a new incarnation");
   node.process->pass(here(node), [&] {
     old->messenger->plane = &node.data();
-    for (EntityType& type : workload_.types_for(*node.process)) (void)node.data().host(type);
+    host_counters(workload_, *node.process);
     old->data.begin(here(node));
     old->data.retire("the node lost its place in the cluster");
   });

@@ -1,0 +1,53 @@
+#include "sim/worker_calls.hpp"
+
+#include "shardbus/codec.hpp"
+#include "wire/headers.hpp"
+#include "wire/outgoing.hpp"
+
+namespace shardbus::sim {
+
+WorkerCalls::WorkerCalls(WorkerSession& session) : session_(session) {
+  now = [this] { return session_.context().events.now(); };
+  // It has no timers: the node has to end each ask, however long the network takes.
+  grace = std::chrono::hours(1);
+}
+
+void WorkerCalls::await(const wire::Invoke& turn, std::uint32_t callee,
+                        std::function<void()> done) {
+  const wire::TurnHead& head = turn.head;
+  wire::CallChain chain = wire::parse_chain(wire::parse_headers(turn.calls.at(0).headers).chain);
+  chain.push_back({std::string(head.type), std::string(head.id), head.turn});
+  tell_headers_ = pack(std::map<std::string, std::uint64_t>{{"$act", head.activation}});
+  ask_headers_ = wire::with_chain(tell_headers_, chain);
+  session_.context().workload.await(this, callee, std::move(done));
+}
+
+Status WorkerCalls::tell(const Outgoing& message) {
+  wire::Message tell = wire::message_of(message, wire::Kind::tell, wire::kFlagGreeted);
+  tell.headers = tell_headers_;
+  session_.send(tell);
+  return {};
+}
+
+void WorkerCalls::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+  wire::Message ask = wire::message_of(message, wire::Kind::ask, wire::kFlagGreeted,
+                                       static_cast<std::uint32_t>(timeout.count()));
+  ask.headers = ask_headers_;
+  ask.correlation.opaque =
+      open_.emplace(std::string(pack(++last_ask_)), std::move(done)).first->first;
+  session_.send(ask);
+}
+
+void WorkerCalls::on_reply(const wire::Reply& reply) {
+  if (reply.correlation.none()) return;
+  auto ask = open_.extract(std::string(reply.correlation.opaque));
+  if (ask.empty()) return session_.context().ledger.fail("a worker's ask was answered twice");
+  ask.mapped()({static_cast<Errc>(reply.code), reply.text, reply.payload});
+}
+
+void WorkerCalls::on_session_end() {
+  session_.context().ledger.gone(caller());
+  open_.clear();
+}
+
+}  // namespace shardbus::sim

@@ -1,0 +1,33 @@
+// Tells and asks that the handlers of a worker send over its session.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "sim/worker_session.hpp"
+#include "wire/lifecycle_codec.hpp"
+
+namespace shardbus::sim {
+
+class WorkerCalls final : private Caller {
+ public:
+  explicit WorkerCalls(WorkerSession& session);
+
+  // Asks `callee` on behalf of a running turn. `done` is dropped if the session ends.
+  void await(const wire::Invoke& turn, std::uint32_t callee, std::function<void()> done);
+  void on_reply(const wire::Reply& reply);
+  void on_session_end();
+
+ private:
+  Status tell(const Outgoing& message) override;
+  void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
+  [[nodiscard]] NodeKey caller() const override { return session_.key(); }
+
+  WorkerSession& session_;
+  std::string tell_headers_;
+  std::string ask_headers_;
+  std::map<std::string, ReplyCallback> open_;  // by correlation
+  std::uint64_t last_ask_ = 0;
+};
+
+}  // namespace shardbus::sim
