@@ -1,2 +1,3 @@
 shardbus_module(base HOT hash.cpp
-                SOURCES errors.cpp model/behaviour.cpp model/table.cpp model/text.cpp model/type_settings.cpp)
+                SOURCES errors.cpp model/behaviour.cpp model/features.cpp
+                model/table.cpp model/text.cpp model/type_settings.cpp)

@@ -1,6 +1,7 @@
 #include "wire/fields.hpp"
 
 #include "base/hash.hpp"
+#include "base/model/features.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::wire {
@@ -44,6 +45,14 @@ void read_type_table(Cursor& in, const KeyList& keys, TypeTable& out) {
   });
 }
 
+void read_rebalance(Cursor& in, RebalancePolicy& out) {
+  read_array(in, 3, [&] {
+    out.enabled = in.boolean();
+    out.threshold = read_shard_count(in);
+    out.concurrency = static_cast<std::uint32_t>(in.limited(kShardCountMax));
+  });
+}
+
 void read_hosted_type(Cursor& in, HostedType& out) {
   const std::uint32_t count = in.array();
   if (count < 2) return in.fail();
@@ -53,7 +62,9 @@ void read_hosted_type(Cursor& in, HostedType& out) {
   if (count > 3) read_string(in, kNodeNameBytesMax, out.placement.role);
   if (count > 4) out.placement.spread_zones = in.boolean();
   if (count > 5) out.placement.strict = in.boolean();
-  if (count > 6) in.skip(count - 6);
+  if (count > 6) read_string(in, kCustomIdBytesMax, out.placement.partitioner);
+  if (count > 7) read_rebalance(in, out.placement.rebalance);
+  if (count > 8) in.skip(count - 8);
 }
 
 }  // namespace
@@ -184,23 +195,32 @@ void read_keys(Cursor& in, std::vector<NodeKey>& out, std::uint32_t limit) {
 }
 
 void write_traits(Writer& out, const NodeTraits& traits) {
-  out.array(4);
+  out.array(traits.features.empty() ? 4 : 5);
   out.str(traits.zone);
   out.array(traits.roles.size());
   for (const std::string& role : traits.roles) out.str(role);
   out.uint(traits.capacity);
   out.str(traits.version);
+  if (traits.features.empty()) return;
+  out.array(traits.features.size());
+  for (const std::string& feature : traits.features) out.str(feature);
 }
 
 void read_traits(Cursor& in, NodeTraits& out) {
-  read_array(in, 4, [&] {
-    read_string(in, kNodeNameBytesMax, out.zone);
-    read_list(in, kRolesMax, out.roles,
-              [&](std::string& role) { read_string(in, kNodeNameBytesMax, role); });
-    out.capacity = static_cast<std::uint32_t>(in.uint(kCapacityMax));
-    if (out.capacity == 0) in.fail();
-    read_string(in, kNodeNameBytesMax, out.version);
-  });
+  constexpr std::uint32_t kFeaturesMax = 64;
+  constexpr std::size_t kFeatureBytesMax = 128;
+  const std::uint32_t count = in.array();
+  if (count < 4) return in.fail();
+  read_string(in, kNodeNameBytesMax, out.zone);
+  read_list(in, kRolesMax, out.roles,
+            [&](std::string& role) { read_string(in, kNodeNameBytesMax, role); });
+  out.capacity = static_cast<std::uint32_t>(in.uint(kCapacityMax));
+  if (out.capacity == 0) in.fail();
+  read_string(in, kNodeNameBytesMax, out.version);
+  if (count == 4) return;
+  read_list(in, kFeaturesMax, out.features,
+            [&](std::string& feature) { read_string(in, kFeatureBytesMax, feature); });
+  in.skip(count - 5);
 }
 
 // The settings are left out where all have their default, as older nodes do.
@@ -208,7 +228,9 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
   out.array(types.size());
   for (const HostedType& type : types) {
     const bool settings = type.placement != PlacementSettings{};
-    out.array(settings ? 6 : 2);
+    const RebalancePolicy& policy = type.placement.rebalance;
+    const bool extended = !type.placement.partitioner.empty() || policy != RebalancePolicy{};
+    out.array(extended ? 8 : (settings ? 6 : 2));
     out.str(type.name);
     out.uint(type.shard_count);
     if (!settings) continue;
@@ -216,6 +238,12 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
     out.str(type.placement.role);
     out.boolean(type.placement.spread_zones);
     out.boolean(type.placement.strict);
+    if (!extended) continue;
+    out.str(type.placement.partitioner);
+    out.array(3);
+    out.boolean(policy.enabled);
+    out.uint(policy.threshold);
+    out.uint(policy.concurrency);
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "shardbus/placement.hpp"
 
 namespace shardbus {
 
@@ -77,6 +78,8 @@ struct PlacementSettings {
   std::string role = {};  // only nodes that have it; "": all
   bool spread_zones = false;
   bool strict = false;  // owners run it only with a majority behind them; moves it late, if at all
+  std::string partitioner = {};  // id of a custom one; "": the standard hash
+  RebalancePolicy rebalance = {};
   friend bool operator==(const PlacementSettings&, const PlacementSettings&) = default;
 };
 
@@ -92,9 +95,10 @@ struct HostedType {
 // What placement needs to know of a node. They do not change during an incarnation.
 struct NodeTraits {
   std::string zone = {};
-  std::vector<std::string> roles = {};  // ordered
-  std::uint32_t capacity = 1;           // 1..1000, in proportion to other nodes
-  std::string version = {};             // of the software; "": older than such statements
+  std::vector<std::string> roles = {};     // ordered
+  std::uint32_t capacity = 1;              // 1..1000, in proportion to other nodes
+  std::string version = {};                // of the software; "": older than such statements
+  std::vector<std::string> features = {};  // see features.hpp
   friend bool operator==(const NodeTraits&, const NodeTraits&) = default;
 };
 

@@ -1,5 +1,7 @@
 #include "base/model/type_settings.hpp"
 
+#include "base/model/features.hpp"
+
 namespace shardbus {
 namespace {
 
@@ -7,7 +9,17 @@ std::string on_off(bool value) {
   return value ? "true" : "false";
 }
 
+std::string policy_text(const RebalancePolicy& policy) {
+  return std::string(policy.enabled ? "on" : "none") + " (threshold " +
+         std::to_string(policy.threshold) + ", concurrency " + std::to_string(policy.concurrency) +
+         ")";
+}
+
 }  // namespace
+
+std::string partitioner_text(const std::string& id) {
+  return id.empty() ? "the standard hash" : "'" + id + "'";
+}
 
 std::string differing_setting(const std::string& who, const std::string& what,
                               const std::string& cluster, const std::string& other,
@@ -25,8 +37,11 @@ std::string differing_type(const std::string& who, const HostedType& cluster,
     return std::string("TypeOptions::") + name + " (of the built-in types: " + builtin + ")";
   };
   if (a.strategy != b.strategy) {
-    return differing_setting(who, "placement" + type, a.strategy, b.strategy,
-                             option("placement", "builtin_placement"));
+    const bool custom =
+        a.strategy.starts_with(kCustomStrategy) || b.strategy.starts_with(kCustomStrategy);
+    return differing_setting(
+        who, "placement" + type, a.strategy, b.strategy,
+        custom ? "TypeOptions::allocation_strategy" : option("placement", "builtin_placement"));
   }
   if (a.role != b.role) {
     return differing_setting(who, "role" + type, "'" + a.role + "'", "'" + b.role + "'",
@@ -41,6 +56,14 @@ std::string differing_type(const std::string& who, const HostedType& cluster,
     const auto name = [](bool strict) { return std::string(strict ? "strict" : "available"); };
     return differing_setting(who, "consistency" + type, name(a.strict), name(b.strict),
                              option("consistency", "builtin_consistency"));
+  }
+  if (a.partitioner != b.partitioner) {
+    return differing_setting(who, "partitioner" + type, partitioner_text(a.partitioner),
+                             partitioner_text(b.partitioner), "NodeOptions::partitioners");
+  }
+  if (a.rebalance != b.rebalance) {
+    return differing_setting(who, "rebalance policy" + type, policy_text(a.rebalance),
+                             policy_text(b.rebalance), "TypeOptions::rebalance");
   }
   return {};
 }

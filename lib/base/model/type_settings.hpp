@@ -22,4 +22,7 @@ std::string differing_type(const std::string& who, const HostedType& cluster,
 std::string differing_shard_count(const std::string& who, const HostedType& other,
                                   std::uint32_t cluster);
 
+// The quoted id, or "the standard hash".
+std::string partitioner_text(const std::string& id);
+
 }  // namespace shardbus

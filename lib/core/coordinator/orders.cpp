@@ -263,7 +263,7 @@ Plan Coordinator::plan(Time now) const {
   for (const auto& [name, type] : types_) {
     PlacementSnapshot view = snapshot(now, name, type, totals, type.shards.size());
     if (view.nodes.empty()) continue;
-    view.rebalance = plan.frozen.empty() || suspended;
+    view.rebalance = view.settings.rebalance.enabled && (plan.frozen.empty() || suspended);
     std::vector<PlacementMove> moves;
     const std::string failure = ask_planner(view, moves);
     if (!failure.empty()) {

@@ -101,6 +101,11 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
     if (all) return;
   }
   const std::size_t before = view.move_limit;
+  if (const std::size_t most = view.settings.rebalance.concurrency; most > 0) {
+    const auto open = static_cast<std::size_t>(std::ranges::count_if(
+        type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::handoff; }));
+    view.move_limit = std::min(before, most - std::min(most, open));
+  }
   apply_plan(now, name, type, view, totals);
   std::size_t used = 0;
   for (std::size_t i = 0; i < type.shards.size(); ++i) {
@@ -114,10 +119,10 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
   PlacementSnapshot view;
   view.type = name;
   view.move_limit = budget;
-  view.rebalance = why_frozen().empty();
   const std::vector<const Peer*> homes = homes_for(name, type.shards.size());
   // All say the same, but for a moment when two begin to host it at once.
   if (!homes.empty()) view.settings = find_hosted(homes.front()->hosts, name)->placement;
+  view.rebalance = view.settings.rebalance.enabled && why_frozen().empty();
   for (const Peer* peer : homes) {
     const auto total = totals.find(peer->key);
     view.nodes.push_back(PlacementNode{peer->key, total == totals.end() ? 0 : total->second,

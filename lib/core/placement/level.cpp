@@ -103,7 +103,8 @@ class Plan {
   bool level_once() {
     Load* from = highest();
     Load& to = lowest();
-    if (from == nullptr || excess(*from) - excess(to) <= weight_) return false;
+    const std::int64_t tolerated = weight_ * view_.snapshot().settings.rebalance.threshold;
+    if (from == nullptr || excess(*from) - excess(to) <= tolerated) return false;
     if (waits_for_others(*from)) return false;
     move(from->movable.back(), to);
     from->movable.pop_back();

@@ -11,8 +11,8 @@ namespace shardbus::placement {
 
 // Places all unowned shards, then moves shards off nodes that are not in `nodes`, then moves from
 // the node that is most above its share to the one most below it, as long as the two differ by more
-// than one shard: less would be no gain, and so a plan on the result is empty. Only the last two
-// kinds count against `move_limit`, and the moves given are the first of the whole plan.
+// than the rebalance threshold (at least one shard), so a plan on the result is empty. Only the
+// last two kinds count against `move_limit`, and the moves given are the first of the whole plan.
 //
 // While shards of a node above its share rest, no other node gives what is within its own share: it
 // would get it back.

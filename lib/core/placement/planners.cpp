@@ -1,8 +1,12 @@
 #include "core/placement/planners.hpp"
 
+#include <algorithm>
 #include <array>
+#include <stdexcept>
 #include <utility>
 
+#include "base/model/features.hpp"
+#include "core/placement/custom.hpp"
 #include "core/placement/least_shards.hpp"
 #include "core/placement/pinned.hpp"
 #include "core/placement/rendezvous.hpp"
@@ -23,6 +27,11 @@ constexpr std::array<std::pair<std::string_view, Strategy>, 4> kStrategies = {{
     {"ring", ring},
 }};
 
+std::vector<PlacementMove> constrained(const PlacementSnapshot& snapshot, Planner strategy) {
+  if (snapshot.settings.spread_zones) strategy = zones(std::move(strategy));
+  return roles(pinned(std::move(strategy)))(snapshot);
+}
+
 }  // namespace
 
 Planner planner_named(std::string_view name) {
@@ -35,8 +44,21 @@ Planner planner_named(std::string_view name) {
 std::vector<PlacementMove> by_settings(const PlacementSnapshot& snapshot) {
   Planner strategy = planner_named(snapshot.settings.strategy);
   if (!strategy) strategy = least_shards;
-  if (snapshot.settings.spread_zones) strategy = zones(std::move(strategy));
-  return roles(pinned(std::move(strategy)))(snapshot);
+  return constrained(snapshot, std::move(strategy));
+}
+
+Planner with_custom(std::vector<CustomAllocation> strategies) {
+  return [strategies = std::move(strategies)](const PlacementSnapshot& snapshot) {
+    if (!snapshot.settings.strategy.starts_with(kCustomStrategy)) return by_settings(snapshot);
+    const std::string id = snapshot.settings.strategy.substr(kCustomStrategy.size());
+    const auto found = std::ranges::find(strategies, id, &CustomAllocation::id);
+    if (found == strategies.end()) {
+      throw std::invalid_argument("this node lacks the allocation strategy '" + id +
+                                  "'; add it to NodeOptions::allocation_strategies");
+    }
+    return constrained(snapshot,
+                       [&](const PlacementSnapshot& part) { return custom(part, *found); });
+  };
 }
 
 }  // namespace shardbus::placement

@@ -15,4 +15,7 @@ Planner planner_named(std::string_view name);
 // if they are wanted, then the strategy. A name that this version does not know is least-shards.
 std::vector<PlacementMove> by_settings(const PlacementSnapshot& snapshot);
 
+// The same with custom strategies. Planning a type whose strategy is not among them throws.
+Planner with_custom(std::vector<CustomAllocation> strategies);
+
 }  // namespace shardbus::placement

@@ -1,5 +1,7 @@
 #include "core/placement/settle.hpp"
 
+#include <algorithm>
+
 #include "core/placement/view.hpp"
 
 namespace shardbus::placement {
@@ -23,9 +25,14 @@ std::vector<PlacementMove> settle(const PlacementSnapshot& snapshot, const HomeO
     if (view.misplaced(shard) && add(shard)) ++moved;
   }
   if (!snapshot.rebalance) return moves;
-  for (std::uint32_t shard = 0; shard < shards && moved < snapshot.move_limit; ++shard) {
-    if (view.may_balance(shard) && add(shard)) ++moved;
+  // Looks beyond the limit for the shards that may stay away from home, then drops those moves.
+  const std::size_t tolerated = snapshot.settings.rebalance.threshold - 1;
+  const std::size_t allowed = std::min<std::size_t>(snapshot.move_limit - moved, shards);
+  std::size_t away = 0;
+  for (std::uint32_t shard = 0; shard < shards && away < allowed + tolerated; ++shard) {
+    if (view.may_balance(shard) && add(shard)) ++away;
   }
+  moves.resize(moves.size() - std::min(away, tolerated));
   return moves;
 }
 

@@ -120,6 +120,7 @@ class ZonePlan {
     for (std::uint32_t shard = 0; shard < in.owners.size(); ++shard) {
       whole.owners.push_back(zone_of_owner(shard));
     }
+    whole.settings = in.settings;
     whole.fixed = in.fixed;
     whole.resting = in.resting;
     whole.move_limit = in.owners.size();

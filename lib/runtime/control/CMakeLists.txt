@@ -1,2 +1,3 @@
-shardbus_module(runtime_control SOURCES connections.cpp control_plane.cpp decide.cpp inputs.cpp
+shardbus_module(runtime_control SOURCES connections.cpp control_plane.cpp decide.cpp features.cpp
+                inputs.cpp
                 joining.cpp orders.cpp status.cpp text.cpp)

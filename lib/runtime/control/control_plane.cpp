@@ -51,13 +51,14 @@ ControlPlane::ControlPlane(Time now, ControlConfig config)
       lease_({self_, config_.lease}),
       downing_(downing_config(config_)),
       coordinator_(coordinator_config(config_)),
-      hosts_(config_.hosts),
+      offered_(config_.hosts),
       table_hash_(table_hash(table_)),
       published_at_(now - config_.digest_interval) {
   remember(config_.self);
   apply(detector_.step(now, failure::Tick{}));
-  std::sort(hosts_.begin(), hosts_.end(),
+  std::sort(offered_.begin(), offered_.end(),
             [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
+  announce_types();
   if (!config_.bootstrap) return;
   cluster_id_ = 1 + random_.below(kMaxWireInteger);
   apply(membership_.step(now, membership::Create{config_.self}));

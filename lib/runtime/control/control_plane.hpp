@@ -160,6 +160,11 @@ class ControlPlane {
   void forget_joiners();
   [[nodiscard]] std::vector<NodeInfo> joiners() const;
 
+  // features.cpp
+  void announce_types();
+  [[nodiscard]] std::string why_withheld(const HostedType& type) const;
+  [[nodiscard]] std::string check_features(const JoinRequest& request) const;
+
   // decide.cpp
   void settle();
   void sync_members();
@@ -256,7 +261,9 @@ class ControlPlane {
   KeySet counted_members_;
   Term counted_in_;
   Time unchanged_since_ = kNever;
-  std::vector<HostedType> hosts_;
+  std::vector<HostedType> offered_;  // what this node could host, by name
+  std::vector<HostedType> hosts_;    // those of them that it announces
+  std::string withheld_;             // why one is not announced; empty: all are
   std::vector<HostedType> known_types_;
   std::vector<std::string> differences_;  // of members' types from the known ones, told last
   std::string own_differences_;           // the first of this node's

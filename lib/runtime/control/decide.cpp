@@ -30,6 +30,7 @@ void ControlPlane::settle() {
   }
   if (stopped_) return;
   note_doubted();
+  if (!withheld_.empty()) announce_types();
   learn_types();
   decide_shards();
   ask_to_join();
@@ -147,7 +148,9 @@ void ControlPlane::apply(std::vector<coordinator::Output> outputs) {
                           },
                           [](coordinator::Ordered&) {},  // order() has taken it
                           [&](coordinator::Note& o) {
-                            event(Severity::info, o.name.c_str(), std::move(o.text));
+                            const bool failed = o.name == "coordinator.planner_failed";
+                            event(failed ? Severity::warn : Severity::info, o.name.c_str(),
+                                  std::move(o.text));
                           }},
                output);
   }

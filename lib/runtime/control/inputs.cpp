@@ -62,10 +62,10 @@ void ControlPlane::on_proof_of_death(Time now, NodeKey node) {
 
 void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
   if (!enter(now)) return;
-  hosts_ = std::move(hosts);
-  types_changed_ = true;
-  std::sort(hosts_.begin(), hosts_.end(),
+  offered_ = std::move(hosts);
+  std::sort(offered_.begin(), offered_.end(),
             [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
+  announce_types();
 }
 
 void ControlPlane::leave(Time now) {

@@ -2,6 +2,7 @@
 // itself in the member set.
 #include <algorithm>
 
+#include "base/model/features.hpp"
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
 #include "base/model/type_settings.hpp"
@@ -98,6 +99,9 @@ void ControlPlane::ask_to_join() {
   if (cluster_id_ != 0 || contacts_.empty() || now_ < join_at_) return;
   join_at_ = now_ + config_.join_interval;
   JoinRequest request{config_.cluster, config_.self, hosts_, settings()};
+  for (const std::string& feature : config_.traits.features) {
+    request.settings.push_back({kFeatureSetting, feature});
+  }
   // Workers keep no node out: those that differ are sent away once the cluster is known here.
   std::erase_if(request.hosts, [](const HostedType& type) { return type.attached; });
   if (join_coordinator_ != kNoNode) send(join_coordinator_, request);
@@ -226,6 +230,7 @@ JoinRefused ControlPlane::check_types(const JoinRequest& request) const {
   const auto refuse = [](std::string text) {
     return JoinRefused{static_cast<std::uint16_t>(Errc::config_mismatch), std::move(text)};
   };
+  if (std::string why = check_features(request); !why.empty()) return refuse(std::move(why));
   const std::string who = "node '" + request.node.name + "'";
   for (const HostedType& type : request.hosts) {
     const HostedType* placed = find_hosted(known_types_, type.name);
@@ -260,6 +265,11 @@ void ControlPlane::learn_types() {
   }
   std::sort(known_types_.begin(), known_types_.end(),
             [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
+  for (const HostedType& type : known_types_) {
+    const std::string why = missing_feature("this node", config_.traits.features, type);
+    if (!why.empty()) differences.push_back(why);
+    if (own_differences_.empty()) own_differences_ = why;
+  }
   for (const std::string& text : differences) {
     const bool told =
         std::find(differences_.begin(), differences_.end(), text) != differences_.end();

@@ -25,6 +25,7 @@ bool waits_for_share(const TypeTable& type, NodeKey self) {
 // Whether the strategy has at least one shard for this node: some rightly give a node nothing.
 bool has_share(const ClusterView& view, const HostedType& type, const NodeTraits& self) {
   const PlacementSettings& placement = type.placement;
+  if (!placement.rebalance.enabled || placement.rebalance.threshold > 1) return false;
   if (placement.spread_zones || !has_role(self, placement.role)) return false;
   if (placement.strategy == PlacementSettings{}.strategy) return true;
   if (placement.strategy != "weighted") return false;

@@ -1,0 +1,58 @@
+#include "base/model/features.hpp"
+
+#include <algorithm>
+
+#include "base/model/type_settings.hpp"
+
+namespace shardbus {
+namespace {
+
+constexpr std::string_view kPartitionerFeature = "partitioner ";
+constexpr std::string_view kStrategyFeature = "strategy ";
+
+std::string partitioner_in(const NodeFeatures& features, std::string_view type) {
+  for (std::string_view feature : features) {
+    if (!feature.starts_with(kPartitionerFeature)) continue;
+    feature.remove_prefix(kPartitionerFeature.size());
+    const std::size_t gap = feature.find(' ');
+    if (gap != std::string_view::npos && feature.substr(gap + 1) == type) {
+      return std::string(feature.substr(0, gap));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
+                         const std::vector<CustomAllocation>& strategies) {
+  NodeFeatures features{std::string(kLifecycleFeature)};
+  for (const CustomPartitioner& one : partitioners) {
+    features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
+  }
+  for (const CustomAllocation& one : strategies)
+    features.emplace_back(kStrategyFeature).append(one.id);
+  return features;
+}
+
+bool needs_features(const HostedType& type) {
+  return !type.placement.partitioner.empty() ||
+         type.placement.strategy.starts_with(kCustomStrategy);
+}
+
+std::string missing_feature(const std::string& who, const NodeFeatures& features,
+                            const HostedType& type) {
+  const PlacementSettings& wanted = type.placement;
+  if (const std::string has = partitioner_in(features, type.name); has != wanted.partitioner) {
+    return "partitioner of type '" + type.name + "': its host has " +
+           partitioner_text(wanted.partitioner) + ", " + who + " has " + partitioner_text(has) +
+           "; set the same NodeOptions::partitioners on all nodes, and name the id in workers";
+  }
+  if (!wanted.strategy.starts_with(kCustomStrategy)) return {};
+  const std::string id = wanted.strategy.substr(kCustomStrategy.size());
+  if (std::ranges::count(features, std::string(kStrategyFeature) + id) > 0) return {};
+  return "type '" + type.name + "' uses the allocation strategy '" + id + "', which " + who +
+         " lacks; add it to NodeOptions::allocation_strategies on all nodes";
+}
+
+}  // namespace shardbus

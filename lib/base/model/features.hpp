@@ -1,0 +1,31 @@
+// What a node can do beyond protocol 1.0, as the strings of PROTOCOL.md section 12.2.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/model/cluster.hpp"
+
+namespace shardbus {
+
+using NodeFeatures = std::vector<std::string>;
+
+inline constexpr std::string_view kLifecycleFeature = "lifecycle";
+// Name of the settings that carry features in a join.
+inline constexpr const char* kFeatureSetting = "feature";
+// Precedes the id of a custom strategy in PlacementSettings::strategy.
+inline constexpr std::string_view kCustomStrategy = "custom:";
+inline constexpr std::size_t kCustomIdBytesMax = 48;
+
+NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
+                         const std::vector<CustomAllocation>& strategies);
+
+// Whether every node needs a custom function for the type.
+bool needs_features(const HostedType& type);
+
+// Why `who` cannot route or place `type`, with the remedy; empty if it can.
+std::string missing_feature(const std::string& who, const NodeFeatures& features,
+                            const HostedType& type);
+
+}  // namespace shardbus
