@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "shardbus/control.hpp"
 #include "shardbus/entity_ref.hpp"
 #include "shardbus/export.hpp"
 #include "shardbus/options.hpp"
@@ -27,6 +28,10 @@ class SHARDBUS_EXPORT Client {
 
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
+  // Queries and events of the cluster; `timeout` applies to each request.
+  [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
+    return ClusterControl(messenger(), timeout);
+  }
   // Waits until what was told has reached a node, for three seconds at most. Asks end in
   // `unknown_outcome` if they were sent, else in `stopped`. Idempotent. Inside a callback it throws
   // std::logic_error, and the destructor aborts the process with a message.

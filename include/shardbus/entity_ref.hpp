@@ -10,6 +10,7 @@
 
 #include "shardbus/codec.hpp"
 #include "shardbus/message.hpp"
+#include "shardbus/retry.hpp"
 #include "shardbus/task.hpp"
 
 namespace shardbus {
@@ -69,6 +70,11 @@ class AskAwaiter : public TaskAwaitable {
 
 SHARDBUS_EXPORT std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messenger> via,
                                                           std::string id);
+SHARDBUS_EXPORT std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
+                                                      const AskRetryPolicy& policy);
+SHARDBUS_EXPORT Result<std::uint32_t> shard_id(std::shared_ptr<Messenger> via,
+                                               const std::string& type, const std::string& id,
+                                               milliseconds timeout);
 
 }  // namespace detail
 
@@ -136,6 +142,18 @@ class EntityRef {
   // bytes), operation_conflict, reply_evicted.
   [[nodiscard]] EntityRef with_operation(std::string operation) const {
     return {detail::with_operation(via_, std::move(operation)), type_, id_};
+  }
+
+  // The same address, with asks that are repeated after retryable errors. Each ask gets its own
+  // operation id unless one is given. Later messages may overtake a repeat; tells are not repeated.
+  // Errors: that of the last attempt, or of an earlier one if only that may have had an effect.
+  [[nodiscard]] EntityRef with_retry(const AskRetryPolicy& policy = {}) const {
+    return {detail::with_retry(via_, policy), type_, id_};
+  }
+
+  // Asks a node for the entity's shard, which never changes. Waits as `ask` does.
+  Result<std::uint32_t> shard_id(milliseconds timeout = kDefaultAskTimeout) const {
+    return detail::shard_id(via_, type_, id_, timeout);
   }
 
   // Starts the entity, in order with earlier messages. True: it was not active. Waits as `ask`

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "shardbus/control.hpp"
 #include "shardbus/entity.hpp"
 #include "shardbus/export.hpp"
 #include "shardbus/options.hpp"
@@ -46,6 +47,10 @@ class SHARDBUS_EXPORT Node {
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
   // The untyped calls.
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
+  // Queries and events of the cluster; `timeout` applies to each request.
+  [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
+    return ClusterControl(messenger(), timeout);
+  }
 
   // Waits until the node is an up member of a deciding cluster with at least `members` up members,
   // every shard of every hosted type has an owner, and no move is open. Errors: timeout, stopped,

@@ -4,11 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "shardbus/message.hpp"
+#include "shardbus/placement.hpp"
+#include "shardbus/retry.hpp"
 
 namespace shardbus {
 
@@ -91,6 +94,9 @@ struct NodeOptions {
   LogSink log{};  // empty: warnings and errors to stderr
   // Most threads for Context::blocking, 1..4096; they start on demand.
   std::uint32_t blocking_threads = 64;
+  // At most 24 of each. A type that uses one is served only if every member has it.
+  std::vector<CustomPartitioner> partitioners{};
+  std::vector<CustomAllocation> allocation_strategies{};
 };
 
 struct ClientOptions {
@@ -102,6 +108,8 @@ struct ClientOptions {
   milliseconds connect_timeout{5000};
   std::uint32_t pending_asks = 1U << 20;
   LogSink log{};
+  // Applies EntityRef::with_retry to every ask of this client.
+  std::optional<AskRetryPolicy> retry{};
 };
 
 }  // namespace shardbus

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "shardbus/lifecycle.hpp"
+#include "shardbus/placement.hpp"
 
 namespace shardbus {
 
@@ -36,6 +37,9 @@ struct TypeOptions {
   std::string role{};
   bool spread_zones = false;  // as equally over the nodes' zones as their capacity allows
   LifecycleOptions lifecycle{};
+  // Id of one of NodeOptions::allocation_strategies, which replaces `placement`; empty: none.
+  std::string allocation_strategy{};
+  RebalancePolicy rebalance{};
 };
 
 }  // namespace shardbus

@@ -1,6 +1,7 @@
 #include "shardbus/client.hpp"
 
 #include "api/inside.hpp"
+#include "api/retried_ask.hpp"
 #include "client/client_core.hpp"
 
 namespace shardbus {
@@ -21,9 +22,14 @@ class Client::Impl {
 };
 
 Result<Client> Client::connect(const ClientOptions& options) {
+  if (options.retry) {
+    if (Status valid = detail::check_retry_policy(*options.retry); !valid) return valid;
+  }
   auto core = client::ClientCore::connect(options);
   if (!core) return core.error();
-  return Client(std::make_shared<Impl>(std::move(*core)));
+  auto impl = std::make_shared<Impl>(std::move(*core));
+  if (options.retry) impl->messenger = detail::with_retry(impl->messenger, *options.retry);
+  return Client(std::move(impl));
 }
 
 Client::Client(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -1,4 +1,6 @@
 // The messenger behind EntityRef::with_operation.
+#include "api/operation.hpp"
+
 #include <utility>
 
 #include "shardbus/entity_ref.hpp"
@@ -36,6 +38,9 @@ class OperationMessenger final : public Messenger {
     return inner_->answer(to, reply);
   }
 
+  [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+  [[nodiscard]] const std::string& id() const { return id_; }
+
  private:
   Outgoing tagged(Outgoing message, std::string& headers) const {
     message.headers = headers = wire::with_operation(message.headers, id_);
@@ -51,6 +56,13 @@ class OperationMessenger final : public Messenger {
 
 std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messenger> via, std::string id) {
   return std::make_shared<OperationMessenger>(std::move(via), std::move(id));
+}
+
+std::optional<std::string> take_operation(std::shared_ptr<Messenger>& via) {
+  const auto operation = std::dynamic_pointer_cast<OperationMessenger>(via);
+  if (operation == nullptr) return std::nullopt;
+  via = operation->inner();
+  return operation->id();
 }
 
 }  // namespace shardbus::detail

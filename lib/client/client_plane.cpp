@@ -5,6 +5,7 @@
 #include <exception>
 #include <utility>
 
+#include "base/delay.hpp"
 #include "base/short_text.hpp"
 #include "core/delivery/refusals.hpp"
 #include "shardbus/codec.hpp"
@@ -193,6 +194,10 @@ void ClientPlane::wait_for_node(std::uint64_t slot) {
 
 // A type whose shards we do not know, or a simple client: any node finds the way.
 Errc ClientPlane::submit_anywhere(wire::Message& message, std::uint64_t slot, Time deadline) {
+  if (message.type == kDelayType && slot != 0) [[unlikely]] {
+    asks_.wait_until(slot, deadline);
+    return Errc::ok;
+  }
   const NodeKey home = sessions_.any();
   if (home == kNoNode || !lobby_.empty()) return hold(lobby_, message, slot, deadline);
   if (slot != 0) sent_to(slot, home);

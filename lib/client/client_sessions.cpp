@@ -183,6 +183,7 @@ void ClientSessions::greet(Session& session) {
   hello.role = wire::Role::client;
   hello.sender = settings_.sender;
   hello.max_batch = wire::kBatchMax;
+  hello.lifecycle = true;
   hello.wants_table = settings_.wants_table;
   std::string frame;
   wire::encode(frame, hello);
@@ -315,6 +316,7 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   if (session.state != State::greeting) return;
   session.state = State::ready;
   session.node = welcome.node.key;
+  session.lifecycle = welcome.lifecycle;
   session.order = ++orders_;
   session.credit = {};
   session.pings = 0;

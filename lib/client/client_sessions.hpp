@@ -20,6 +20,7 @@
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
 #include "wire/codec.hpp"
+#include "wire/headers.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::client {
@@ -75,11 +76,18 @@ class ClientSessions {
   // Any ready session whose node stays, the oldest first; kNoNode if there is none.
   [[nodiscard]] NodeKey any() const;
 
-  // Errors: unreachable (no session with this node), overloaded (its queue is full), too_large.
+  // Errors: unreachable (no session with this node), overloaded (its queue is full), too_large,
+  // version_mismatch (the node would not recognise a repeated operation).
   template <class E>
   Errc send(NodeKey node, const E& envelope, bool counted) {
     Session* const session = find_ready(node);
     if (session == nullptr) return Errc::unreachable;
+    if constexpr (std::is_same_v<E, wire::Message>) {
+      if (!envelope.headers.empty() && !session->lifecycle &&
+          wire::parse_headers(envelope.headers).repeat) {
+        return Errc::version_mismatch;
+      }
+    }
     const std::size_t before = session->batch.size();
     wire::encode(session->batch, envelope);
     const Errc outcome = commit(*session, before, counted);
@@ -139,8 +147,9 @@ class ClientSessions {
     Time heard{}, sent{}, pinged{}, doubted{};
     Time next_hello = kNever;
     Status trouble;
-    bool leaving = false;  // the node said goodbye: it answers what it has
-    bool refused = false;  // for good: the node would have to be changed
+    bool lifecycle = false;  // the feature, from WELCOME
+    bool leaving = false;    // the node said goodbye: it answers what it has
+    bool refused = false;    // for good: the node would have to be changed
     // Whoever sends without pause hears nothing by that, and must ask as well.
     [[nodiscard]] Time quiet_since() const { return std::max(std::min(sent, heard), pinged); }
     // When the batch goes at the latest.

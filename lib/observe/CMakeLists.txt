@@ -1,1 +1,1 @@
-shardbus_module(observe SOURCES log.cpp)
+shardbus_module(observe SOURCES event_journal.cpp log.cpp)

@@ -11,6 +11,21 @@ namespace {
 
 constexpr std::uint32_t kLinesPerSecond = 20;
 
+// Texts contain entity ids and exception messages, which must not forge lines or drive a terminal.
+std::string without_controls(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || byte == 0x7f) {
+      out += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+    } else {
+      out += c;
+    }
+  }
+  return out;
+}
+
 void to_stderr(LogLevel level, std::string_view event, std::string_view text) {
   if (level < LogLevel::warn) return;
   const std::time_t now = std::time(nullptr);
@@ -18,9 +33,9 @@ void to_stderr(LogLevel level, std::string_view event, std::string_view text) {
   ::gmtime_r(&now, &parts);
   std::array<char, 24> time{};
   std::strftime(time.data(), time.size(), "%Y-%m-%dT%H:%M:%SZ", &parts);
-  std::fprintf(stderr, "%s shardbus %s %.*s %.*s\n", time.data(),
+  std::fprintf(stderr, "%s shardbus %s %.*s %s\n", time.data(),
                level == LogLevel::warn ? "warn" : "error", static_cast<int>(event.size()),
-               event.data(), static_cast<int>(text.size()), text.data());
+               event.data(), without_controls(text).c_str());
 }
 
 }  // namespace

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 #include "base/model/behaviour.hpp"
+#include "base/model/features.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/seeds.hpp"
 #include "wire/headers.hpp"
@@ -97,6 +99,35 @@ Status downing(const NodeOptions& options) {
   return {};
 }
 
+Status custom_function(const std::string& what, const std::string& id, bool callable) {
+  if (!is_name(id) || id.size() > kCustomIdBytesMax) {
+    return bad("id of " + what, shown(id), "1 to 48 of letters, digits and . _ : -");
+  }
+  return callable ? Status() : bad("function of " + what + " " + shown(id), "empty", "a function");
+}
+
+Status custom_functions(const NodeOptions& options) {
+  constexpr std::int64_t kMost = 24;  // both kinds together must fit the settings of a join
+  std::set<std::string> types, ids;
+  for (const CustomPartitioner& one : options.partitioners) {
+    if (Status valid = custom_function("partitioner", one.id, one.shard_of != nullptr); !valid)
+      return valid;
+    if (!is_text(one.type, wire::kTypeBytesMax) || !types.insert(one.type).second) {
+      return bad("type of partitioner " + one.id, shown(one.type),
+                 "1 to 64 bytes of UTF-8, each type once");
+    }
+  }
+  for (const CustomAllocation& one : options.allocation_strategies) {
+    if (Status valid = custom_function("allocation strategy", one.id, one.choose != nullptr);
+        !valid)
+      return valid;
+    if (!ids.insert(one.id).second)
+      return bad("id of allocation strategy", shown(one.id), "each id once");
+  }
+  const Status few = in_range("number of partitioners", std::ssize(types), 0, kMost);
+  return few ? in_range("number of allocation_strategies", std::ssize(ids), 0, kMost) : few;
+}
+
 }  // namespace
 
 Status validate(const NodeOptions& options) {
@@ -112,6 +143,7 @@ Status validate(const NodeOptions& options) {
   if (!policy) return policy;
   Status placed = traits(options);
   if (!placed) return placed;
+  if (Status custom = custom_functions(options); !custom) return custom;
   for (const Status& checked :
        {in_range("workers", options.workers, 0, 256),
         in_range("blocking_threads", options.blocking_threads, 1, 4096),
@@ -139,6 +171,12 @@ Status validate(const EntityType& type) {
   if (!type.create) return bad("create of type " + type.name, "empty", "a function");
   Status shards = in_range("shard_count", type.options.shard_count, 1, wire::kShardCountMax);
   if (!shards) return shards;
+  const RebalancePolicy& policy = type.options.rebalance;
+  for (const Status& checked :
+       {in_range("rebalance.threshold", policy.threshold, 1, wire::kShardCountMax),
+        in_range("rebalance.concurrency", policy.concurrency, 0, wire::kShardCountMax)}) {
+    if (!checked) return checked;
+  }
   if (!type.options.role.empty() && !is_name(type.options.role)) {
     return bad("role of type " + type.name, "\"" + type.options.role + "\"",
                "0 to 64 of letters, digits and . _ : -");

@@ -33,6 +33,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       if (!id.empty()) out.operation = id;
     } else if (key == "$chain") {
       out.chain = bytes;
+    } else if (key == "$repeat") {
+      out.repeat = true;
     } else if (key == "$act") {
       out.activation = value.uint();
     }
@@ -66,6 +68,12 @@ std::string with_operation(std::string_view headers, std::string_view operation)
   if (parse_headers(headers).operation) return std::string(headers);
   std::string out = with_header_key(headers, "op");
   Writer(out).bin(operation);
+  return out;
+}
+
+std::string with_repeat(std::string_view headers) {
+  std::string out = with_header_key(headers, "$repeat");
+  Writer(out).boolean(true);
   return out;
 }
 

@@ -19,6 +19,7 @@ struct Headers {
   std::string_view chain;  // raw array; empty: none
   std::uint64_t activation = 0;
   bool bad_operation = false;  // present, but not a string of at most 64 bytes
+  bool repeat = false;         // an earlier attempt may have had its effect
 };
 
 // A handler that waits for the message, directly or through the later links.
@@ -39,5 +40,7 @@ bool is_header_map(std::string_view raw) noexcept;
 std::string with_operation(std::string_view headers, std::string_view operation);
 // Leaves out the oldest links beyond kChainBytesMax.
 std::string with_chain(std::string_view headers, const CallChain& chain);
+// Adds the key that sets Headers::repeat.
+std::string with_repeat(std::string_view headers);
 
 }  // namespace shardbus::wire

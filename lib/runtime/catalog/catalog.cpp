@@ -3,24 +3,65 @@
 #include <algorithm>
 #include <array>
 
+#include "base/model/features.hpp"
 #include "base/model/text.hpp"
 #include "base/model/type_settings.hpp"
 
 namespace shardbus::runtime {
 
-HostedType hosted_type(const EntityType& definition) {
+namespace {
+
+const CustomPartitioner* partitioner_for(const std::vector<CustomPartitioner>& partitioners,
+                                         std::string_view type) {
+  const auto found = std::ranges::find(partitioners, type, &CustomPartitioner::type);
+  return found == partitioners.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+Result<ShardId> TypeInfo::partition(std::string_view id) const {
+  if (partitioner == nullptr) return shardbus::shard_of(id, shard_count);
+  std::string fault;
+  try {
+    const detail::OwnPackBuffer own;
+    const std::uint32_t shard = partitioner->shard_of(id, shard_count);
+    if (shard < shard_count) return ShardId{shard};
+    fault =
+        "returned " + std::to_string(shard) + "; allowed: 0 to " + std::to_string(shard_count - 1);
+  } catch (const std::exception& error) {
+    fault = std::string("threw: ") + error.what();
+  } catch (...) {
+    fault = "threw";
+  }
+  return Status(Errc::invalid_argument,
+                "for id '" + std::string(id) + "', partitioner '" + partitioner->id + "' " + fault);
+}
+
+std::optional<ShardId> TypeInfo::find_custom_shard(std::string_view id) const {
+  const Result<ShardId> shard = partition(id);
+  return shard ? std::optional(*shard) : std::nullopt;
+}
+
+HostedType hosted_type(const EntityType& definition,
+                       const std::vector<CustomPartitioner>& partitioners) {
   static constexpr std::array kStrategies{"least-shards", "rendezvous", "weighted", "ring"};
   const TypeOptions& options = definition.options;
+  const CustomPartitioner* const partitioner = partitioner_for(partitioners, definition.name);
+  std::string strategy = kStrategies.at(static_cast<std::size_t>(options.placement));
+  if (!options.allocation_strategy.empty())
+    strategy = std::string(kCustomStrategy) + options.allocation_strategy;
   return {definition.name,
           options.shard_count,
-          {kStrategies.at(static_cast<std::size_t>(options.placement)), options.role,
-           options.spread_zones, options.consistency == Consistency::strict}};
+          {std::move(strategy), options.role, options.spread_zones,
+           options.consistency == Consistency::strict,
+           partitioner == nullptr ? "" : partitioner->id, options.rebalance}};
 }
 
 TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   if (!has_room(shard_count)) return nullptr;
   shards_ += shard_count;
   types_.push_back({std::string(name), static_cast<std::uint32_t>(types_.size()), shard_count});
+  types_.back().partitioner = partitioner_for(context_.config.partitioners, name);
   return &types_.back();
 }
 
@@ -90,6 +131,8 @@ std::string Catalog::differs(const HostedType& asked, const std::string& who) co
   if (type != nullptr && type->shard_count != asked.shard_count) {
     return differing_shard_count(who, asked, type->shard_count);
   }
+  std::string missing = missing_feature("this node", context_.config.traits.features, asked);
+  if (!missing.empty()) return missing;
   const HostedType* const known = find_hosted(known_types_, asked.name);
   HostedType placed = known == nullptr ? asked : *known;
   if (type != nullptr && type->hosted()) placed.placement = type->placement;

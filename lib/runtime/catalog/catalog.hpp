@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,21 +14,35 @@
 namespace shardbus::runtime {
 
 struct TypeInfo {
-  [[nodiscard]] ShardId shard_of(std::string_view id) const {
+  // None: the custom partitioner refuses the id, and `partition` says why.
+  [[nodiscard]] std::optional<ShardId> find_shard(std::string_view id) const {
+    if (partitioner != nullptr) [[unlikely]]
+      return find_custom_shard(id);
     return shardbus::shard_of(id, shard_count);
   }
+  // For an id that `find_shard` has accepted.
+  [[nodiscard]] ShardId shard_of(std::string_view id) const {
+    return find_shard(id).value_or(ShardId{});
+  }
+  // Errors: invalid_argument.
+  Result<ShardId> partition(std::string_view id) const;
   [[nodiscard]] bool hosted() const { return local || attached; }
 
   std::string name;
   std::uint32_t index = 0;
   std::uint32_t shard_count = 0;
-  PlacementSettings placement{};  // meaningful while it is hosted
-  bool local = false;             // hosted by this process
-  bool attached = false;          // hosted by workers of this node
+  PlacementSettings placement{};                   // meaningful while it is hosted
+  bool local = false;                              // hosted by this process
+  bool attached = false;                           // hosted by workers of this node
+  const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
+
+ private:
+  [[nodiscard]] std::optional<ShardId> find_custom_shard(std::string_view id) const;
 };
 
 // What a node tells others of a type.
-HostedType hosted_type(const EntityType& definition);
+HostedType hosted_type(const EntityType& definition,
+                       const std::vector<CustomPartitioner>& partitioners = {});
 
 class Catalog {
  public:

@@ -112,7 +112,7 @@ Time DataPlane::next_deadline() {
 Errc DataPlane::host(EntityType type) {
   const Type* const known = router_.add_type(type.name, type.options.shard_count);
   if (known == nullptr) return Errc::exhausted;
-  const Errc outcome = catalog_.host(*known->info, hosted_type(type));
+  const Errc outcome = catalog_.host(*known->info, hosted_type(type, context_.config.partitioners));
   has_singletons_ = has_singletons_ || !type.options.lifecycle.singletons.empty();
   if (outcome == Errc::ok && known->info->local) entities_.host(*known->info, std::move(type));
   return outcome;

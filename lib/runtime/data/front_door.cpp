@@ -423,6 +423,10 @@ void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
 void FrontDoor::send_table(FrontSession& session) {
   wire::ClientTable table;
   table.table = shards_.table();
+  for (const CustomPartitioner& custom : context_.config.partitioners) {  // clients lack these
+    std::erase_if(table.table.types,
+                  [&](const TypeTable& type) { return type.name == custom.type; });
+  }
   table.nodes = links_.nodes();
   table.nodes.push_back(context_.config.self);
   std::string envelope;

@@ -4,6 +4,16 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+ClusterEvent entity_event(const char* kind, const EntityShard& shard, const Cell& cell,
+                          const char* reason) {
+  return {
+      .kind = kind, .type = shard.kind.info->name, .id = std::string(cell.id()), .reason = reason};
+}
+
+}  // namespace
+
 void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.behaviour = std::move(behaviour);
   const LifecycleOptions& options = kind.options();
@@ -32,6 +42,7 @@ void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
   ++shard.active;
   ++shard.kind.totals.activations;
   if (context_.now >= trace_until_) return;
+  context_.listener->on_entity_event(entity_event("entity.activated", shard, cell, ""));
   context_.listener->log(LogLevel::debug, "entity.activated", describe(shard, cell));
 }
 
@@ -54,6 +65,7 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   if (context_.now >= trace_until_) return;
   static constexpr std::array kReasons{"moved", "idle", "evicted", "requested", "failed"};
   const char* const why = reason ? kReasons.at(static_cast<std::size_t>(*reason)) : "lost";
+  context_.listener->on_entity_event(entity_event("entity.deactivated", shard, cell, why));
   context_.listener->log(LogLevel::debug, "entity.deactivated",
                          describe(shard, cell) + " reason=" + why);
 }

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/hash.hpp"
+#include "runtime/node/admin_entities.hpp"
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "shardbus/version.hpp"
@@ -44,7 +45,8 @@ class AdminAnswers {
   void status();
   void members();
   void shards(const std::string& only);
-  void where(const EntityName& entity);
+  void owners(const std::string& only);
+  Status where(const EntityName& entity);
   void load(const std::string& only);
   [[nodiscard]] std::string_view result() const { return out_.result(); }
 
@@ -234,20 +236,51 @@ void AdminAnswers::load(const std::string& only) {
   }
 }
 
-void AdminAnswers::where(const EntityName& entity) {
+void AdminAnswers::owners(const std::string& only) {
+  std::map<NodeKey, std::size_t> index;
+  std::vector<std::string> names;
+  for (const auto& one : view_.status.members) {
+    if (one.reach == failure::Reach::dead) continue;
+    index[one.member.node.key] = names.size();
+    names.push_back(one.member.node.name);
+  }
+  const auto wanted = [&](const TypeTable& type) { return only.empty() || type.name == only; };
+  out_.map(2);
+  out_.entry("nodes", names);
+  out_.value(std::string_view("types"));
+  out_.array(static_cast<std::size_t>(std::ranges::count_if(view_.table->types, wanted)));
+  for (const TypeTable& type : view_.table->types) {
+    if (!wanted(type)) continue;
+    out_.map(2);
+    out_.entry("type", type.name);
+    out_.value(std::string_view("owners"));
+    out_.array(type.entries.size());
+    for (const TableEntry& entry : type.entries) {
+      const auto found = index.find(entry.owner);
+      found == index.end() ? out_.nil() : out_.value(found->second);
+    }
+  }
+}
+
+Status AdminAnswers::where(const EntityName& entity) {
   const Type* type = plane_.shards().find_type(entity.type);
   const std::string_view tag = hash_tag(entity.id);
   std::array<char, 17> hash{};
   std::snprintf(hash.data(), hash.size(), "%016llx", static_cast<unsigned long long>(fnv1a64(tag)));
-  out_.map(type == nullptr ? 4 : 8);
+  const CustomPartitioner* const custom = type == nullptr ? nullptr : type->info->partitioner;
+  out_.map(type == nullptr ? 4 : (custom == nullptr ? 8 : 9));
   out_.entry("type", entity.type);
   out_.entry("hash", hash.data());
   out_.value(std::string_view("tag"));
   out_.bytes(tag);
   if (type == nullptr) {
-    return out_.entry("why", "no node of the cluster hosts this type");
+    out_.entry("why", "no node of the cluster hosts this type");
+    return {};
   }
-  const ShardId shard = shard_of(entity.id, type->shard_count);
+  const Result<ShardId> found = type->info->partition(entity.id);
+  if (!found) return found.error();
+  const ShardId shard = *found;
+  if (custom != nullptr) out_.entry("partitioner", custom->id);
   const core::Route& route = type->shards[shard.value].route;
   out_.entry("shard", shard.value);
   out_.entry("shard_count", type->shard_count);
@@ -255,7 +288,8 @@ void AdminAnswers::where(const EntityName& entity) {
   owner(route.owner());
   out_.value(std::string_view("generation"));
   generation(route.generation());
-  std::string why = "shard = fnv1a64(tag) mod shard_count; ";
+  std::string why = custom != nullptr ? "the custom partitioner gives the shard; "
+                                      : "shard = fnv1a64(tag) mod shard_count; ";
   if (route.owner() == kNoNode) {
     why += "the shard has no owner now, messages wait";
   } else if (!route.may_send()) {
@@ -265,6 +299,7 @@ void AdminAnswers::where(const EntityName& entity) {
            " gives the shard to this owner";
   }
   out_.entry("why", why);
+  return {};
 }
 
 }  // namespace
@@ -289,14 +324,27 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
   } else if (call.method == "where") {
     const auto entity = unpack<EntityName>(call.payload);
     if (!entity) return bad(entity.error());
-    answers.where(*entity);
+    if (const Status found = answers.where(*entity); !found) return bad(found);
+  } else if (call.method == "owners") {
+    const auto filter = unpack<TypeFilter>(call.payload);
+    if (!filter) return bad(filter.error());
+    answers.owners(filter->type.value_or(""));
+  } else if (call.method == "entities") {
+    return answer_result(plane, to, admin_entities(call.payload, plane));
+  } else if (call.method == "stats") {
+    return answer_result(plane, to, admin_stats(plane));
   } else {
-    return plane.answer(
-        to, {Errc::no_such_method,
-             "$node has status, members, shards, where, load, down, order, plan, moves and history",
-             {}});
+    return plane.answer(to, {Errc::no_such_method,
+                             "$node has status, members, shards, where, load, down, order, plan, "
+                             "moves, history, owners, entities, stats, events and deduplicates",
+                             {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});
+}
+
+void answer_result(DataPlane& plane, const ReplyAddress& to, const Result<std::string>& result) {
+  if (result) return plane.answer(to, {Errc::ok, {}, *result});
+  plane.answer(to, {result.error().code(), result.error().text(), {}});
 }
 
 Result<DownArguments> admin_down(std::string_view payload) {

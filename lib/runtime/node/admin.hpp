@@ -23,6 +23,8 @@ struct LinkCounters {
 void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCounters& link,
                   DataPlane& plane);
 
+void answer_result(DataPlane& plane, const ReplyAddress& to, const Result<std::string>& result);
+
 struct DownArguments {
   std::string node;
   std::string actor;

@@ -63,6 +63,7 @@ ControlLoop::~ControlLoop() {
 
 void ControlLoop::start() {
   judged_ = last_round_ = transport::now();
+  history_.observe(last_round_, view());
   thread_ = transport::start_thread("sb-control", [this] { loop(); });
 }
 
@@ -140,7 +141,9 @@ void ControlLoop::loop() {
     driver_.step(now);
     if (driver_.in_cluster()) was_member_ = true;
     if (driver_.removed()) rejoin();
-    readiness_.update(view());
+    const std::shared_ptr<const ClusterView> current = view();
+    history_.observe(now, current);
+    readiness_.update(current);
     // It may have stood still since, and that is for the next round to judge.
     link_.watch(now);
     if (caught_up(now)) judged_ = now;
@@ -244,7 +247,17 @@ void ControlLoop::down(const AdminCall& call) {
   });
 }
 
+void ControlLoop::answer_history(const AdminCall& call) {
+  Result<std::string> answer = history_.answer(transport::now(), call.method, call.payload);
+  link_.run([to = ReplyAddress{call.asker.value, call.slot}, answer = std::move(answer),
+             traced = history_.traced_until()](DataPlane& plane) {
+    plane.trace_entities_until(traced);
+    answer_result(plane, to, answer);
+  });
+}
+
 void ControlLoop::take(AdminCall& input) {
+  if (AdminHistory::answers(input.method)) return answer_history(input);
   if (refuse_outside(input)) return;
   if (input.method == "down") return down(input);
   if (driver_.started()) {

@@ -18,6 +18,7 @@
 
 #include "observe/log.hpp"
 #include "runtime/driver/driver.hpp"
+#include "runtime/node/admin_history.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
 #include "runtime/node/refounding.hpp"
@@ -60,6 +61,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void on_link_lost(NodeKey node) override;
   void on_hosted_types(std::vector<HostedType> types) override;
   void on_admin(AdminCall call) override;
+  void on_entity_event(const ClusterEvent& event) override { history_.on_entity(event); }
   void log(LogLevel level, std::string_view event, std::string text) override;
   [[nodiscard]] bool awake(Time now) const override {
     return now - judged_.load(std::memory_order_relaxed) < unjudged_max_;
@@ -106,6 +108,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void report_waiting();
   [[nodiscard]] std::string waits_for() const;
   void down(const AdminCall& call);
+  void answer_history(const AdminCall& call);
   bool refuse_outside(const AdminCall& call);
   [[nodiscard]] std::string with_names(const std::string& text) const;
   void read_seeds();
@@ -132,6 +135,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   Seeds seeds_;
   Time next_seed_report_{};
   Time next_seed_look_{};
+  AdminHistory history_;
   bool refused_ = false;  // since the last report on the seeds
   std::string refusal_;   // by the cluster that it last asked; empty: none
   Time founded_anew_ = kNever;

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "base/model/features.hpp"
 #include "core/delivery/refusals.hpp"
+#include "core/placement/planners.hpp"
 #include "runtime/driver/shutdown.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
@@ -119,6 +121,7 @@ Status NodeCore::open() {
   control.control.seed = std::random_device{}();
   control.control.digest_interval = options_.gossip_interval;
   control.control.traits = traits();
+  control.control.planner = placement::with_custom(options_.allocation_strategies);
   control.control.stable_after = options_.stable_after;
   control.control.downing = {options_.downing, options_.quorum_size, options_.down_if_alone};
   control.control.min_members = options_.min_members;
@@ -148,6 +151,7 @@ Status NodeCore::open() {
 NodeTraits NodeCore::traits() const {
   NodeTraits traits{options_.zone, options_.roles, options_.capacity, kVersion};
   std::sort(traits.roles.begin(), traits.roles.end());
+  traits.features = features_of(options_.partitioners, options_.allocation_strategies);
   return traits;
 }
 
@@ -155,6 +159,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   DataConfig config;
   config.self = self;
   config.traits = traits();
+  config.partitioners = options_.partitioners;
   config.proxy = options_.proxy;
   config.cluster = options_.cluster;
   const auto random = [] {
@@ -210,7 +215,7 @@ Status NodeCore::try_host(EntityType type) {
   }
   Errc outcome = Errc::ok;
   const std::string name = type.name;
-  const HostedType asked = hosted_type(type);
+  const HostedType asked = hosted_type(type, options_.partitioners);
   std::string differs;
   const auto host_on = [&](DataPlane& plane) {
     outcome = plane.host(std::move(type));

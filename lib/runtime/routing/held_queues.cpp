@@ -85,6 +85,7 @@ void HeldQueues::put_back(const std::vector<std::string>& unsent) {
 
 // What waited for its type waits for its owner from now on.
 void HeldQueues::adopt(Type& type, HeldMessages queue) {
+  std::vector<HeldMessage> refused;
   for (HeldMessage& held : queue) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
     if (envelope.kind == wire::Kind::fence) {  // of a shard by its number; it is sent again
@@ -92,12 +93,20 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
       continue;
     }
     const wire::Message& message = envelope.message;
-    Shard& shard = type.shards[type.info->shard_of(message.id).value];
+    const std::optional<ShardId> id = type.info->find_shard(message.id);
+    if (!id) {
+      took_out(held);
+      held.ends_in = Errc::invalid_argument;
+      refused.push_back(std::move(held));
+      continue;
+    }
+    Shard& shard = type.shards[id->value];
     shards_.note_client(shard, held.client);
     held.until = std::min(held.deadline, context_.now + context_.config.held_wait);
     held.ends_in = shards_.ends_in(type, shard);
     shard.held.push_back(std::move(held));
   }
+  end(refused);
 }
 
 // What is told of an end may come back with a new message at once: first everything is taken out.

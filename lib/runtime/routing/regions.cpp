@@ -108,9 +108,9 @@ bool Regions::keep_singletons_alive() {
     Type& type = shards_.types()[kind.info->index];
     for (const std::string& id : kind.options().singletons) {
       any = true;
-      const ShardId shard = kind.info->shard_of(id);
-      if (type.shards[shard.value].region.owns())
-        entities_.keep_alive(entities_of(type, shard), id);
+      const std::optional<ShardId> shard = kind.info->find_shard(id);
+      if (shard && type.shards[shard->value].region.owns())
+        entities_.keep_alive(entities_of(type, *shard), id);
     }
   }
   return any;

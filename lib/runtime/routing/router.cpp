@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/delay.hpp"
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
 
@@ -26,7 +27,9 @@ Errc Router::submit_tell(wire::Message& message, std::uint64_t client) {
   if (message.type.starts_with('$')) return Errc::no_such_type;
   Type* type = shards_.find_type(message.type);
   if (type == nullptr) return held_.wait_for_type(message, 0, kNever, client);
-  Shard& shard = type->shards[type->info->shard_of(message.id).value];
+  const std::optional<ShardId> id = type->info->find_shard(message.id);
+  if (!id) return Errc::invalid_argument;
+  Shard& shard = type->shards[id->value];
   shards_.note_client(shard, client);
   return route(*type, shard, message, 0, kNever);
 }
@@ -50,7 +53,9 @@ void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline
   if (message.type.starts_with('$')) {
     outcome = route_admin(message, slot);
   } else if (Type* type = shards_.find_type(message.type)) {
-    Shard& shard = type->shards[type->info->shard_of(message.id).value];
+    const std::optional<ShardId> id = type->info->find_shard(message.id);
+    if (!id) return asks_.refuse(context_.self(), slot, Errc::invalid_argument, core::kNoShard);
+    Shard& shard = type->shards[id->value];
     shards_.note_client(shard, client);
     outcome = route(*type, shard, message, slot, deadline);
   } else {
@@ -104,14 +109,16 @@ void Router::on_node_message(NodeKey from, const wire::Message& message) {
     return asks_.refuse(port.node, port.slot, Errc::stale_owner,
                         "the type is not known on this node");
   }
-  regions_.arrive(*type, type->info->shard_of(message.id), from.value, message,
-                  deadline_of(message));
+  const std::optional<ShardId> id = type->info->find_shard(message.id);
+  if (!id) return asks_.refuse(port.node, port.slot, Errc::invalid_argument, core::kNoShard);
+  regions_.arrive(*type, *id, from.value, message, deadline_of(message));
 }
 
 Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& message, Time deadline,
                                      const ClientAsk& ask, wire::Moved* moved) {
   Type* type = shards_.find_type(message.type);
-  if (type == nullptr) return Direct::not_here;
+  // A client cannot have computed the shard of a custom partitioner.
+  if (type == nullptr || type->info->partitioner != nullptr) return Direct::not_here;
   const ShardId id = type->info->shard_of(message.id);
   Shard& shard = type->shards[id.value];
   const RegionState state = shard.region.state();
@@ -278,6 +285,7 @@ void Router::on_moved(const wire::Moved& moved) {
 }
 
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
+  if (message.type == kDelayType) return Errc::ok;
   if (message.type != kAdminType) return Errc::no_such_type;
   if (message.id.empty() || message.id == context_.config.self.name) {
     if (Asks::Ask* ask = asks_.slots().find(slot)) ask->target = context_.self();

@@ -50,6 +50,7 @@ struct DataConfig {
   std::function<Time()> clock = [] { return Time::max(); };  // for strict types: none may run
   // A coarse clock that another thread advances. Reading it for every handler costs one load.
   const std::atomic<Time>* pulse = &kNoPulse;
+  std::vector<CustomPartitioner> partitioners = {};
 };
 
 // Reasons and outcomes that are counted; names are what operators see in `status`.

@@ -11,6 +11,7 @@
 #include "base/ids.hpp"
 #include "base/model/allocation.hpp"
 #include "base/time.hpp"
+#include "shardbus/events.hpp"
 #include "shardbus/options.hpp"
 
 namespace shardbus::runtime {
@@ -51,6 +52,8 @@ class DataListener {
   virtual void on_hosted_types(std::vector<HostedType> types) = 0;
   virtual void on_admin(AdminCall call) = 0;
   virtual void log(LogLevel level, std::string_view event, std::string text) = 0;
+  // An activation or deactivation, while DataPlane::trace_entities_until asks for them.
+  virtual void on_entity_event(const ClusterEvent& /*event*/) {}
   // Whether the control loop has looked at the clock lately. If not, this process may have stood
   // still and lost its place without knowing: until it has judged that, nothing is handled.
   [[nodiscard]] virtual bool awake(Time now) const = 0;

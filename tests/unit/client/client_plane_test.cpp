@@ -183,6 +183,18 @@ class SmartClient : public ClientPlaneTest {
 
 INSTANTIATE_TEST_SUITE_P(SmartAndSimple, ClientPlaneTest, testing::Bool());
 
+TEST_P(ClientPlaneTest, ARepeatIsNotSentToANodeWithoutTheLifecycleFeature) {
+  Errc code = Errc::ok;
+  pass([&] {
+    plane_.ask({"cart", "x", "add", {}, wire::with_repeat({})}, 60s,
+               [&](const ReplyView& reply) { code = reply.error; });
+  });
+  greet("a", a_);
+  table(a_.key, 1);
+  EXPECT_EQ(code, Errc::version_mismatch);
+  EXPECT_THAT(sent("a"), IsEmpty());
+}
+
 TEST_F(SmartClient, AFenceThatIsNotAnsweredIsSentAgain) {
   ask("first");
   EXPECT_THAT(sent("a"), ElementsAre("first"));

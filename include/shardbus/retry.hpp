@@ -1,0 +1,20 @@
+// `AskRetryPolicy`: repeats failed asks under one operation id.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+namespace shardbus {
+
+// For EntityRef::with_retry and ClientOptions::retry. The timeout of an ask covers all attempts.
+// Durations are at most a day; a value out of range fails with invalid_argument.
+struct AskRetryPolicy {
+  std::uint32_t max_attempts = 0;  // including the first; 0: as many as fit the timeout
+  // At least 1 ms. It doubles after each attempt; the actual wait is 50 to 100% of it.
+  std::chrono::milliseconds backoff{10};
+  std::chrono::milliseconds backoff_max{1000};
+  // Limit for one attempt, which is also the deadline that the handler sees; 0: all the time left.
+  std::chrono::milliseconds attempt_timeout{0};
+};
+
+}  // namespace shardbus

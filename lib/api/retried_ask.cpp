@@ -1,0 +1,142 @@
+#include "api/retried_ask.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+#include "base/delay.hpp"
+#include "wire/headers.hpp"
+#include "wire/limits.hpp"
+#include "wire/writer.hpp"
+
+namespace shardbus::detail {
+namespace {
+
+constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
+
+// Seeded per process as well as per thread: a forked child must not repeat its parent's ids.
+std::mt19937_64& retry_random() {
+  thread_local std::mt19937_64 random;
+  thread_local pid_t seeded_in = 0;
+  if (const pid_t pid = ::getpid(); std::exchange(seeded_in, pid) != pid) {
+    std::random_device entropy;
+    std::seed_seq seed{entropy(), entropy(), entropy(), entropy()};
+    random.seed(seed);
+  }
+  return random;
+}
+
+std::string new_operation_id() {
+  std::mt19937_64& random = retry_random();
+  std::string id(15, '\0');  // the most that a std::string holds without allocating
+  for (char& byte : id) byte = static_cast<char>(random());
+  return id;
+}
+
+Status check_duration(const char* name, milliseconds value, milliseconds least) {
+  if (value >= least && value <= kLongestAsk) return {};
+  return {Errc::invalid_argument,
+          std::string(name) + " of the retry policy is " + std::to_string(value.count()) +
+              " ms; allowed: " + std::to_string(least.count()) + " ms to a day"};
+}
+
+}  // namespace
+
+Status check_retry_policy(const AskRetryPolicy& policy) {
+  for (const Status& checked :
+       {check_duration("backoff", policy.backoff, milliseconds(1)),
+        check_duration("backoff_max", policy.backoff_max, policy.backoff),
+        check_duration("attempt_timeout", policy.attempt_timeout, milliseconds(0))}) {
+    if (!checked) return checked;
+  }
+  return {};
+}
+
+RetriedAsk::RetriedAsk(const AskRetryPolicy& policy, const Outgoing& message, milliseconds timeout,
+                       Time now)
+    : policy_(policy),
+      type_(message.type),
+      id_(message.id),
+      method_(message.method),
+      payload_(message.payload),
+      headers_(message.headers),
+      from_entity_(message.from_entity),
+      started_(now),
+      allowed_(timeout),
+      timeout_(timeout),
+      backoff_(policy.backoff) {
+  // Invalid headers and timeouts stay as they are, so that the messenger refuses them.
+  if (headers_.empty() || wire::is_header_map(headers_))
+    headers_ = wire::with_operation(headers_, new_operation_id());
+  if (timeout <= kLongestAsk) begin(Step::attempt, now);
+}
+
+Outgoing RetriedAsk::request() const {
+  if (step_ == Step::backoff) return {kDelayType, "", "backoff", {}};
+  if (step_ == Step::check) return {"$node", "", "deduplicates", question_};
+  return {type_, id_, method_, payload_, headers_, from_entity_};
+}
+
+bool RetriedAsk::advance(const ReplyView& reply, Time now) {
+  if (step_ == Step::attempt) return after_attempt(reply, now);
+  if (step_ == Step::check) return after_check(reply, now);
+  // A node that rejoins its cluster ends the backoff early, with not_ready.
+  const bool waited = reply.error == Errc::expired || reply.error == Errc::not_ready;
+  return waited && begin(uncertain_ ? Step::check : Step::attempt, now);
+}
+
+bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
+  if (reply.ok()) {
+    failure_ = {};
+    return false;
+  }
+  const ErrorInfo& info = error_info(reply.error);
+  if (info.may_have_happened || !uncertain_) {
+    failure_ = {reply.error, std::string(reply.text)};
+  } else if (info.retry == Retry::no) {
+    failure_ = {failure_.code(), "an attempt may have had its effect, and its repeat failed with " +
+                                     Status(reply.error, std::string(reply.text)).message()};
+  }
+  if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;
+  if (info.may_have_happened && !std::exchange(uncertain_, true))
+    headers_ = wire::with_repeat(headers_);
+  return begin(Step::backoff, now);
+}
+
+bool RetriedAsk::after_check(const ReplyView& reply, Time now) {
+  constexpr std::string_view kTrue = "\xc3";
+  if (reply.ok() && reply.payload == kTrue) return begin(Step::attempt, now);
+  if (reply.ok() || reply.error == Errc::no_such_method) {
+    failure_ = {failure_.code(),
+                "the ask may have had its effect and was not repeated, because not every node is "
+                "known to deduplicate; upgrade any 0.1.0 nodes"};
+    return false;
+  }
+  return error_info(reply.error).retry != Retry::no && begin(Step::backoff, now);
+}
+
+// False: there is no time for it.
+bool RetriedAsk::begin(Step step, Time now) {
+  const auto elapsed = std::chrono::ceil<milliseconds>(now - started_);
+  const milliseconds left = allowed_ - elapsed;
+  step_ = step;
+  if (step == Step::backoff) {
+    std::uniform_int_distribution<milliseconds::rep> jitter(0, backoff_.count() / 2);
+    timeout_ = backoff_ - milliseconds(jitter(retry_random()));
+    backoff_ = std::min(2 * backoff_, policy_.backoff_max);
+    return timeout_ < left;
+  }
+  if (step == Step::check) {
+    question_.clear();
+    wire::Writer out(question_);
+    out.map(1);
+    out.str("since_ms");
+    out.uint(static_cast<std::uint64_t>(elapsed.count()));
+  }
+  timeout_ = policy_.attempt_timeout.count() == 0 ? left : std::min(left, policy_.attempt_timeout);
+  return left.count() > 0;
+}
+
+}  // namespace shardbus::detail

@@ -1,0 +1,85 @@
+// The messenger behind EntityRef::with_retry.
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "api/operation.hpp"
+#include "api/retried_ask.hpp"
+#include "shardbus/entity_ref.hpp"
+
+namespace shardbus::detail {
+namespace {
+
+Time retry_clock() {
+  return Time{} + std::chrono::steady_clock::now().time_since_epoch();
+}
+
+struct RetryCall {
+  std::shared_ptr<Messenger> via;
+  RetriedAsk steps;
+  ReplyCallback done;
+};
+
+void run_step(const std::shared_ptr<RetryCall>& call) {
+  call->via->ask(call->steps.request(), call->steps.timeout(), [call](const ReplyView& reply) {
+    if (call->steps.advance(reply, retry_clock())) return run_step(call);
+    const Status& failure = call->steps.failure();
+    call->done(failure.ok() ? reply : ReplyView{failure.code(), failure.text(), {}});
+  });
+}
+
+class RetryMessenger final : public Messenger {
+ public:
+  RetryMessenger(std::shared_ptr<Messenger> inner, const AskRetryPolicy& policy)
+      : inner_(std::move(inner)), policy_(policy), valid_(check_retry_policy(policy)) {}
+
+  Status tell(const Outgoing& message) override { return inner_->tell(message); }
+
+  void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
+    if (!valid_) return done({valid_.code(), valid_.text(), {}});
+    if (!repeatable(message)) return inner_->ask(message, timeout, std::move(done));
+    run_step(std::make_shared<RetryCall>(
+        RetryCall{inner_, {policy_, message, timeout, retry_clock()}, std::move(done)}));
+  }
+
+  Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
+    if (!valid_) return valid_;
+    if (!repeatable(message)) return inner_->ask_and_wait(message, timeout);
+    RetriedAsk steps(policy_, message, timeout, retry_clock());
+    for (;;) {
+      Result<std::string> reply = inner_->ask_and_wait(steps.request(), steps.timeout());
+      const ReplyView view = reply ? ReplyView{Errc::ok, {}, *reply}
+                                   : ReplyView{reply.error().code(), reply.error().text(), {}};
+      if (steps.advance(view, retry_clock())) continue;
+      if (steps.failure().ok()) return reply;
+      return steps.failure();
+    }
+  }
+
+  Status answer(const ReplyAddress& to, const ReplyView& reply) override {
+    return inner_->answer(to, reply);
+  }
+
+  [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+
+ private:
+  // Nodes do not deduplicate administrative asks.
+  static bool repeatable(const Outgoing& message) { return !message.type.starts_with('$'); }
+
+  std::shared_ptr<Messenger> inner_;
+  AskRetryPolicy policy_;
+  Status valid_;
+};
+
+}  // namespace
+
+// A given operation id stays outermost, so that none is generated; a new policy replaces the old.
+std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
+                                      const AskRetryPolicy& policy) {
+  if (auto id = take_operation(via))
+    return with_operation(with_retry(std::move(via), policy), std::move(*id));
+  if (const auto old = std::dynamic_pointer_cast<RetryMessenger>(via)) via = old->inner();
+  return std::make_shared<RetryMessenger>(std::move(via), policy);
+}
+
+}  // namespace shardbus::detail
