@@ -19,8 +19,9 @@ shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/call
                       ctl/bench/paced_sender.cpp ctl/bench/sender.cpp
                       demo/ledger.cpp demo/readings.cpp demo/workload.cpp)
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
-                      ctl/bench/handoff_cluster.cpp)
-shardbus_tool_library(shardbus_render ctl/payload_json.cpp ctl/render.cpp ctl/render_moves.cpp)
+                      ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp)
+shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
+                      ctl/render_moves.cpp)
 
 shardbus_tool_library(shardbus_config daemon/command_line.cpp daemon/config.cpp
                       daemon/config_file.cpp daemon/log.cpp daemon/options.cpp)
@@ -31,7 +32,7 @@ target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
-               ctl/session.cpp
+               ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp
                ctl/bench/figures.cpp ctl/bench/floor.cpp ctl/bench/frozen_clients.cpp
@@ -39,6 +40,12 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
                ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
+
+# The Python side of `bench io` is compiled in, so that an installed shardbusctl needs no data file.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ctl/bench/io_script.py)
+file(READ ctl/bench/io_script.py io_script)
+file(CONFIGURE OUTPUT generated/io_script.inc CONTENT "R\"python(@io_script@)python\"" @ONLY)
+target_include_directories(shardbusctl PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 # What bin/quickstart runs; of no use without it, so not installed.
 add_executable(shardbus-quickstart-driver quickstart_driver.cpp)

@@ -10,6 +10,8 @@
 #include <thread>
 
 #include "common/duration.hpp"
+#include "ctl/id_text.hpp"
+#include "ctl/inspect.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
 
@@ -73,6 +75,7 @@ void add_shards(CLI::App& app, const Globals& globals) {
 struct EntityArguments {
   std::string type, id, method, json = "null";
   milliseconds timeout{5000};
+  std::string operation;
 };
 
 void add_entity(CLI::App& command, EntityArguments& arguments) {
@@ -84,6 +87,27 @@ void add_message(CLI::App& command, EntityArguments& arguments) {
   add_entity(command, arguments);
   command.add_option("METHOD", arguments.method, "Method of the entity.")->required();
   command.add_option("JSON", arguments.json, "Payload; - reads it from stdin; default: null.");
+  command
+      .add_option("--operation", arguments.operation,
+                  "Operation id: the entity handles it once, and repeats get the first reply.")
+      ->type_name("ID")
+      ->check([](const std::string& id) {
+        return id.empty() || id.size() > 64
+                   ? "it has " + std::to_string(id.size()) + " bytes; allowed: 1 to 64"
+                   : "";
+      });
+}
+
+// Nodes of version 0.1.0 ignore operation ids, so a repeat would be applied twice.
+void use_operation(Session& session, const EntityArguments& given) {
+  if (given.operation.empty()) return;
+  const auto safe = session.try_ask({kNodeType, "", "deduplicates", {}}, session.globals().timeout);
+  if (!safe && safe.error().code() != shardbus::Errc::no_such_method) fail(safe.error());
+  if (!safe || *safe != true) {
+    fail(Exit::failed,
+         "--operation: a node of this cluster does not deduplicate; upgrade all nodes");
+  }
+  session.use_operation(given.operation);
 }
 
 std::string payload_of(const EntityArguments& arguments) {
@@ -92,16 +116,6 @@ std::string payload_of(const EntityArguments& arguments) {
   const auto payload = json_to_msgpack(json);
   if (!payload) fail(Exit::usage, "JSON: " + payload.error().text());
   return *payload;
-}
-
-std::string hex_of(std::string_view text) {
-  std::string hex;
-  for (const char c : text) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    hex += kDigits[static_cast<unsigned char>(c) >> 4];
-    hex += kDigits[static_cast<unsigned char>(c) & 15];
-  }
-  return hex;
 }
 
 // Ids are bytes; most are text, and then a person wants to read it.
@@ -135,6 +149,7 @@ void add_tell(CLI::App& app, const Globals& globals) {
   on_parsed(command, arguments, [&globals](const EntityArguments& given) {
     const std::string payload = payload_of(given);
     Session session(globals);
+    use_operation(session, given);
     session.tell({given.type, given.id, given.method, payload});
     // A tell is only handed over. An answer to a later question to the same node shows that it
     // has left this process, which is about to end.
@@ -157,11 +172,36 @@ void add_ask(CLI::App& app, const Globals& globals) {
   on_parsed(command, arguments, [&globals](const EntityArguments& given) {
     const std::string payload = payload_of(given);
     Session session(globals);
+    use_operation(session, given);
     const auto answer =
         session.try_ask({given.type, given.id, given.method, payload}, globals.timeout);
     if (!answer) refuse_ask(given, answer.error());
     const Json& reply = *answer;
     print_json(globals.json ? Json{{"reply", reply}} : reply);
+  });
+}
+
+void add_activate(CLI::App& app, const Globals& globals) {
+  auto arguments = std::make_shared<EntityArguments>();
+  CLI::App& command = add_command(app, "activate", "Start an entity, and say whether it is new.");
+  add_entity(command, *arguments);
+  on_parsed(command, arguments, [&globals](const EntityArguments& given) {
+    const Json created = Session(globals).ask({given.type, given.id, shardbus::kActivateMethod, {}},
+                                              globals.timeout);
+    print(globals, {{"created", created}},
+          [&](const Json&) { return created == true ? "created\n" : "already active\n"; });
+  });
+}
+
+void add_passivate(CLI::App& app, const Globals& globals) {
+  auto arguments = std::make_shared<EntityArguments>();
+  CLI::App& command = add_command(app, "passivate", "Stop an entity and discard its state.");
+  add_entity(command, *arguments);
+  on_parsed(command, arguments, [&globals](const EntityArguments& given) {
+    const Json stopped = Session(globals).ask(
+        {given.type, given.id, shardbus::kPassivateMethod, {}}, globals.timeout);
+    print(globals, {{"passivated", stopped}},
+          [&](const Json&) { return stopped == true ? "passivated\n" : "not active\n"; });
   });
 }
 
@@ -321,6 +361,9 @@ void add_commands(CLI::App& app, const Globals& globals) {
   add_where(app, globals);
   add_tell(app, globals);
   add_ask(app, globals);
+  add_activate(app, globals);
+  add_passivate(app, globals);
+  add_inspect(app, globals);
   add_down(app, globals);
   add_wait(app, globals);
   add_operate(app, globals);

@@ -6,6 +6,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "ctl/id_text.hpp"
+
 namespace shardbusctl {
 namespace {
 
@@ -116,11 +118,23 @@ std::string table(const std::vector<std::vector<std::string>>& rows) {
 
 std::string cell(const Json& value) {
   if (value.is_null()) return "-";
-  if (value.is_string()) return value.get<std::string>().empty() ? "-" : value.get<std::string>();
+  if (value.is_string())
+    return value.get<std::string>().empty() ? "-" : printable(value.get<std::string>());
   if (value.is_boolean()) return yes_no(value);
   if (value.is_array() && value.size() == 3)
     return cell(value[0]) + "/" + cell(value[1]) + "/" + cell(value[2]);
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::string render_records(const Json& records) {
+  if (records.empty()) return "none\n";
+  std::vector<std::vector<std::string>> rows(records.size() + 1);
+  for (const auto& column : records.front().items()) {
+    for (char& c : rows[0].emplace_back(column.key())) c = static_cast<char>(std::toupper(c));
+    for (std::size_t i = 0; i < records.size(); ++i)
+      rows[i + 1].push_back(cell(member(records[i], column.key())));
+  }
+  return table(rows);
 }
 
 std::string render_status(const Json& status) {
@@ -166,8 +180,8 @@ std::string render_shards(const Json& types, bool each_shard) {
 }
 
 std::string render_where(const Json& where) {
-  return lines(where,
-               {"type", "id", "hash", "tag", "shard", "shard_count", "owner", "generation", "why"});
+  return lines(where, {"type", "id", "hash", "tag", "shard", "shard_count", "partitioner", "owner",
+                       "generation", "why"});
 }
 
 }  // namespace shardbusctl

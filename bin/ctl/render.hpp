@@ -16,6 +16,9 @@ std::string table(const std::vector<std::vector<std::string>>& rows);
 // A value as one cell: text without quotes, "-" for nil, "3/a/12" for a generation.
 std::string cell(const Json& value);
 
+// Objects with the same keys as a table; "none" if there are none.
+std::string render_records(const Json& records);
+
 std::string render_status(const Json& status);
 std::string render_members(const Json& members);
 // Per type and owner; with `each_shard` one row per shard.

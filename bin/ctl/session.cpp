@@ -8,6 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "ctl/id_text.hpp"
+
 namespace shardbusctl {
 namespace {
 
@@ -44,6 +46,12 @@ std::string way_out(const Status& status) {
       return "`shardbusctl members` lists the names of the nodes";
     case Errc::stale_plan:
       return "it had no effect; `shardbusctl plan` gives a new one";
+    case Errc::call_cycle:
+      return "break the cycle with a tell, or make one of its methods reentrant";
+    case Errc::operation_conflict:
+      return "it had no effect; use a new --operation id for a different message";
+    case Errc::reply_evicted:
+      return "the operation has run; read the entity's state instead of repeating it";
     case Errc::not_ready:
       return "`shardbusctl status` tells what the node waits for";
     default:
@@ -105,7 +113,8 @@ void print_failure(const Failure& failure, bool json) {
   const std::string hint = failure.status ? way_out(*failure.status) : "";
   if (!json) {
     const std::string tail = hint.empty() ? "" : " (" + hint + ")";
-    std::fprintf(stderr, "shardbusctl: error: %s%s\n", failure.text.c_str(), tail.c_str());
+    std::fprintf(stderr, "shardbusctl: error: %s%s\n", printable(failure.text).c_str(),
+                 tail.c_str());
     return;
   }
   Json error = {{"exit_code", static_cast<int>(failure.code)}, {"text", failure.text}};
@@ -161,7 +170,7 @@ Json Session::ask_node(const std::string& node, std::string_view method, const J
 }
 
 shardbus::Result<Json> Session::try_ask(const shardbus::Outgoing& message, milliseconds timeout) {
-  const auto reply = client_.messenger()->ask_and_wait(message, timeout);
+  const auto reply = via_->ask_and_wait(message, timeout);
   if (!reply) return reply.error();
   return msgpack_to_json(*reply);
 }
@@ -173,7 +182,11 @@ Json Session::ask(const shardbus::Outgoing& message, milliseconds timeout) {
 }
 
 void Session::tell(const shardbus::Outgoing& message) {
-  if (const Status told = client_.messenger()->tell(message); !told) fail(told);
+  if (const Status told = via_->tell(message); !told) fail(told);
+}
+
+void Session::use_operation(const std::string& id) {
+  via_ = client_.entity("", "").with_operation(id).messenger();
 }
 
 bool shows_progress(const Globals& globals) {

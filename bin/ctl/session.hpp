@@ -55,6 +55,11 @@ class Session {
   Json ask(const shardbus::Outgoing& message, milliseconds timeout);
   void tell(const shardbus::Outgoing& message);
 
+  // Later messages carry this operation id.
+  void use_operation(const std::string& id);
+  [[nodiscard]] shardbus::ClusterControl control() const {
+    return client_.control(globals_.timeout);
+  }
   [[nodiscard]] const Globals& globals() const { return globals_; }
 
  private:
@@ -62,6 +67,7 @@ class Session {
 
   const Globals& globals_;
   shardbus::Client client_;
+  std::shared_ptr<shardbus::Messenger> via_ = client_.messenger();
 };
 
 // Prints `json` on one line where --json was given, else what `render` makes of it.

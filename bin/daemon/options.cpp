@@ -83,6 +83,13 @@ std::vector<Option> placement_options() {
        0,
        Form::any,
        {"available", "strict"}},
+      {"builtin_idle_timeout", [](O& o) -> Field { return &o.builtin.lifecycle.idle_timeout; },
+       "Passivate built-in entities idle for this long, discarding their state; 0ms: never.", 0,
+       kSecond * 3600 * 24 * 365},
+      {"builtin_max_active", [](O& o) -> Field { return &o.builtin.lifecycle.max_active; },
+       "Active entities per built-in type on this node; the least recently used are passivated; 0: "
+       "no limit.",
+       0, 1'000'000'000},
   };
 }
 
