@@ -8,6 +8,9 @@ import pytest
 import released
 from v0_1.harness import HERE
 
+sys.path.insert(0, str(released.ROOT / "tests/support"))
+from daemons import Daemon, ctl, environment, read_line  # noqa: E402
+
 
 def run_frozen(script, **variables):
     done = subprocess.run(
@@ -23,3 +26,20 @@ def test_released_python_package_against_the_current_broker():
 @pytest.mark.parametrize("script", ["python_test.py", "ctl_test.py"])
 def test_current_clients_against_the_released_broker(script):
     run_frozen(script, COMPAT_SHARDBUSD=released.shardbusd())
+
+
+def test_operation_ids_are_refused_while_a_released_broker_is_a_member():
+    def ask(address):
+        return ctl("ask", "counter", "x", "get", "--operation", "once", node=address)
+
+    with Daemon() as new:
+        assert ask(new.ready().address).returncode == 0
+        command = [released.shardbusd(), "--listen", "tcp://127.0.0.1:0", "--seeds", new.address]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment()) as old:
+            try:
+                old_address = read_line(old.stdout, "shardbusd").split("listen=")[1].split()[0]
+                assert "does not deduplicate" in ask(new.address).stderr
+                assert "does not deduplicate" in ask(old_address).stderr
+                assert "upgrade it" in ctl("entities", "counter", node=new.address).stderr
+            finally:
+                old.kill()
