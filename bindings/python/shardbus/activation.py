@@ -13,19 +13,24 @@ import inspect
 import logging
 import sys
 import threading
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Hashable, Sequence
 from typing import Any
 
 from . import convert, pool, replies, wire
 from .binding import EntityClass
 from .client import unpack
 from .context import Context
-from .executor import Job, Place, Step
 from .invocation import BatchInvocation, Invocation
+from .job import ANY, LOOP, THREAD, Job, Place, Step
 from .reports import FAILED, INACTIVE, Failure
 from .scope import SCOPE, Scope
 
 LOG = logging.getLogger("shardbus")
+
+_REFUSE: Step = (ANY, Invocation.refuse_method)
+_STEPS: dict[tuple[type[Invocation], bool], list[Step]] = {
+    (form, place is LOOP): [(place, form.run), (ANY, form.reply)]
+    for form in (Invocation, BatchInvocation) for place in (THREAD, LOOP)}
 
 
 def isolated(variables: contextvars.Context) -> contextvars.Context:
@@ -47,7 +52,7 @@ def _needs_this_thread(entity: object) -> bool:
 
 
 class Activation:
-    __slots__ = ("kind", "context", "entity", "_state", "_variables", "_pinned")
+    __slots__ = ("kind", "context", "entity", "_state", "_variables", "_mutable", "key", "pinned")
 
     def __init__(self, kind: EntityClass, context: Context, variables: contextvars.Context) -> None:
         self.kind = kind
@@ -55,7 +60,9 @@ class Activation:
         self.entity: Any = None  # set only when it is constructed and loaded
         self._state: bytes | None = None  # kept until `load` succeeds
         self._variables = variables
-        self._pinned = False
+        self._mutable = False  # whether they include a decimal context
+        self.key: Hashable = (context.type, context.id_bytes)
+        self.pinned = False
 
     def __str__(self) -> str:
         return f"{self.context.type} {self.context.id!r}"
@@ -65,8 +72,8 @@ class Activation:
         self.entity, self._state = None, state
 
     def activate(self, scope: Scope | None = None) -> Job:
-        steps = self._start_steps() if self.entity is None else [(Place.ANY, lambda _: None)]
-        return self._job(steps, self._start_failed, False, scope)
+        steps = self._start_steps() if self.entity is None else [(ANY, lambda _: None)]
+        return Job(self, steps, self._start_failed, False, scope)
 
     def invoke(self, calls: Sequence[wire.TurnCall], deadline: float,
                scope: Scope | None = None) -> Job:
@@ -75,15 +82,14 @@ class Activation:
         self.context._sender = sender = address[0] if isinstance(address, list) else None
         if scope is not None:
             scope.sender = sender
-        form = BatchInvocation if method in self.kind.batch_limits else Invocation
-        call = form(self, calls, deadline, scope)
         if not self.kind.has_handler(method):
-            return self._job([(Place.ANY, call.refuse_method)], call.failed, False, scope)
-        place = self._place(method)
-        steps: list[Step] = [(place, call.run), (Place.ANY, call.reply)]
+            return Invocation(self, [_REFUSE], False, calls, deadline, scope)
+        form = BatchInvocation if method in self.kind.batch_limits else Invocation
+        on_loop = self._place(method) is LOOP
+        steps = _STEPS[form, on_loop].copy()
         if self.entity is None:
             steps[:0] = self._start_steps()
-        return self._job(steps, call.failed, place is Place.LOOP, scope)
+        return form(self, steps, on_loop, calls, deadline, scope)
 
     def deactivate(self, reason: str = "moved", scope: Scope | None = None) -> Job:
         """Returns the job whose result is the state to hand over, None, or a Failure."""
@@ -91,10 +97,10 @@ class Activation:
         steps: list[Step] = [(self._place(name), functools.partial(self._stop_hook, name, reason))
                              for name in self.kind.on_deactivate if active]
         if active and moved and self._may_save():
-            steps += [(self._place("save"), self._save), (Place.ANY, self._encode_state)]
+            steps += [(self._place("save"), self._save), (ANY, self._encode_state)]
         else:
-            steps.append((Place.ANY, lambda _: self._state if moved else None))
-        return self._job(steps, self._save_failed, moved, scope)
+            steps.append((ANY, lambda _: self._state if moved else None))
+        return Job(self, steps, self._save_failed, moved, scope)
 
     def explain(self, error: BaseException) -> str:
         """Describes an exception from the entity's code for its caller."""
@@ -106,17 +112,13 @@ class Activation:
             return text + "; to await an ask, use ask_async"
         return text
 
-    def _job(self, steps: list[Step], failed: Any, urgent: bool, scope: Scope | None) -> Job:
-        key = (self.context.type, self.context.id_bytes)
-        variables = isolated(self._variables)
+    def new_variables(self, scope: Scope | None) -> contextvars.Context:
+        variables = isolated(self._variables) if self._mutable else self._variables.copy()
         variables.run(SCOPE.set, scope)
-        return Job(key, steps, failed, variables, urgent, self._is_pinned, scope)
-
-    def _is_pinned(self) -> bool:
-        return self._pinned
+        return variables
 
     def _place(self, method: str) -> Place:
-        return Place.LOOP if self.kind.is_async(method) and not self._pinned else Place.THREAD
+        return LOOP if self.kind.is_async(method) and not self.pinned else THREAD
 
     def _start_steps(self) -> list[Step]:
         entity: Any = None
@@ -125,7 +127,7 @@ class Activation:
         def construct(_: object) -> None:
             nonlocal entity
             entity = self.kind.cls(self.context)
-            self._pinned = _needs_this_thread(entity)
+            self.pinned = _needs_this_thread(entity)
 
         def load(_: object) -> Any:
             if state is None or not hasattr(entity, "load"):
@@ -139,11 +141,12 @@ class Activation:
             self.entity, self._state = entity, None
             self._variables = isolated(contextvars.copy_context())
             self._variables.run(SCOPE.set, None)
+            self._mutable = decimal.Context in map(type, self._variables.values())
 
-        place = Place.ANY if state is None else self._place("load")
+        place = ANY if state is None else self._place("load")
         hooks = [(self._place(name), functools.partial(hook, name))
                  for name in self.kind.on_activate]
-        return [(Place.THREAD, construct), (place, load), *hooks, (Place.ANY, publish)]
+        return [(THREAD, construct), (place, load), *hooks, (ANY, publish)]
 
     def _stop_hook(self, name: str, reason: str, _: object) -> Awaitable[None] | None:
         """A failure is only logged, so that the other hooks and `save` still run."""
@@ -173,21 +176,21 @@ class Activation:
     def _save(self, _: object) -> Any:
         return self.entity.save() if hasattr(self.entity, "save") else NotImplemented
 
-    def _encode_state(self, value: object) -> bytes | Failure | None:
-        if value is NotImplemented:
+    def _encode_state(self, job: Job) -> bytes | Failure | None:
+        if job.value is NotImplemented:
             return None
-        state = convert.pack(value)
+        state = convert.pack(job.value)
         if len(state) <= wire.PAYLOAD_BYTES:
             return state
         LOG.error("%s: its state of %d bytes is lost in the move, limit %d", self, len(state),
                   wire.PAYLOAD_BYTES)
         return Failure(FAILED, f"state of {len(state)} bytes, limit {wire.PAYLOAD_BYTES}")
 
-    def _start_failed(self, error: BaseException) -> Failure:
+    def _start_failed(self, _: Job, error: BaseException) -> Failure:
         what = "activation" if self._state is None else "load"
         LOG.error("%s: %s failed: %r", self, what, error, exc_info=error)
         return Failure(INACTIVE, self.explain(error))
 
-    def _save_failed(self, error: BaseException) -> Failure:
+    def _save_failed(self, _: Job, error: BaseException) -> Failure:
         LOG.error("%s: save failed, its state is lost in the move: %r", self, error, exc_info=error)
         return Failure(FAILED, replies.describe(error))

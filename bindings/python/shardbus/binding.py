@@ -6,6 +6,7 @@ import contextlib
 import functools
 import inspect
 import traceback
+import types
 from collections.abc import Callable, Mapping
 from inspect import Parameter
 from typing import Any
@@ -22,6 +23,7 @@ _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 _PORT_NAMES = ("ReplyPort", "shardbus.ReplyPort")
 
 Arguments = tuple[list[Any], dict[str, Any]]
+_NO_ARGUMENTS: Arguments = ([], {})
 
 
 def _identity(method: Any) -> Any:
@@ -80,6 +82,8 @@ class Binding:
 
     def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
         """Raises DecodeFailed if a value does not fit its annotation."""
+        if payload is None and port is None:
+            return _NO_ARGUMENTS
         positional: list[Any] = []
         named: dict[str, Any] = {}
         if isinstance(payload, dict) and all(isinstance(key, str) for key in payload):
@@ -184,6 +188,8 @@ class EntityClass:
         self.behaviour = behaviour.with_methods(settings, marks)
 
     def has_handler(self, name: str) -> bool:
+        if name in self._bindings:
+            return name not in self._reserved
         return (name.isidentifier() and not name.startswith("_") and name not in self._reserved
                 and callable(getattr(self.cls, name, None)))
 
@@ -200,7 +206,8 @@ class EntityClass:
 
     def binding(self, name: str, method: Callable[..., Any]) -> Binding:
         known = self._bindings.get(name)
-        if known is None or known.function is not _identity(method):
+        function = method.__func__ if type(method) is types.MethodType else _identity(method)
+        if known is None or known.function is not function:
             known = self._bindings[name] = Binding(method, self._scope)
         return known
 

@@ -31,7 +31,7 @@ _COLLECTIONS: dict[Any, Any] = {
 
 def pack(value: object) -> bytes:
     """Encodes a payload, reply or state."""
-    packed: bytes = msgpack.packb(value, use_bin_type=True, default=_plain)
+    packed: bytes = msgpack.Packer(use_bin_type=True, default=_plain).pack(value)
     return packed
 
 

@@ -5,71 +5,23 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
-import enum
 import inspect
 import threading
-from collections.abc import Callable, Hashable
+import types
 from concurrent.futures import Future
 from typing import Any
 
 from .event_loop import HandlerLoop
 from .gate import Gate
+from .job import LOOP, THREAD, Job, Ticket
 from .pool import Pool
-from .scope import Scope
-
-
-class Place(enum.Enum):
-    THREAD = enum.auto()
-    LOOP = enum.auto()
-    ANY = enum.auto()  # wherever the previous step ended
-
-
-# A step receives the previous step's result, awaited if that is awaitable.
-Step = tuple[Place, Callable[[Any], Any]]
-
-
-class Job:
-    """Steps that run in sequence with the same context variables, until one raises."""
-
-    __slots__ = ("key", "steps", "failed", "variables", "urgent", "pinned", "value", "admit",
-                 "done", "scope")
-
-    admit: Callable[[], bool] | None
-    done: Callable[[Any], None]
-
-    def __init__(self, key: Hashable, steps: list[Step], failed: Callable[[BaseException], Any],
-                 variables: contextvars.Context, urgent: bool, pinned: Callable[[], bool],
-                 scope: Scope | None) -> None:
-        self.scope = scope
-        self.key = key
-        self.steps = steps
-        self.failed = failed
-        self.variables = variables
-        self.urgent = urgent  # must run even if all handler threads are stuck
-        self.pinned = pinned  # if true, coroutines run on the handler thread, each in a new loop
-        self.value: Any = None
-
-    def may_run(self, runner: object) -> bool:
-        admit, self.admit = self.admit, None
-        if admit is not None and not admit():
-            return False
-        if self.scope is not None:
-            self.scope.runner = runner
-        return True
-
-    def fail(self, error: BaseException) -> None:
-        result = None
-        try:
-            result = self.failed(error)
-        finally:
-            self.done(result)
-
 
 _PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
 
 
 def _awaitable(value: object) -> bool:
-    return type(value) not in _PLAIN and inspect.isawaitable(value)
+    kind = type(value)
+    return kind is types.CoroutineType or (kind not in _PLAIN and inspect.isawaitable(value))
 
 
 class Executor:
@@ -79,20 +31,16 @@ class Executor:
         self._pool = pool
         self._loop = loop
         self._closed = False
+        self._no_variables = contextvars.Context()
         self._unstarted: dict[asyncio.Task[None], Job] = {}  # used on the loop only
 
-    def run(self, job: Job, admit: Callable[[], bool],
-            done: Callable[[Any], None]) -> Future[Any] | None:
-        """Schedules a job. Returns its entry in the thread queue, if it has one.
-
-        `admit` is called just before the first step; if it returns false, the job is dropped.
-        Otherwise `done` is called once, with the last step's result or that of `job.failed`.
-        """
-        job.admit, job.done = admit, done
+    def run(self, job: Job, ticket: Ticket) -> Future[Any] | None:
+        """Schedules a job. Returns its entry in the thread queue, if it has one."""
+        job.ticket = ticket
         place = job.steps[0][0]
-        if place is Place.THREAD:
+        if place is THREAD:
             return self._to_thread(job)
-        if place is Place.LOOP:
+        if place is LOOP:
             self._to_loop(job)
         else:
             self._run_sync(job)
@@ -114,7 +62,8 @@ class Executor:
 
     def _to_thread(self, job: Job) -> Future[Any] | None:
         with contextlib.suppress(RuntimeError):  # stopped
-            return self._pool.submit(self._run_on_thread, job, key=job.key, urgent=job.urgent)
+            return self._pool.submit(self._run_on_thread, job, key=job.subject.key,
+                                     urgent=job.urgent)
         return None
 
     def _run_on_thread(self, job: Job) -> None:
@@ -132,19 +81,19 @@ class Executor:
         if not job.may_run(threading.get_ident()):
             return
         try:
-            while job.steps and job.steps[0][0] is not Place.LOOP and not _awaitable(job.value):
-                job.value = job.variables.run(job.steps.pop(0)[1], job.value)
-            while job.steps and job.pinned():
+            while job.steps and job.steps[0][0] is not LOOP and not _awaitable(job.value):
+                job.value = job.variables.run(job.steps.pop(0)[1], job)
+            while job.steps and job.subject.pinned:
                 if _awaitable(job.value):
                     job.value = job.variables.run(asyncio.run, asyncio.wait_for(job.value, None))
-                job.value = job.variables.run(job.steps.pop(0)[1], job.value)
+                job.value = job.variables.run(job.steps.pop(0)[1], job)
         except BaseException as error:
             job.variables.run(job.fail, error)
             return
         if job.steps:
             self._to_loop(job)
         else:
-            job.done(job.value)
+            job.ticket.done(job.value)
 
     def _spawn(self, job: Job) -> None:
         if self._closed:
@@ -156,7 +105,7 @@ class Executor:
         task = job.variables.run(asyncio.Task, steps, loop=self._loop.loop)
         self._loop.tasks.add(task)
         self._unstarted[task] = job
-        task.add_done_callback(self._respawn)
+        task.add_done_callback(self._respawn, context=self._no_variables)
 
     def _respawn(self, task: asyncio.Task[None]) -> None:
         """Replaces a task that was cancelled before it started, as asyncio.run does at its end."""
@@ -177,9 +126,9 @@ class Executor:
             while True:
                 if _awaitable(job.value):
                     job.value = await job.value
-                if not job.steps or job.steps[0][0] is Place.THREAD:
+                if not job.steps or job.steps[0][0] is THREAD:
                     break
-                job.value = job.steps.pop(0)[1](job.value)
+                job.value = job.steps.pop(0)[1](job)
         except GeneratorExit:
             raise
         except BaseException as error:
@@ -194,4 +143,4 @@ class Executor:
             job.variables = contextvars.copy_context()
             self._to_thread(job)
         else:
-            job.done(job.value)
+            job.ticket.done(job.value)

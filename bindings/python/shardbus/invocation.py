@@ -12,6 +12,7 @@ from .client import unpack
 from .context import ReplyPort
 from .error_table import DecodeFailed, HandlerFailed, NoSuchMethod, Timeout
 from .errors import Refusal, ShardbusError
+from .job import Job, Step
 from .reports import FAILED, INACTIVE, Failure
 from .scope import Scope
 
@@ -26,48 +27,49 @@ def has_operation(call: wire.TurnCall) -> bool:
     return bool(call.headers and call.headers.get("op"))
 
 
-class Invocation:
+class Invocation(Job):
     """Handles one message."""
 
-    # Created on demand: a discarded port answers `no_reply`, but a withdrawn job must not.
-    _ports: list[ReplyPort] | None = None
-    _called: tuple[Binding, Arguments] | None = None
+    __slots__ = ("_calls", "_name", "_deadline", "_ports", "_binding", "_arguments")
 
-    def __init__(self, activation: Activation, calls: Sequence[wire.TurnCall], deadline: float,
-                 scope: Scope | None) -> None:
-        self._activation = activation
+    subject: Activation
+
+    def __init__(self, activation: Activation, steps: list[Step], urgent: bool,
+                 calls: Sequence[wire.TurnCall], deadline: float, scope: Scope | None) -> None:
+        Job.__init__(self, activation, steps, Invocation.failed, urgent, scope)
         self._calls = calls
         self._name = calls[0].method
         self._deadline = deadline
-        self._scope = scope
+        # Created on demand: a discarded port answers `no_reply`, but a withdrawn job must not.
+        self._ports: list[ReplyPort] | None = None
+        self._arguments: Arguments | None = None  # while the handler runs
 
-    def refuse_method(self, _: object) -> None:
+    def refuse_method(self) -> None:
         self._fail_all(NoSuchMethod(self._name))
 
-    def run(self, _: object) -> Any:
+    def run(self) -> Any:
         method, binding = self._begin()
         call = self._calls[0]
         port = None if binding.port is None else self._open()[0]
-        if port is not None and self._scope is not None:
-            self._scope.port = port
+        if port is not None and self.scope is not None:
+            self.scope.port = port
         try:
             arguments = binding.arguments(unpack(call.payload), port)
         except DecodeFailed as error:
             raise Refusal(error) from None
-        self._called = binding, arguments
+        self._binding, self._arguments = binding, arguments
         return method(*arguments[0], **arguments[1])
 
-    def reply(self, result: object) -> None:
-        assert self._called is not None
-        binding, self._called = self._called[0], None
+    def reply(self) -> None:
+        binding, result, self._arguments = self._binding, self.value, None
         if binding.port is None:
-            self._activation.context._reply(self._calls[0].correlation, result)
+            self.subject.context._reply(self._calls[0].correlation, result)
         elif binding.port_is_optional and result is not None:
             self._open()[0].send(result)
         self._ports = None
 
     def failed(self, error: BaseException) -> Failure | None:
-        activation, refusal = self._activation, self._refusal(error)
+        activation, refusal = self.subject, self._refusal(error)
         active = activation.entity is not None
         if refusal is not None:
             self._fail_all(refusal)
@@ -75,14 +77,14 @@ class Invocation:
         context = activation.context
         LOG.error("%s %r %s failed", context.type, context.id_bytes, self._name, exc_info=error)
         text = activation.explain(error)
-        if active or self._scope is None:  # otherwise the node answers
+        if active or self.scope is None:  # otherwise the node answers
             self._fail_all(HandlerFailed(text))
         return Failure(FAILED if active else INACTIVE, text)
 
     def _begin(self) -> tuple[Any, Binding]:
         if clock.now() >= self._deadline and not any(map(has_operation, self._calls)):
             raise Refusal(Timeout("the deadline passed while the entity was being activated"))
-        activation, scope = self._activation, self._scope
+        activation, scope = self.subject, self.scope
         if scope is not None and scope.gate is not None:
             scope.handler_starts()
         method = getattr(activation.entity, self._name)
@@ -90,7 +92,7 @@ class Invocation:
 
     def _open(self) -> list[ReplyPort]:
         if self._ports is None:
-            context = self._activation.context
+            context = self.subject.context
             self._ports = [ReplyPort(context, call.correlation) for call in self._calls]
         return self._ports
 
@@ -101,14 +103,14 @@ class Invocation:
     def _refusal(self, error: BaseException) -> ShardbusError | None:
         if isinstance(error, Refusal):
             return error.error
-        mismatch = self._called and self._called[0].mismatch(error, self._called[1])
+        mismatch = self._arguments and self._binding.mismatch(error, self._arguments)
         return DecodeFailed(f"{self._name}: {mismatch}") if mismatch else None
 
 
 class BatchInvocation(Invocation):
     """Handles several messages with one call. A bad payload or reply fails alone."""
 
-    def run(self, _: object) -> Any:
+    def run(self) -> Any:
         method, binding = self._begin()
         payloads = []
         self._decoded: list[ReplyPort] = []
@@ -120,8 +122,8 @@ class BatchInvocation(Invocation):
                 port.fail(error)
         return method(payloads) if payloads else None
 
-    def reply(self, result: object) -> None:
-        count = len(self._decoded)
+    def reply(self) -> None:
+        result, count = self.value, len(self._decoded)
         if result is None:
             result = [None] * count
         if not isinstance(result, Iterable) or isinstance(result, (str, bytes, Mapping)):

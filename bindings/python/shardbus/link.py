@@ -43,7 +43,7 @@ class Link(threading.Thread):
         self._wake_in, self._wake_out = socket.socketpair()
         self._wake_in.setblocking(False)
         self._wake_out.setblocking(False)
-        self._awake = threading.Event()
+        self._awake = self._looping = False
         self._stopping = False
         self._stop_by: Optional[float] = None  # told to stop: until then what waits may go
         self._last_words = False
@@ -73,13 +73,13 @@ class Link(threading.Thread):
 
     def call(self, function: Callable[[], None]) -> None:
         """Runs `function` on this thread, after what was handed over before."""
-        if not self.runs() and not self._closed:
+        if not self._looping and not self.runs() and not self._closed:
             raise Stopped("not started")
         self._calls.append(function)
         if self._closed:
             self._run_calls()  # nobody else does any more; the stopped session refuses it
-        if not self._awake.is_set():
-            self._awake.set()
+        if not self._awake:
+            self._awake = True
             try:
                 self._wake_out.send(b"w")
             except OSError:
@@ -114,6 +114,7 @@ class Link(threading.Thread):
             self._calls.append(heapq.heappop(self._timers)[2])
 
     def run(self) -> None:
+        self._looping = True
         self._poller.register(self._wake_in, zmq.POLLIN)
         try:
             while not self._stopping:
@@ -154,7 +155,7 @@ class Link(threading.Thread):
         ready = dict(self._poller.poll(self._wait_ms()))
         if self._wake_in.fileno() in ready:
             self._wake_in.recv(4096)
-        self._awake.clear()
+        self._awake = False
         for dealer in self._dealers.values():
             dealer.receive(ready)
         self._queue_timers(clock.now())

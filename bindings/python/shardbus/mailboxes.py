@@ -15,7 +15,8 @@ from typing import Any, NamedTuple, Protocol
 
 from . import clock, wire
 from .activation import Activation
-from .executor import Executor, Job
+from .executor import Executor
+from .job import Job
 from .move import Move
 
 
@@ -153,7 +154,7 @@ class Mailboxes:
 
     def _start(self, box: Mailbox, work: Delivery | bytes | Move, job: Job) -> None:
         turn = box.turn = _Turn(self, box, work)
-        turn.queued = self._executor.run(job, turn.admit, turn.done)
+        turn.queued = self._executor.run(job, turn)
 
     def _admit(self, box: Mailbox, turn: _Turn) -> bool:
         """Checks the lease and the deadline again, since the job may have waited for a thread."""

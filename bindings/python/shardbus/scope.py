@@ -29,15 +29,18 @@ CHILD_TASK: contextvars.ContextVar[weakref.ref[Any] | None] = contextvars.Contex
 class Scope:
     """Exists only with the `lifecycle` feature."""
 
+    __slots__ = ("context", "number", "activation", "gate", "runner", "deadline", "headers",
+                 "sender", "port")
+
     context: Context
     number: int  # of the turn
     activation: int
-    gate: Gate | None = None  # only for classes whose handlers may overlap
-    runner: object = None  # the handler's task or thread id, while it runs
-    deadline = math.inf
-    headers: dict[str, Any] | None = None  # of the first call
-    sender: int | None = None
-    port: ReplyPort | None = None  # if the handler takes one
+    gate: Gate | None  # only for classes whose handlers may overlap
+    runner: object  # the handler's task or thread id while it runs, otherwise None
+    deadline: float
+    headers: dict[str, Any] | None  # of the first call
+    sender: int | None
+    port: ReplyPort | None  # if the handler takes one
 
     def handler_starts(self) -> None:
         """Called with the gate held, once the entity is active."""

@@ -36,6 +36,7 @@ FLUSH_BYTES = 64 << 10
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST})
+ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
 # Called once, with the reply's payload or the error.
 Done = Callable[[Optional[bytes], Optional[ShardbusError]], None]
@@ -184,7 +185,12 @@ class Session:
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
-        if self.state == "open":
+        if self.state != "open":
+            return
+        if not self._waiting and type(envelope) is bytes and self._pay(len(envelope)):
+            self.flushed += 1
+            self._out.append(envelope)
+        else:
             self._waiting.append(envelope)
             self._flush(now)
 
@@ -492,7 +498,10 @@ class Session:
 
     def _take(self, envelope: wire.Envelope, now: float) -> None:
         kind, value = envelope.kind, envelope.value
-        if kind in (Kind.REPLY, Kind.ERROR):
+        if kind in HANDED_ON:
+            if self.state == "open":
+                self.handler.received(envelope)
+        elif kind in ANSWERS:
             self._take_answer(envelope)
         elif kind == Kind.PING:
             self.send(wire.envelope(Kind.PONG))
@@ -509,8 +518,6 @@ class Session:
         elif kind == Kind.CREDIT:
             self._granted = tuple(map(max, self._granted, value))
             self._flush(now)
-        elif kind in HANDED_ON and self.state == "open":
-            self.handler.received(envelope)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
         answer: wire.Reply = envelope.value

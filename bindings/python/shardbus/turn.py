@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 from . import clock, wire
 from .activation import Activation
 from .error_table import Timeout
-from .executor import Job
 from .gate import Gate
 from .invocation import has_operation
+from .job import Job
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 from .scope import Scope
 
@@ -75,12 +75,9 @@ class Turn(Scope):
     `admit`, `handler_starts` and `done` are called by the executor, the rest on the link's thread.
     """
 
-    started = False  # whether one of its jobs has finished
-    outcome = EXPIRED  # until a job has run
-    data: bytes | None = None
-    entry: Future[Any] | None = None  # in the queue of the handler threads
-    _earliest = math.inf  # deadline among the calls of the current job
-    _taken = 0  # calls in the current job
+    __slots__ = ("_owner", "slot", "size", "arrival", "received", "calls", "_state", "reason",
+                 "concurrent", "is_invoke", "claim", "started", "outcome", "data", "entry",
+                 "_earliest", "_taken")
 
     def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
                  arrival: int) -> None:
@@ -97,13 +94,24 @@ class Turn(Scope):
         self.concurrent = concurrent and slot.gate is not None
         self.is_invoke = bool(self.calls)
         self.claim = threading.Lock()  # starting a job and withdrawing it compete for this
+        self.started = False  # whether one of its jobs has finished
+        self.outcome = EXPIRED  # until then
+        self.data: bytes | None = None
+        self.entry: Future[Any] | None = None  # in the queue of the handler threads
+        self.runner = self.headers = self.sender = self.port = None
+        self.deadline = self._earliest = math.inf  # among the calls of the current job
+        self._taken = 0  # calls in the current job
 
     def drop_expired(self, now: float) -> None:
         """If nothing is left of a turn, its outcome says so. Otherwise each call is answered."""
         waited = (now - self.received) * 1000
+        for call in self.calls:
+            if 0 < call.time_left_ms <= waited:
+                self._drop_late(waited)
+                return
+
+    def _drop_late(self, waited: float) -> None:
         late = [0 < call.time_left_ms <= waited for call in self.calls]
-        if not any(late):
-            return
         kept = []
         if self.started or not all(late):
             for call, expired in zip(self.calls, late):

@@ -162,7 +162,7 @@ class TurnDelivery:
             return
         turn.slot.running.add(turn)
         turn.slot.starting = turn
-        turn.entry = self._executor.run(turn.next_job(now), turn.admit, turn.done)
+        turn.entry = self._executor.run(turn.next_job(now), turn)
 
     def _skip_unstarted(self, slot: Slot) -> None:
         turn = slot.starting

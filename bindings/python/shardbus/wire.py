@@ -306,13 +306,16 @@ def _open_table(raw: bytes) -> msgpack.Unpacker:
 
 
 _MESSAGE_KINDS = {1: Kind.TELL, 2: Kind.ASK}
-_REPLY = Kind.REPLY
+_REPLY, _INVOKE = Kind.REPLY, Kind.INVOKE
+_new = tuple.__new__  # makes a NamedTuple in half the time
 
 
 def _common_envelope(value: Any, size: int) -> Optional[Envelope]:
     """Fast path for valid messages and replies as nodes write them; None for anything else."""
-    if type(value) is not list or len(value) not in (4, 12) or size > PAYLOAD_BYTES:
+    if type(value) is not list or len(value) not in (4, 9, 12) or size > PAYLOAD_BYTES:
         return None
+    if len(value) == 9:
+        return _common_invoke(value, size)
     kind, flags, correlation, *body = value
     payload = body[-1]
     if not (type(kind) is type(flags) is int and 0 <= flags <= 1 and type(payload) is bytes):
@@ -320,7 +323,8 @@ def _common_envelope(value: Any, size: int) -> Optional[Envelope]:
     if len(body) == 1:
         if kind != 3 or type(correlation) is not int:
             return None
-        return Envelope(_REPLY, flags, correlation, body, size, Reply(correlation, 0, "", payload))
+        answer = _new(Reply, (correlation, 0, "", payload))
+        return _new(Envelope, (_REPLY, flags, correlation, body, size, answer))
     name, entity_id, method, generation, sender_generation, left, hops, headers, _ = body
     if not (kind in _MESSAGE_KINDS and sender_generation is headers is None
             and type(name) is type(method) is str and name.isascii() and method.isascii()
@@ -333,6 +337,29 @@ def _common_envelope(value: Any, size: int) -> Optional[Envelope]:
     kind = _MESSAGE_KINDS[kind]
     return Envelope(kind, flags, correlation, body, size,
                     Message(kind, correlation, name, entity_id, method, left, None, payload))
+
+
+def _common_invoke(value: list, size: int) -> Optional[Envelope]:
+    kind, flags, correlation, turn, activation, name, entity_id, concurrent, items = value
+    if not (type(kind) is type(flags) is type(turn) is type(activation) is int
+            and kind == 74 and flags == 0 and correlation is None and turn >= 0 and activation >= 0
+            and type(name) is str and name.isascii() and 0 < len(name) <= TYPE_BYTES
+            and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
+            and type(concurrent) is bool and type(items) is list and items):
+        return None
+    calls = []
+    for item in items:
+        if type(item) is not list or len(item) != 5:
+            return None
+        port, method, left, headers, payload = item
+        if not (type(method) is str and method.isascii() and len(method) <= METHOD_BYTES
+                and type(left) is int and 0 <= left <= TIME_LEFT_MS and type(payload) is bytes
+                and (headers is None or type(headers) is dict)
+                and (port is None or _is_port_or_generation(port, 2))):
+            return None
+        calls.append(_new(TurnCall, item))
+    request = _new(TurnRequest, (turn, activation, name, entity_id, concurrent, calls, None, None))
+    return _new(Envelope, (_INVOKE, flags, None, value[3:], size, request))
 
 
 def _is_port_or_generation(value: Any, length: int) -> bool:
@@ -597,7 +624,7 @@ def parse(envelope: Envelope) -> Any:
 
 
 def pack(value: Any) -> bytes:
-    return msgpack.packb(value, use_bin_type=True)
+    return msgpack.Packer(use_bin_type=True).pack(value)
 
 
 def envelope(kind: Kind, *body: Any, correlation: Correlation = None, flags: int = 0) -> bytes:
@@ -626,7 +653,7 @@ def again(message: Message) -> bytes:
 
 
 def reply(correlation: Correlation, payload: bytes) -> bytes:
-    return envelope(Kind.REPLY, payload, correlation=correlation)
+    return pack((3, 0, correlation, payload))
 
 
 def error(correlation: Correlation, code: int, text: str = "") -> bytes:

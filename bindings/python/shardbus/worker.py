@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import functools
 import signal
 import sys
 import threading
@@ -206,8 +207,11 @@ class Worker(Caller):
 
     def answer(self, envelope: bytes, epoch: int) -> None:
         """Sends a reply or error of the session `epoch`."""
-        self.link.call(lambda: epoch == self._protocol.epoch
-                       and self.link.session.answer(envelope, clock.now()))
+        self.link.call(functools.partial(Worker._send_answer, self, envelope, epoch))
+
+    def _send_answer(self, envelope: bytes, epoch: int) -> None:
+        if epoch == self._protocol.epoch:
+            self._session.answer(envelope, clock.now())
 
     def _send_effect(self, envelope: bytes, epoch: int) -> None:
         self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))

@@ -35,8 +35,9 @@ class Credit:
 
     def __init__(self, session: Session, backlog: tuple[int, int]) -> None:
         self._session = session
-        self._window = self._granted = session.settings.credit
+        self._window = session.settings.credit
         self._step = [max(1, part // 4) for part in self._window]
+        self._due = (self._window[0] + self._step[0], self._window[1] + self._step[1])
         self._by_window = list(self._window)
         self._by_backlog = list(backlog)
 
@@ -49,10 +50,12 @@ class Credit:
     def _add(self, limit: list[int], size: int) -> None:
         limit[0] += 1
         limit[1] += size
+        if limit[0] < self._due[0] and limit[1] < self._due[1]:
+            return
         count = min(self._by_window[0], self._by_backlog[0])
         total = min(self._by_window[1], self._by_backlog[1])
-        if count - self._granted[0] >= self._step[0] or total - self._granted[1] >= self._step[1]:
-            self._granted = (count, total)
+        if count >= self._due[0] or total >= self._due[1]:
+            self._due = (count + self._step[0], total + self._step[1])
             self._session.grant(count, total)
 
 
