@@ -117,7 +117,7 @@ class TurnDelivery:
             slot.put_back(turn)
         else:
             self._report(turn, turn.outcome)
-        if slot.failed and turn.outcome == FAILED and not turn.calls:
+        if slot.failed and turn.outcome == FAILED:
             turn.context._interrupted = True  # only now: the failure precedes the skipped turns
         if turn.reason is not None:
             self._forget(slot)
