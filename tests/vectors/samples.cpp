@@ -2,6 +2,8 @@
 
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
+#include "wire/headers.hpp"
+#include "wire/lifecycle_codec.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::test {
@@ -228,6 +230,39 @@ void add_workers(Samples& samples) {
   samples.add("offer: placement", [&placed](std::string& out) { wire::encode_offer(out, placed); });
 }
 
+void add_lifecycle(Samples& samples) {
+  samples.file("lifecycle");
+  using namespace std::chrono_literals;
+  wire::Hello hello;
+  hello.role = wire::Role::worker;
+  hello.types = {{"cart", 256}};
+  hello.lifecycle = true;
+  hello.behaviours["cart"] = {
+      {.idle_timeout = 60s, .max_active = 1000, .singletons = {"main"}},
+      1000,
+      {{"get", MethodAccess::read_only}, {"add", MethodAccess::exclusive, 200}}};
+  samples.add("hello: lifecycle", encoded(hello));
+  const wire::TurnHead head{7, 3, "cart", "cart-42"};
+  const std::string headers =
+      wire::with_chain(wire::with_operation({}, "order-7"), {{"user", "ann", 5}});
+  const wire::Call ask{{{}, node_a().key, 9}, "add", 5000, headers, "\x01"};
+  samples.add("invoke", encoded(wire::Invoke{head, false, {ask, {{}, "add", 0, {}, "\x02"}}}));
+  samples.add("activate", encoded(wire::Activate{head, "\x03"}));
+  samples.add("activate: no state", encoded(wire::Activate{head, std::nullopt}));
+  samples.add("deactivate", encoded(wire::Deactivate{head, StopReason::idle}));
+  samples.add("cancel", encoded(wire::Cancel{3, true}));
+  samples.add(
+      "completed",
+      encoded(wire::Completed{{{7, TurnOutcome::done, "\x03"}, {8, TurnOutcome::skipped}}}));
+  const TimerSpec timer{"expiry", 1s, 2s, "expire", "\xc0"};
+  samples.add("effect", encoded(wire::EffectRequest{3, {Effect::Kind::set_timer, timer}}));
+  const auto chunks = wire::encode_records(
+      {{{"cart-42", timer}}, {{"cart-42", "order-7", 99, 1s, Errc::ok, "\x01"}}});
+  samples.add("stream_records",
+              encoded(wire::StreamState{
+                  {"cart", ShardId{1}}, sample_generation(), 1, {}, chunks.at(0), true}));
+}
+
 }  // namespace
 
 std::vector<ValidSample> valid_samples() {
@@ -240,6 +275,7 @@ std::vector<ValidSample> valid_samples() {
   add_handoff_samples(samples);
   add_control_samples(samples, sample_table());
   add_workers(samples);
+  add_lifecycle(samples);
   return all;
 }
 
