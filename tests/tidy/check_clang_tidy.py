@@ -19,6 +19,7 @@ from common import BUILD, ROOT, finish, name_of
 
 CACHE = scope.CACHE / "clang-tidy"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
+USING = re.compile(rb"^\s*using [\w:]+;", re.MULTILINE)
 EXTRA = ["-std=c++20"]
 
 
@@ -73,14 +74,14 @@ def flags_of(command):
 
 
 def compile_commands():
-    """Gives {file: flags} of the sources under this check. Those of a unity file count singly."""
+    """Gives {file: (translation unit, flags)} of the sources under this check."""
     commands = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         unit = ROOT / entry["file"]
         names = INCLUDE.findall(read(unit)) if unit.parent.name == "Unity" else [bytes(unit)]
         for path in ((ROOT / name.decode()).resolve() for name in names):
             if path.suffix == ".cpp" and path.exists() and not scope.predates_checks(path):
-                commands[path] = flags_of(entry["command"])
+                commands[path] = unit, flags_of(entry["command"])
     return commands
 
 
@@ -94,28 +95,40 @@ def covering(changed, sources):
     return chosen
 
 
-def lint(path, flags):
-    headers = "|".join(re.escape(str(file)) for file in with_headers(path)
-                       if file == path or not scope.predates_checks(file))
-    run = subprocess.run(["clang-tidy", "--quiet", f"--header-filter=^({headers})$", str(path),
-                          "--", *flags, *EXTRA],
+def lint(paths, flags):
+    files = {file for path in paths for file in with_headers(path)}
+    headers = "|".join(re.escape(str(file)) for file in files
+                       if file in paths or not scope.predates_checks(file))
+    others = [word for path in paths[:-1] for word in ("-include", str(path))]
+    unity = ["--checks=-bugprone-suspicious-include"] if others else []
+    run = subprocess.run(["clang-tidy", "--quiet", f"--header-filter=^({headers})$", str(paths[-1]),
+                          *unity, "--", *flags, *EXTRA, *others],
                          cwd=ROOT, capture_output=True, text=True, check=False)
     if run.returncode and not run.stdout.strip():
-        return f"{path}: error: clang-tidy failed:\n{run.stderr}"
+        return f"{paths[-1]}: error: clang-tidy failed:\n{run.stderr}"
     return run.stdout
 
 
+def jobs_of(commands):
+    """Sources that are compiled together are checked together: most of the time goes to headers."""
+    jobs = {}
+    for path, (unit, flags) in commands.items():
+        if not (CACHE / key_of(path, flags)).exists():
+            # misc-unused-using-decls looks at the main file only.
+            alone = USING.search(read(path))
+            jobs.setdefault(path if alone else unit, ([], flags))[0].append(path)
+    return list(jobs.values())
+
+
 def run_on(job):
-    path, flags = job
-    stored = CACHE / key_of(path, flags)
-    if stored.exists():
-        return ""
-    print(f"checking {name_of(path)}", flush=True)
-    output = lint(path, flags)
+    paths, flags = job
+    print("checking", *map(name_of, paths), flush=True)
+    output = lint(paths, flags)
     if output.strip():
         return output
     CACHE.mkdir(parents=True, exist_ok=True)
-    stored.touch()
+    for path in paths:
+        (CACHE / key_of(path, flags)).touch()
     return ""
 
 
@@ -137,10 +150,11 @@ def main():
     commands = compile_commands()
     changed = None if options.all else scope.changed_files()
     if changed is not None and ROOT / ".clang-tidy" not in changed:
-        commands = {path: commands[path] for path in covering(changed, commands)}
+        chosen = covering(changed, commands)
+        commands = {path: command for path, command in commands.items() if path in chosen}
     print(f"clang-tidy: {len(commands)} files", flush=True)
     with ThreadPoolExecutor(max_workers=2) as pool:
-        outputs = list(pool.map(run_on, sorted(commands.items())))
+        outputs = list(pool.map(run_on, jobs_of(commands)))
     # A finding in a header comes back from every file that includes it.
     problems = dict.fromkeys(finding for output in outputs for finding in findings(output))
     if options.record and not problems:

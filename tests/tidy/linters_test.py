@@ -30,4 +30,7 @@ def test_clang_tidy_reports_a_bad_source(tmp_path):
     (tmp_path / ".clang-tidy").symlink_to(ROOT / ".clang-tidy")
     source = tmp_path / "bad.cpp"
     source.write_text("int BadName() { return 0; }\n")
-    assert "readability-identifier-naming" in check_clang_tidy.lint(source, [])
+    other = tmp_path / "other.cpp"
+    other.write_text("int WorseName() { return 0; }\n")
+    found = check_clang_tidy.lint([other, source], [])
+    assert "'BadName'" in found and "'WorseName'" in found and "suspicious-include" not in found

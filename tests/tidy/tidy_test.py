@@ -60,11 +60,12 @@ def test_blank_out_keeps_lines():
     ("core/region", "core/region/region.hpp", True, True),
     ("core/region", "core/shard/shard.hpp", True, False),
     ("core/region", "wire/codec.hpp", True, False),
-    ("runtime", "core/region/region.hpp", True, True),
+    ("runtime/routing", "core/region/region.hpp", True, True),
+    ("runtime/entity", "runtime/routing/router.hpp", True, False),
     ("client", "core/delivery/credit.hpp", True, True),
     ("client", "core/region/region.hpp", True, False),
     ("transport", "zmq.hpp", False, True),
-    ("runtime", "zmq.hpp", False, False),
+    ("runtime/node", "zmq.hpp", False, False),
     ("base", "vector", False, True),
     ("base", "lost.hpp", True, False),
 ])
@@ -129,3 +130,8 @@ def test_numbers_of_peers():
         "P70: is no number of the table"]
     assert list(check_peers.check(rows.replace("| MV46 |", "| MV |"))) == [
         "MV46: has 0 rows instead of 1"]
+
+
+def test_a_cycle_in_the_layer_table_is_reported():
+    assert not list(check_layers.check_order({"a": "", "b": "a"}))
+    assert list(check_layers.check_order({"a": "b", "b": "a"}))
