@@ -100,15 +100,15 @@ class EntityRef {
     return via_->tell({type_, id_, method, pack_nothing()});
   }
 
-  // Sends and waits for the answer. Not inside a handler or callback (would_deadlock). Others'
-  // handlers and callbacks may run on this thread meanwhile: hold no lock that they take.
+  // Sends and waits for the answer. Not in an inline handler or a callback (would_deadlock).
+  // Others' handlers and callbacks may run on this thread meanwhile: hold no lock that they take.
   // Errors: every ask ends in a value or one of them; `error_info(code).may_have_happened` says
   // whether the entity may have handled the message.
   template <class R, class M = msgpack::type::nil_t>
   Result<R> ask(std::string_view method, const M& message = {},
                 milliseconds timeout = kDefaultAskTimeout) const {
     Result<std::string> reply = via_->ask_and_wait({type_, id_, method, pack(message)}, timeout);
-    if (!reply) return reply.error();
+    if (!reply) return Status::of_ask(reply.error().code(), reply.error().text());
     return detail::decode_reply<R>(ReplyView{Errc::ok, {}, *reply});
   }
 

@@ -152,6 +152,7 @@ void answer_value(Delivery& delivery, const Result<R>& result) {
   }
 }
 
+// NOLINTBEGIN(bugprone-branch-clone): discarded constexpr branches look alike
 template <class T, class B>
 void decode_and_call(T& entity, Delivery& delivery) {
   std::optional<msgpack::zone> zone;  // views in the message are valid until the handler returns
@@ -229,6 +230,7 @@ Task<> decode_and_batch(T& entity, Deliveries deliveries) {
     answer_each(decoded, call_handle(entity, messages, *decoded.front()));
   }
 }
+// NOLINTEND(bugprone-branch-clone)
 
 // One method of T. Exactly one of the two functions is set.
 template <class T>

@@ -5,6 +5,7 @@
 
 #include "api/operation.hpp"
 #include "api/retried_ask.hpp"
+#include "runtime/entity/handler_scope.hpp"
 #include "shardbus/entity_ref.hpp"
 
 namespace shardbus::detail {
@@ -45,6 +46,11 @@ class RetryMessenger final : public Messenger {
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
     if (!valid_) return valid_;
     if (!repeatable(message)) return inner_->ask_and_wait(message, timeout);
+    // Past a handler's deadline, every step would end at once, including the backoff.
+    const runtime::HandlerEnvironment* const handler = runtime::HandlerScope::current();
+    if (handler != nullptr && handler->caller != nullptr) {
+      if (auto in_time = handler->caller->prepare_ask({}, timeout); !in_time) return in_time;
+    }
     RetriedAsk steps(policy_, message, timeout, retry_clock());
     for (;;) {
       Result<std::string> reply = inner_->ask_and_wait(steps.request(), steps.timeout());

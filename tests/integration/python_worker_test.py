@@ -153,8 +153,7 @@ def test_a_full_backlog_leaves_messages_with_the_node(stack):
     hang(bus, "busy")
     for value in range(20):
         bus.entity("left", "busy").tell("note", value)
-    with pytest.raises(shardbus.Timeout):
-        bus.entity("left", "idle").ask("get", timeout=0.1)
+    assert bus.entity("left", "idle").ask("get") == []
     Left.go.set()
     assert bus.entity("left", "busy").ask("get") == list(range(20))
 

@@ -112,7 +112,7 @@ class Caller:
 
     def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
-        if policy is not None:
+        if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
             call = RetriedAsk(self.link, policy, call, result.cancelled).attempt()
         self.submit(call)
 

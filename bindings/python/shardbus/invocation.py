@@ -10,7 +10,7 @@ from . import clock, replies, wire
 from .binding import Arguments, Binding
 from .client import unpack
 from .context import ReplyPort
-from .error_table import DecodeFailed, HandlerFailed, NoSuchMethod, Timeout
+from .error_table import DecodeFailed, Expired, HandlerFailed, NoSuchMethod, Timeout
 from .errors import Refusal, ShardbusError
 from .job import Job, Step
 from .reports import FAILED, INACTIVE, Failure
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 LOG = logging.getLogger("shardbus")
 
 
-def has_operation(call: wire.TurnCall) -> bool:
-    """Such a call is never answered with a timeout, which the node would replay to each retry."""
-    return bool(call.headers and call.headers.get("op"))
+def too_late(calls: Iterable[wire.TurnCall], text: str) -> ShardbusError:
+    """The node would replay a timeout to each retry of an operation, but not "not delivered"."""
+    retried = any(call.headers and call.headers.get("op") for call in calls)
+    return Expired(text) if retried else Timeout(text)
 
 
 class Invocation(Job):
@@ -82,8 +83,9 @@ class Invocation(Job):
         return Failure(FAILED if active else INACTIVE, text)
 
     def _begin(self) -> tuple[Any, Binding]:
-        if clock.now() >= self._deadline and not any(map(has_operation, self._calls)):
-            raise Refusal(Timeout("the deadline passed while the entity was being activated"))
+        if clock.now() >= self._deadline:
+            raise Refusal(
+                too_late(self._calls, "the deadline passed while the entity was being activated"))
         activation, scope = self.subject, self.scope
         if scope is not None and scope.gate is not None:
             scope.handler_starts()

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from . import clock, wire
 from .activation import Activation
-from .error_table import Timeout
 from .gate import Gate
-from .invocation import has_operation
+from .invocation import too_late
 from .job import Job
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 from .scope import Scope
@@ -115,9 +114,9 @@ class Turn(Scope):
         kept = []
         if self.started or not all(late):
             for call, expired in zip(self.calls, late):
-                if expired and not has_operation(call):
-                    self.context._fail(call.correlation,
-                                       Timeout("the deadline passed before the handler started"))
+                if expired:
+                    self.context._fail(call.correlation, too_late(
+                        [call], "the deadline passed before the handler started"))
                 else:
                     kept.append(call)
         self.calls = kept
@@ -146,7 +145,10 @@ class Turn(Scope):
     def must_skip(self) -> bool:
         context = self.context
         interrupted = context._interrupted or self.slot.failed
-        return interrupted and (context._discarded or not (self.started or self.reason))
+        if not interrupted or context._discarded:
+            return interrupted
+        # The entity's own handler may be waiting for a reentrant call.
+        return not (self.started or self.reason or (self.concurrent and not self.may_return()))
 
     def may_return(self) -> bool:
         """Whether a leaving worker may pass it on. A handler may be waiting for a chained call."""
