@@ -46,6 +46,7 @@ add_executable(lifecycle_host lifecycle/host.cpp)
 target_link_libraries(lifecycle_host PRIVATE shardbus::shardbus shardbus_flags)
 set_target_properties(lifecycle_host PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 shardbus_compile_quickly(lifecycle_host)
-shardbus_python_test(integration lifecycle SCRIPT lifecycle_test.py TIMEOUT 300 NEEDS lifecycle_host)
+shardbus_python_test(integration lifecycle SCRIPT lifecycle_test.py TIMEOUT 300
+                     NEEDS lifecycle_host)
 shardbus_test(integration task SOURCES api/task_test.cpp)
 shardbus_python_test(integration compile_errors SCRIPT compile_errors_test.py)

@@ -348,3 +348,24 @@ def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
     assert isinstance(running.exception(), shardbus.UnknownOutcome)
     assert (queued.result(), ask(neighbour)) == (1, 5)
     eventually(lambda: "id={same}stuck shard=" in two.log())
+
+
+@pytest.mark.parametrize("leaves", ["node", "worker"])
+def test_the_only_worker_finishes_nested_calls_and_hooks_when_it_leaves(leaves):
+    with contextlib.ExitStack() as stack:
+        a = stack.enter_context(Daemon("--name", "a")).ready()
+        b = stack.enter_context(Daemon("--name", "b", "--seeds", a.address)).ready()
+        worker = stack.enter_context(shardbus.Worker([a.address, b.address], CLASSES))
+        if worker.entity("$node", "").ask("status")["node"] == "b":
+            a, b = b, a
+        client = stack.enter_context(shardbus.connect(b.address))
+        hooked, caller = client.entity("hooked", "h"), client.entity("lru", "{x}caller")
+        assert ask(hooked, add=7) == 7
+        call = send(caller, add=1, sleep_ms=400, path=["p", "q"])
+        assert ask(client.entity("lru", "{x}behind it")) == 0
+        worker.stop() if leaves == "worker" else a.process.terminate()
+        assert call.result() == 1
+        if leaves == "node":
+            assert a.wait() == 0
+            assert [ask(each) for each in (hooked, caller, client.entity("lru", "q"))] == [7, 1, 1]
+        assert not any("forced_stop" in line for line in a.lines())

@@ -37,6 +37,33 @@ Errc through_offer(const Envelope& in, std::string& out) {
   return error;
 }
 
+Errc recode_worker_or_control(const Envelope& in, std::string& out) {
+  switch (in.kind) {
+    case Kind::restore:
+      return through<wire::Restore>(in, out);
+    case Kind::release:
+      return through<wire::Release>(in, out);
+    case Kind::released:
+      return through<wire::Released>(in, out);
+    case Kind::invoke:
+      return through<wire::Invoke>(in, out);
+    case Kind::activate:
+      return through<wire::Activate>(in, out);
+    case Kind::deactivate:
+      return through<wire::Deactivate>(in, out);
+    case Kind::cancel:
+      return through<wire::Cancel>(in, out);
+    case Kind::completed:
+      return through<wire::Completed>(in, out);
+    case Kind::effect:
+      return through<wire::EffectRequest>(in, out);
+    case Kind::offer:
+      return through_offer(in, out);
+    default:
+      return through<ControlMessage>(in, out);
+  }
+}
+
 Errc recode_body(const Envelope& in, std::string& out) {
   switch (in.kind) {
     case Kind::tell:
@@ -88,28 +115,8 @@ Errc recode_body(const Envelope& in, std::string& out) {
     case Kind::stream_end:
     case Kind::stream_ack:
       return through_end(in, out);
-    case Kind::restore:
-      return through<wire::Restore>(in, out);
-    case Kind::release:
-      return through<wire::Release>(in, out);
-    case Kind::released:
-      return through<wire::Released>(in, out);
-    case Kind::invoke:
-      return through<wire::Invoke>(in, out);
-    case Kind::activate:
-      return through<wire::Activate>(in, out);
-    case Kind::deactivate:
-      return through<wire::Deactivate>(in, out);
-    case Kind::cancel:
-      return through<wire::Cancel>(in, out);
-    case Kind::completed:
-      return through<wire::Completed>(in, out);
-    case Kind::effect:
-      return through<wire::EffectRequest>(in, out);
-    case Kind::offer:
-      return through_offer(in, out);
     default:
-      return through<ControlMessage>(in, out);
+      return recode_worker_or_control(in, out);
   }
 }
 

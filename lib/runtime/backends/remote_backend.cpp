@@ -28,7 +28,7 @@ bool RemoteBackend::may_pipeline(const Work& work, std::size_t bytes) {
 }
 
 void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
-  const Worker& worker = *workers_.assigned(*turn->shard);
+  Worker& worker = *workers_.assigned(*turn->shard);
   worker.lifecycle ? by_turn_.start(worker, turn) : by_shard_.start(worker, *turn);
 }
 

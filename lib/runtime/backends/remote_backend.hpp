@@ -35,6 +35,7 @@ class RemoteBackend final : public Backend {
   }
   void forget(Cell& cell) override;
   void drain(EntityShard& shard) override;
+  bool keeps(const EntityShard& shard) override { return workers_.lingers(shard); }
   void detach(EntityShard& shard, Ending ending) override;
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }

@@ -2,10 +2,11 @@
 
 namespace shardbus::runtime {
 
-void TurnProtocol::start(const Worker& worker, const std::shared_ptr<Turn>& turn) {
+void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
   std::uint64_t& activation = numbers_[turn->cell];
   if (activation == 0) {
     activation = ++last_activation_;
+    ++worker.activations;
     activations_[activation] = {worker.session, turn->shard, turn->cell};
   }
   Sent& sent = sent_[turn->number] = {turn, worker.session, activation};
@@ -43,6 +44,10 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent
     sent_.erase(turn->number);
     return entities_.turns.complete(*turn, TurnOutcome::skipped);
   }
+  std::string awaited;  // a handler is waiting for a message behind this one
+  if (turn->letters.front()->progress.admitted) {
+    order.calls.front().headers = awaited = wire::with_chain(order.calls.front().headers, {});
+  }
   std::string envelope;
   wire::encode(envelope, order);
   sessions_.send_on_credit(worker.session, envelope);
@@ -58,7 +63,9 @@ void TurnProtocol::cancel(const Cell& cell, bool discard) {
 
 void TurnProtocol::forget(const Cell& cell) {
   const auto taken = numbers_.extract(&cell);
-  if (!taken.empty()) activations_.erase(taken.mapped());
+  if (taken.empty()) return;
+  const Activation ended = activations_.extract(taken.mapped()).mapped();
+  --workers_.find(ended.session)->activations;
 }
 
 void TurnProtocol::abandon(const Turn& turn) {
@@ -106,7 +113,7 @@ void TurnProtocol::complete(const Sent& sent, const wire::Completed::Entry& repo
       turn.state = std::make_shared<const std::string>(*report.data);
     }
   } else if (outcome == TurnOutcome::skipped) {
-    turn.cell->work->details.interrupted = true;
+    turn.cell->work->details.interrupted |= turn.concurrent && turn.letters.front()->traits.chained;
     entities_.activations.request_stop(*turn.shard, *turn.cell, StopReason::moved);
   } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
     outcome = TurnOutcome::inactive;

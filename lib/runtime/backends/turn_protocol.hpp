@@ -20,7 +20,7 @@ class TurnProtocol {
         entities_(entities),
         workers_(workers) {}
 
-  void start(const Worker& worker, const std::shared_ptr<Turn>& turn);
+  void start(Worker& worker, const std::shared_ptr<Turn>& turn);
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
   void abandon(const Turn& turn);

@@ -45,25 +45,29 @@ void WorkerDirectory::resize_backlog() {
 }
 
 void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& offered) {
+  if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
   if (!worker.types.insert(type.index).second) return;
-  worker.leaving = false;
   hosts_[type.index].push_back(&worker);
   catalog_.attach(type, offered);
   entities_.activations.configure(entities_.table.kind(type), worker.behaviours[type.name]);
   entities_.table.unpause(Pause::no_host);
 }
 
-void WorkerDirectory::withdraw_types(Worker& worker) {
-  for (const std::uint32_t type : std::exchange(worker.types, {})) {
-    std::erase(hosts_[type], &worker);
-    catalog_.at(type).attached = !hosts_[type].empty();
+// A type with no other host stays announced until the worker has `finished`. Otherwise its shards
+// would be dropped under the handlers that are still running.
+void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
+  for (const std::uint32_t index : worker.types) {
+    TypeInfo& type = catalog_.at(index);
+    std::erase(hosts_[index], &worker);
+    if (finished || type.owned_elsewhere) type.attached = !hosts_[index].empty();
   }
+  if (finished) worker.types.clear();
   catalog_.announce();
 }
 
 void WorkerDirectory::retire(Worker& worker) {
   worker.leaving = true;
-  withdraw_types(worker);
+  withdraw_types(worker, worker.activations == 0);
   for (const auto& [key, shard] : std::map(worker.shards)) {
     if (shard->backend != nullptr) entities_.moves.drain(*shard, EntityShard::Mode::rehosting);
   }
@@ -72,13 +76,14 @@ void WorkerDirectory::retire(Worker& worker) {
 
 void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   if (!worker.shards.empty() || !std::exchange(worker.leaving, false)) return;
+  if (!worker.types.empty()) withdraw_types(worker, true);
   std::string envelope;
   wire::encode_empty(envelope, wire::Kind::goodbye);
   sessions_.send_raw(worker.session, envelope);
 }
 
 void WorkerDirectory::remove(Worker& worker) {
-  withdraw_types(worker);
+  withdraw_types(worker, true);
   workers_.erase(std::uint64_t{worker.session});
   resize_backlog();
 }
@@ -97,18 +102,37 @@ Worker* WorkerDirectory::assigned(const EntityShard& shard) const {
   return found == assigned_.end() ? nullptr : found->second;
 }
 
-Worker* WorkerDirectory::assign(EntityShard& shard) {
-  if (Worker* const known = assigned(shard)) return known;
-  const std::vector<Worker*>& hosts = hosts_[shard.kind.info->index];
-  if (hosts.empty() || shard.draining()) return nullptr;
+Worker* WorkerDirectory::choose(const EntityShard& shard) {
+  const std::uint32_t type = shard.kind.info->index;
   const std::uint64_t first = shard.key() - shard.id.value;
-  Worker* const chosen = *std::ranges::min_element(hosts, {}, [&](const Worker* worker) {
+  const auto load = [&](const Worker* worker) {
     return std::distance(worker->shards.lower_bound(first),
                          worker->shards.lower_bound(first + wire::kShardCountMax));
-  });
+  };
+  if (!hosts_[type].empty()) return *std::ranges::min_element(hosts_[type], {}, load);
+  for (auto& [session, worker] : workers_) {  // see `lingers`
+    if (worker.activations > 0 && worker.types.contains(type)) return &worker;
+  }
+  return nullptr;
+}
+
+Worker* WorkerDirectory::assign(EntityShard& shard) {
+  if (Worker* const known = assigned(shard)) return known;
+  Worker* const chosen = shard.draining() ? nullptr : choose(shard);
+  if (chosen == nullptr) return nullptr;
   chosen->shards[shard.key()] = &shard;
   shard.untracked = !chosen->lifecycle;
-  return assigned_[shard.key()] = chosen;
+  assigned_[shard.key()] = chosen;
+  if (!chosen->leaving) return chosen;
+  entities_.moves.drain(shard, EntityShard::Mode::rehosting);
+  entities_.table.sweep_by(context_.now);
+  return nullptr;
+}
+
+bool WorkerDirectory::lingers(const EntityShard& shard) {
+  const Worker* const worker = assigned(shard);
+  return worker != nullptr && worker->leaving && worker->activations > 0 &&
+         hosts_[shard.kind.info->index].empty();
 }
 
 void WorkerDirectory::unassign(EntityShard& shard) {

@@ -19,6 +19,7 @@ struct Worker {
   std::string label;
   bool lifecycle = false;
   bool leaving = false;  // until it has our GOODBYE
+  std::size_t activations = 0;
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index
   std::map<std::uint64_t, EntityShard*> shards;  // by EntityShard::key
@@ -49,6 +50,8 @@ class WorkerDirectory {
   [[nodiscard]] Worker* assigned(const EntityShard& shard) const;
   // Assigns the least loaded host if the shard has none. Null: there is no host.
   Worker* assign(EntityShard& shard);
+  // Whether the shard must stay with its leaving worker, whose handlers may still call into it.
+  [[nodiscard]] bool lingers(const EntityShard& shard);
   void unassign(EntityShard& shard);
 
   // A worker replies to a slot of this node, so that its end can fail the ask. None for a tell, and
@@ -60,7 +63,8 @@ class WorkerDirectory {
   void report_timeout(const Worker& worker, const EntityShard& shard);
 
  private:
-  void withdraw_types(Worker& worker);
+  void withdraw_types(Worker& worker, bool finished);
+  Worker* choose(const EntityShard& shard);
   void say_goodbye_if_done(Worker& worker);
   void resize_backlog();
 

@@ -248,7 +248,7 @@ void DataPlane::add_entity_counters(DataStatus& status) {
   std::uint64_t unleased = 0;
   for (const TypeStats& stats : type_stats()) {
     const TypeInfo& type = *catalog_.find(stats.type);
-    status.entities += stats.active;
+    if (type.local) status.entities += stats.active;
     const bool paused = type.placement.strict && !context_.strict_right->holds();
     if (paused) unleased += stats.queued;
     if (!paused && type.local && !entities_.table.pooled()) waiting += stats.queued;

@@ -91,6 +91,7 @@ void Scheduler::step(EntityShard& shard) {
   if (work.mailbox.size() <= shard.kind.behaviour.mailbox_messages) details.congestion.reset();
   if (details.executing) return;
   if (!work.wakes.empty()) {
+    if (!shard.draining() && !can_start(work, nullptr)) return;  // or its reply would be fenced
     const Work::Wake wake = std::move(work.wakes.front());
     work.wakes.pop_front();
     return shard.backend->resume(wake.turn, wake.task);

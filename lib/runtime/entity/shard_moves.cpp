@@ -57,7 +57,8 @@ std::optional<StoppedShard> ShardMoves::take_stopped() {
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size();) {
     EntityShard& shard = *draining_[i];
-    if (shard.active > 0 || shard.turns > 0 || shard.releasing) {
+    if (shard.active > 0 || shard.turns > 0 || shard.releasing ||
+        (shard.mode == Mode::rehosting && shard.backend->keeps(shard))) {
       ++i;
       continue;
     }
@@ -271,6 +272,7 @@ void ShardMoves::tick() {
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size(); ++i) {
     EntityShard& shard = *draining_[i];
+    if (shard.active == 0 && !shard.releasing) continue;
     if (context_.now - shard.draining_since >= context_.config.handoff_timeout) force(shard);
   }
   lost_.log();

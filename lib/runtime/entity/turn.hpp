@@ -123,6 +123,8 @@ class Backend {
 
   // The shard starts to drain; see EntityShard::releasing.
   virtual void drain(EntityShard& /*shard*/) {}
+  // Whether a shard that has drained to change its host should stay a little longer.
+  virtual bool keeps(const EntityShard& /*shard*/) { return false; }
   enum class Ending : std::uint8_t { drained, timed_out, fenced, unhosted };
   // The shard leaves its host.
   virtual void detach(EntityShard& /*shard*/, Ending /*ending*/) {}

@@ -51,7 +51,10 @@ Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) cons
   if (why == Pause::no_host && leaving_) return deadline;
   if (letter.progress.tick != 0) return kNever;
   if (letter.progress.give_up != Time{}) return letter.progress.give_up;
-  if (why == Pause::no_host) return since + context_.config.unknown_type_wait;
+  if (why == Pause::no_host) {  // with a host elsewhere, the shard is about to move there
+    const DataConfig& config = context_.config;
+    return since + (shard.kind.info->owned_elsewhere ? config.held_wait : config.unknown_type_wait);
+  }
   // A caller on another node should hear the reason before its own timeout, which tells nothing.
   const bool remote = letter.kept.asker() != kNoNode && letter.kept.asker() != context_.self();
   return remote && deadline != kNever ? since + (deadline - since) * 3 / 4 : deadline;

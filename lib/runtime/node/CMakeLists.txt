@@ -1,5 +1,6 @@
 shardbus_module(runtime_node SOURCES
-  admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp blocking_pool.cpp lane.cpp readiness.cpp
+  admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp
+  blocking_pool.cpp lane.cpp readiness.cpp
   repeats.cpp seed_lookup.cpp seeds.cpp
   admin_changes.cpp admin_entities.cpp admin_history.cpp
   DEPS Threads::Threads)

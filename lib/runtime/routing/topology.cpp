@@ -156,6 +156,9 @@ void Topology::on_table(const AllocationTable& table) {
       continue;
     }
     Type& type = *known;
+    type.info->owned_elsewhere = std::ranges::any_of(rows.entries, [this](const TableEntry& entry) {
+      return entry.owner != kNoNode && entry.owner != context_.self();
+    });
     for (std::uint32_t i = 0; i < rows.shard_count; ++i) {
       Shard& shard = type.shards[i];
       shard.region.on_table(rows.entries[i], outputs);
