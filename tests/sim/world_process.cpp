@@ -229,6 +229,9 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     if (due) node.process->pass(here(node), [] {});
   } else {
     node.process->pass(here(node), what);
+    // A move that is called off can restore an overdue timer at the very end of a pass.
+    const bool timers = workload_.features().timers;
+    if (timers && node.data().next_deadline() <= here(node)) node.process->pass(here(node), [] {});
   }
   const bool due = node.control().next_deadline() <= here(node);
   if (side == Side::control || due || node.process->notes.wake()) {
