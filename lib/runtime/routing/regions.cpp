@@ -6,6 +6,17 @@
 #include "runtime/routing/stream_items.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+// Routes may still lead through a former owner. If it buffered from PREPARE on, it could hold back
+// an ask that a handler of the stopping owner awaits, and so block the move. It keeps forwarding
+// until the stream starts, which implies PREPARE.
+bool prepares_late(const core::Region& region, Generation move) {
+  const bool forwards = region.passes() || region.state() == RegionState::sending;
+  return forwards && region.generation() < move;
+}
+
+}  // namespace
 
 void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
                      Time deadline) {
@@ -166,6 +177,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
                  },
                  [&](const PrepareHandoff& c) {
                    run(c.shard, c.generation, 0, [&](auto& region, auto& out) {
+                     if (prepares_late(region, c.generation)) return;
                      region.prepare(c.generation, c.from, out);
                      if (links_.gone().contains(c.from)) region.on_dead(c.from, out);
                    });
