@@ -147,9 +147,12 @@ void Router::on_client_fence(const wire::Fence& fence) {
   Type* type = shards_.find_type(fence.shard.type);
   if (type == nullptr || fence.shard.shard.value >= type->shard_count) return;
   Shard& shard = type->shards[fence.shard.shard.value];
+  // Noted on arrival, so that a later message keeps the client proxied even if this fence waits.
+  const auto proxied = shards_.proxied().find({&shard, fence.sender});
+  if (proxied != shards_.proxied().end()) proxied->second = fence.id;
   // What the client sent in our own name waits here: its fence goes behind that.
   const bool waits = !shard.held.empty() || !open(shard);
-  if (waits && shards_.proxied().contains({&shard, fence.sender})) {
+  if (waits && proxied != shards_.proxied().end()) {
     HeldMessage held{{}, 0, kNever, context_.now + context_.config.held_wait, Errc::expired};
     wire::encode(held.envelope, fence);
     (void)held_.hold_bytes(shard.held, std::move(held));  // the client asks again
@@ -165,7 +168,6 @@ void Router::on_client_fence(const wire::Fence& fence) {
 void Router::pass_client_fence(Shard& shard, const wire::Fence& fence) {
   const auto ours = shards_.proxied().find({&shard, fence.sender});
   if (ours == shards_.proxied().end()) return regions_.on_fence(context_.self(), fence);
-  ours->second = fence.id;
   const bool leads_here = shard.route.via() == context_.self() || !shard.route.used();
   if (leads_here) return regions_.on_fence(context_.self(), fence);
   (void)links_.send(shard.route.via(), fence);

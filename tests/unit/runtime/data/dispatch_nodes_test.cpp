@@ -275,6 +275,19 @@ TEST_F(ClientTest, OneWayForAllThatGoesBeforeAFence) {
   EXPECT_EQ(handled_, (std::vector<std::string>{"1", "2", "3"}));
 }
 
+// A client that has reconnected sends again while a fence of its old session is still buffered.
+TEST_F(ClientTest, AnOldFenceDoesNotCoverLaterMessages) {
+  slow_ = true;
+  tell(sender, "1");
+  move(first, next, 2);
+  hear(sender, next, 2);
+  fence(sender, next, 2);
+  tell(sender, "2");
+  arrive_late();
+  ASSERT_EQ(answers(sender).size(), 1U);
+  EXPECT_EQ(node(sender).plane->shards().proxied().size(), 1U) << "the next fence must follow 2";
+}
+
 // The same where the type was not known here when the first message came.
 TEST_F(ClientTest, OneWayForWhatCameBeforeItsType) {
   constexpr Generation kNone{};
