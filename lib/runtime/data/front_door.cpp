@@ -500,6 +500,8 @@ void FrontDoor::say_goodbye() {
   last_message_ = context_.now;
   for (auto& [number, session] : sessions_.all()) {
     if (session->implicit) continue;
+    // Tables are throttled, and a smart client sends here until it knows the new owners.
+    if (session->wants_table) send_table(*session);
     (void)sessions_.begin(*session);
     wire::encode_empty(session->batch, wire::Kind::goodbye);
     sessions_.commit(*session);

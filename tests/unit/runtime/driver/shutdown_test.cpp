@@ -55,6 +55,18 @@ TEST_F(ShutdownTest, GivesTheLastRepliesTimeToReachClients) {
   EXPECT_EQ(shutdown.problem(), "");
 }
 
+TEST_F(ShutdownTest, TellsSmartClientsTheNewOwners) {
+  wire::Hello hello;
+  hello.wants_table = true;
+  std::string frame;
+  wire::encode(frame, hello);
+  pass(a_, [&] { a_.plane->front().on_frame(1, false, frame); });
+  a_.wire.front.clear();
+  Shutdown shutdown(now_);
+  pass(a_, [&] { shutdown.step(now_, *a_.plane); });
+  EXPECT_EQ(Envelopes(a_.wire.front[1]).of(wire::Kind::table).size(), 1U);
+}
+
 TEST_F(ShutdownTest, StopsDrainingAtTheDeadline) {
   Shutdown shutdown(now_, now_ + 300ms);
   EXPECT_EQ(run_until(shutdown, &Shutdown::closed), 300ms);
