@@ -19,4 +19,4 @@ target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CL
 shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600 OPTIMISED
               NEEDS shardbus-sim)
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
-              LIBS shardbus_sim)
+              waiting_test.cpp LIBS shardbus_sim)

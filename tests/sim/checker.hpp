@@ -47,6 +47,9 @@ class Checker {
 
   // The generation under which the node owns the shard, or last did.
   [[nodiscard]] Generation last_owned(const Node& node, const ShardName& shard);
+  [[nodiscard]] Generation last_owned(NodeKey node, const ShardName& shard) {
+    return last_owned_[{node, shard}];
+  }
   [[nodiscard]] std::uint64_t overlaps() const { return overlaps_; }
   [[nodiscard]] Duration longest_overlap() const { return longest_overlap_; }
 

@@ -22,18 +22,18 @@ void Counter::stop(StopReason reason) {
 }
 
 void Counter::load(std::string_view state) {
-workload_.lifecycle().loaded(entity_);
-count_ = std::stoull(std::string(state));
+  workload_.lifecycle().loaded(entity_);
+  count_ = std::stoull(std::string(state));
 }
 
 std::string Counter::save() {
-workload_.lifecycle().used(entity_);
-workload_.lifecycle().saved(entity_);
+  workload_.lifecycle().used(entity_);
+  workload_.lifecycle().saved(entity_);
   return std::to_string(workload_.breaks(&Breaks::state_lost) ? 0 : count_);
 }
 
 Counter::Plan Counter::handle(std::string_view method, std::string_view payload) {
-workload_.lifecycle().used(entity_);
+  workload_.lifecycle().used(entity_);
   Plan plan;
   if (method == kTimerTick) {
     const std::string timer = *unpack<std::string>(payload);

@@ -19,7 +19,7 @@ void LifecycleLedger::passivated(std::uint32_t entity) {
 }
 
 void LifecycleLedger::used(std::uint32_t entity) {
-if (saved_.erase(entity) > 0 && requested_.contains(entity)) passivated(entity);
+  if (saved_.erase(entity) > 0 && requested_.contains(entity)) passivated(entity);
 }
 
 std::string LifecycleLedger::timer_set(std::uint32_t entity, Duration delay, int ticks) {
@@ -47,7 +47,7 @@ std::string LifecycleLedger::unfinished(bool idle_timeout) const {
   }
   for (const auto& [name, timer] : timers_) {
     if (timer.cancelled || timer.ticks_left <= 0 || !ledger_.keeps_state()) continue;
-if (saved_.contains(timer.entity) && requested_.contains(timer.entity)) continue;
+    if (saved_.contains(timer.entity) && requested_.contains(timer.entity)) continue;
     return "timer " + name + " of " + ledger_.name(timer.entity) + " never fired";
   }
   return {};

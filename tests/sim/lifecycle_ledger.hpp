@@ -21,12 +21,12 @@ class LifecycleLedger {
   void activated(std::uint32_t entity);
   void destroyed(std::uint32_t entity);
   void passivated(std::uint32_t entity);
-// `$passivate` can discard a saved state without running any entity code. That shows only when the
-// next activation is used without having loaded it.
-void passivation_requested(std::uint32_t entity) { requested_.insert(entity); }
-void saved(std::uint32_t entity) { saved_.insert(entity); }
-void loaded(std::uint32_t entity) { saved_.erase(entity); }
-void used(std::uint32_t entity);
+  // `$passivate` can discard a saved state without running any entity code. That shows only when
+  // the next activation is used without having loaded it.
+  void passivation_requested(std::uint32_t entity) { requested_.insert(entity); }
+  void saved(std::uint32_t entity) { saved_.insert(entity); }
+  void loaded(std::uint32_t entity) { saved_.erase(entity); }
+  void used(std::uint32_t entity);
 
   // Returns the timer's name.
   std::string timer_set(std::uint32_t entity, Duration delay, int ticks);
@@ -49,8 +49,8 @@ void used(std::uint32_t entity);
   Ledger& ledger_;
   const Events& clock_;
   std::map<std::uint32_t, int> active_;
-std::set<std::uint32_t> requested_;
-std::set<std::uint32_t> saved_;
+  std::set<std::uint32_t> requested_;
+  std::set<std::uint32_t> saved_;
   std::map<std::string, Timer> timers_;
 };
 

@@ -24,6 +24,7 @@ struct Node {
   std::uint64_t lives = 0;  // incarnations so far
   std::uint64_t starts = 0;
   NodeInfo info;
+  NodeKey retiring;  // the previous incarnation, while it flushes its sessions
   std::unique_ptr<SimWire> wire;
   std::unique_ptr<runtime::DriverPort> port;
   std::unique_ptr<runtime::Driver> driver;

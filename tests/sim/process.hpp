@@ -131,14 +131,14 @@ class SimPool final : public runtime::Executor {
       : later_(std::move(later)), length_(std::move(length)) {}
 
   void post(std::uint32_t, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
-const auto job = jobs_.insert(jobs_.end(), {std::move(work), std::move(done)});
-later_({}, [this, job] {
-job->work();
-later_(length_(), [this, job] {
-job->done();
-jobs_.erase(job);
-});
-});
+    const auto job = jobs_.insert(jobs_.end(), {std::move(work), std::move(done)});
+    later_({}, [this, job] {
+      job->work();
+      later_(length_(), [this, job] {
+        job->done();
+        jobs_.erase(job);
+      });
+    });
   }
 
  private:
@@ -146,7 +146,7 @@ jobs_.erase(job);
     UniqueFunction<void()> work;
     UniqueFunction<void()> done;
   };
-std::list<Job> jobs_;  // they can own entities, which must not outlive the process
+  std::list<Job> jobs_;  // they can own entities, which must not outlive the process
   Later later_;
   std::function<Duration()> length_;
 };

@@ -17,12 +17,20 @@ constexpr std::uint64_t kPolicySeeds = 40;
 class Seeds : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(Seeds, Hold) {
+  Activity activity;
   for (std::uint64_t seed = GetParam(); seed < GetParam() + 30; ++seed) {
     ScenarioOptions options;
     options.seed = seed;
     const ScenarioResult result = run_scenario(options);
     ASSERT_FALSE(result.broken) << "seed " << seed << ": " << *result.broken
                                 << "\nreplay: shardbus-sim --seeds 1 --seed " << seed << " --trace";
+    activity.insert(result.activity.begin(), result.activity.end());
+  }
+  // An invariant holds trivially if nothing exercises it.
+  for (const char* what :
+       {"smart_client_messages", "simple_client_messages", "worker_turns", "awaits_in_shard",
+        "passivations", "timer_ticks", "increments_retried"}) {
+    EXPECT_TRUE(activity.contains(what)) << what;
   }
 }
 
@@ -150,6 +158,16 @@ TEST(Growth, ASendersBytesDoNotGrowWithTheMembers) {
     EXPECT_NEAR(result.sent_per_second, result.received_per_second, 1);
   }
   EXPECT_LT(large.received_per_second / 11, 1.25 * small.received_per_second / 2);
+}
+
+TEST(Operations, ADoubleApplicationIsNamed) {
+  RunOptions options;
+  options.seeds = 50;
+  options.scenario.break_name = "operation-renamed";
+  const std::string broken = run_seeds(options, {}).broken;
+  const std::string what = broken.substr(0, broken.find('\n'));
+  EXPECT_NE(what.find("applied increment"), std::string::npos) << what;
+  EXPECT_TRUE(what.ends_with("twice")) << what;
 }
 
 class Breaks : public testing::TestWithParam<std::string> {};

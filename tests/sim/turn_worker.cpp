@@ -55,7 +55,7 @@ void TurnWorker::queue(const wire::Envelope& envelope, const wire::TurnHead& hea
   turn.invoke.head.turn = head.turn;
   if (envelope.kind != wire::Kind::invoke) return;
   turn.invoke = session_.decoded<wire::Invoke>(turn.envelope);
-session_.consumed();
+  session_.consumed();
   turn.deadline = {};
   for (const wire::Call& call : turn.invoke.calls) {
     const Time end = session_.context().events.now() + milliseconds(call.time_left_ms);

@@ -30,6 +30,7 @@ Workload::Workload(const WorkloadConfig& config, std::vector<HostedType> types, 
       types_(std::move(types)),
       random_(seed),
       ledger_(ledger),
+      clock_(clock),
       lifecycle_(ledger, clock),
       increments_(ledger, ~seed, breaks.operation_renamed),
       breaks_(breaks) {
@@ -111,9 +112,9 @@ void Workload::call(Line via) {
       increments_.begin(*via, entity, target.type, target.id);
       continue;
     }
-// Only some entities, because the others can then be checked exactly.
-if (features().passivation && entity % 3 == 0 && random_.chance(0.05)) {
-lifecycle_.passivation_requested(entity);
+    // Only some entities, because the others can then be checked exactly.
+    if (features().passivation && entity % 3 == 0 && random_.chance(0.05)) {
+      lifecycle_.passivation_requested(entity);
       (void)via->tell(
           {target.type, target.id, random_.chance(0.7) ? kPassivateMethod : kActivateMethod, {}});
     }
@@ -136,7 +137,9 @@ void Workload::call_from_handler(Line via) {
 // Half of the time one in the same shard, which a move stops together with the caller.
 std::optional<std::uint32_t> Workload::callee_of(std::uint32_t entity) {
   const bool same_shard = random_.chance(0.5);
-const bool backwards = features().cycles && random_.chance(0.3);
+  // A cycle takes about 100 ms to detect. At a higher rate the queues would grow without end.
+  const bool backwards = features().cycles && clock_.now() >= next_backward_call_;
+  if (backwards) next_backward_call_ = clock_.now() + 100ms;
   const ShardName own = shard(entity);
   std::vector<std::uint32_t> candidates;
   for (std::uint32_t i = backwards ? 0 : entity + 1; i < config_.entities; ++i) {

@@ -101,9 +101,11 @@ class Workload {
   std::vector<Target> targets_;
   Random random_;
   Ledger& ledger_;
+  const Events& clock_;
   LifecycleLedger lifecycle_;
   Increments increments_;
   Breaks breaks_;
+  Time next_backward_call_{};
   bool quiet_ = false;
   std::map<NodeKey, std::uint32_t> stopped_at_;  // entity whose buffer was full, by caller
 };

@@ -23,7 +23,10 @@ FrontWires::Nodes World::front_nodes() {
 void World::on_front_send(const Node& node, std::string_view frame) {
   if (workers_.empty()) return;
   for (const Ticket& ticket : tickets_in(frame)) {
-    ledger_.sent_to_worker(ticket, checker_.last_owned(node, workload_.shard(ticket.entity)));
+    const ShardName shard = workload_.shard(ticket.entity);
+    ledger_.sent_to_worker(ticket, node.retiring == kNoNode
+                                       ? checker_.last_owned(node, shard)
+                                       : checker_.last_owned(node.retiring, shard));
   }
 }
 

@@ -106,7 +106,9 @@ void World::renew(Node& node, const NodeInfo& self) {
     old->messenger->plane = &node.data();
     host_counters(workload_, *node.process);
     old->data.begin(here(node));
+    node.retiring = key;
     old->data.retire("the node lost its place in the cluster");
+    node.retiring = kNoNode;
   });
   ledger_.closed(key);
   marks_.add(old->data.marks());
