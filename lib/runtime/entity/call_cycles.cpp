@@ -121,9 +121,14 @@ void CallCycles::let_through(Work& work, std::uint64_t sequence) {
   Letter* const wanted =
       work.mailbox.find([&](const Letter& at) { return at.sequence == sequence; });
   if (wanted == nullptr || !work.shard->draining()) return;
-  for (Letter* at = work.mailbox.front(); at != wanted; at = at->next) {
-    at->progress.admitted |= (at->message().flags & wire::kFlagFromEntity) != 0;
+  const auto admit_earlier = [](Letter& letter) {
+    letter.progress.admitted |= (letter.message().flags & wire::kFlagFromEntity) != 0;
+  };
+  // A worker may still skip the turns that it was sent, which returns them to the mailbox.
+  for (const std::shared_ptr<Turn>& turn : work.turns) {
+    for (Letter& letter : turn->letters) admit_earlier(letter);
   }
+  for (Letter* at = work.mailbox.front(); at != wanted; at = at->next) admit_earlier(*at);
   wanted->progress.admitted = true;
   EntityTable::note(work, *wanted);
   table_.schedule(work);
