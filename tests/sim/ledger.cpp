@@ -255,7 +255,9 @@ std::string Ledger::unfinished() const {
   if (!config_.lossless) return {};
   for (const auto& [name, flow] : flows_) {
     for (std::uint32_t i = 0; i < flow.fates.size(); ++i) {
-      if (flow.fates[i].handled || flow.fates[i].code == Errc::call_cycle) continue;
+      const Fate& fate = flow.fates[i];
+      const bool refused = fate.ask && (fate.code == Errc::call_cycle || is_full(fate.code));
+      if (fate.handled || refused) continue;
       const Ticket lost{name.caller, name.sender, name.entity, i + 1, 0};
       return text(lost) + " was accepted, but never handled";
     }

@@ -13,6 +13,8 @@ using namespace std::chrono_literals;
 constexpr milliseconds kPatience = 60s;
 constexpr milliseconds kLastAskTimeout = 5s;
 constexpr Duration kHandlerMax = 6s;
+// Without timeouts, many more cycles in a row keep a handler waiting beyond handoff_timeout.
+constexpr std::uint64_t kPatientCycles = 10;
 constexpr int kChainMax = 3;
 constexpr int kBurstMax = 24;
 constexpr milliseconds kShortAwait = 1s;
@@ -138,7 +140,10 @@ void Workload::call_from_handler(Line via) {
 std::optional<std::uint32_t> Workload::callee_of(std::uint32_t entity) {
   const bool same_shard = random_.chance(0.5);
   // A cycle takes about 100 ms to detect. At a higher rate the queues would grow without end.
-  const bool backwards = features().cycles && clock_.now() >= next_backward_call_;
+  const auto cycles = ledger_.activity().find("call_cycles");
+  const bool enough =
+      config_.patient && cycles != ledger_.activity().end() && cycles->second >= kPatientCycles;
+  const bool backwards = features().cycles && !enough && clock_.now() >= next_backward_call_;
   if (backwards) next_backward_call_ = clock_.now() + 100ms;
   const ShardName own = shard(entity);
   std::vector<std::uint32_t> candidates;
