@@ -316,11 +316,17 @@ void ClientPlane::learn(Type& type, std::uint32_t index, const TableEntry& entry
   core::Route& route = type.shards[index].route;
   const Term rebuilt = table.table.version.term;
   const NodeKey owner = route.owner();
-  if (entry.generation < route.generation() && route.generation().term < rebuilt) {
+  // After a split brain, the side that is gone may have used the same term as the one that remains.
+  const Generation known = route.generation();
+  const bool other_side = known.term == rebuilt && known.claimant != table.table.version.claimant;
+  if (entry.generation < known && (known.term < rebuilt || other_side)) {
     const bool carries = route.via() == owner && sessions_.ready(owner);  // its end tells enough
     const bool member = std::any_of(table.nodes.begin(), table.nodes.end(),
                                     [owner](const NodeInfo& node) { return node.key == owner; });
-    if (!member && !carries) act(type, index, route.on_dead(owner));
+    if (!member && !carries) {
+      act(type, index, route.on_dead(owner));
+      if (other_side) route.forget_owner();
+    }
   }
   act(type, index, route.on_entry(entry, rebuilt));
 }
