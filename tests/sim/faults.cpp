@@ -308,8 +308,6 @@ void FaultDriver::of_cluster(const PlannedFault& fault) {
       return world_.leave(machine);
     case Fault::hosts:
       if (!world_.can_spare(machine)) return;
-      // Withdrawing a strict type ends the lease, which rightly fails its suspended handlers.
-      if (lossless_ && types_.front().placement.strict && world_.handlers_wait()) return;
       world_.host(machine, random.chance(0.5)
                                ? std::vector<HostedType>{types_[random.below(types_.size())]}
                                : std::vector<HostedType>{});

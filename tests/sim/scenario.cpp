@@ -91,6 +91,10 @@ class Scenario {
     if (random.chance(0.6)) config.workload.features = draw_features(random);
     config.resets_only = !config.lossless && random.chance(0.2);
     config.workload.increments = config.resets_only || (config.lossless && random.chance(0.5));
+    // Even a join can interrupt the lease, and a strict handler that resumes then loses its reply.
+    if (config.workload.features.waits && (config.lossless || config.resets_only)) {
+      types_.front().placement.strict = false;
+    }
     if (!config.resets_only) return;
     mix_ = {.kinds = {Fault::reset}, .resets_only = true};
     config.overlap_allowed = false;

@@ -95,7 +95,6 @@ class World : private WireEvents {
   [[nodiscard]] int decider() const;  // a machine that may decide now; -1: none
   // Where nothing may be lost: somebody else stays who can take over all that `machine` has.
   [[nodiscard]] bool can_spare(int machine) const;
-  [[nodiscard]] bool handlers_wait() const { return workload_.features().waits; }
   // Why the cluster is not in a settled state; empty if it is: all machines run and are up in one
   // counted set, all tables are equal, every shard of every type has its owner, and every node has
   // an open route to it.
