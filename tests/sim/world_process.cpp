@@ -231,9 +231,7 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     if (due) node.process->pass(here(node), [] {});
   } else {
     node.process->pass(here(node), what);
-    // A move that is called off can restore an overdue timer at the very end of a pass.
-    const bool timers = workload_.features().timers;
-    if (timers && node.data().next_deadline() <= here(node)) node.process->pass(here(node), [] {});
+    fire_restored_timers(node);
   }
   const bool due = node.control().next_deadline() <= here(node);
   if (side == Side::control || due || node.process->notes.wake()) {
@@ -245,8 +243,15 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
   }
   if (node.shutdown) step_exit(node, *node.shutdown);
   if (!node.running()) return;
+  fire_restored_timers(node);  // the driver runs passes too
   check(node);
   schedule_wake(node);
+}
+
+// A move that is called off can restore an overdue timer at the very end of a pass.
+void World::fire_restored_timers(Node& node) {
+  if (!workload_.features().timers || node.data().next_deadline() > here(node)) return;
+  node.process->pass(here(node), [] {});
 }
 
 // Runs the control loop until neither plane has anything left for the other.
