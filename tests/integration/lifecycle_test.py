@@ -58,6 +58,9 @@ class Cluster:
         return sum(self.admin("status", node=node)["counters"][name]
                    for node in "ab"[:len(self.addresses)])
 
+    def stats(self, type_name):
+        return next(row for row in self.admin("stats")["types"] if row["type"] == type_name)
+
     def move(self, entity):
         where = self.admin("where", {"type": entity.type, "id": entity.id})
         target = "a" if where["owner"] == "b" else "b"
@@ -202,10 +205,10 @@ def test_activate_and_passivate_are_ordered_with_messages(one):
 
 
 def test_an_idle_entity_is_passivated_but_not_a_busy_one(one):
-    entity, before = one.new("idle"), one.counted("passivations")
+    entity = one.new("idle")
     calls = [send(entity, add=1000, sleep_ms=400), send(entity, every_ms=20)]
     assert [call.result() for call in calls] == [1000, 1000]
-    eventually(lambda: one.counted("passivations") > before)
+    eventually(lambda: one.stats("idle")["passivations"] == 1)
     assert one.counted("timer_bytes") == 0
     assert ask(entity) == 0
 
@@ -214,10 +217,9 @@ def test_an_idle_entity_is_passivated_but_not_a_busy_one(one):
 def test_only_segmented_lru_survives_a_scan(one, type_name, survivors):
     hot = [one.new(type_name) for _ in range(5)]
     assert [ask(entity, "add", amount=1) for entity in hot * 2] == [1] * 5 + [2] * 5
-    before = one.counted("passivations")
     scan = [send(one.new(type_name), "add", amount=1) for _ in range(500)]
     assert {call.result() for call in scan} == {1}
-    eventually(lambda: one.counted("passivations") - before == 495)
+    eventually(lambda: one.stats(type_name)["active"] == 10)
     assert sum(ask(entity) == 2 for entity in hot) == survivors
 
 

@@ -54,15 +54,23 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
 }
 
 // A type with no other host stays announced until the worker has `finished`. Otherwise its shards
-// would be dropped under the handlers that are still running.
+// would be dropped under the handlers that are still running. For a leaving node it is the reverse:
+// the coordinator waits only for types that were withdrawn.
 void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
   for (const std::uint32_t index : worker.types) {
     TypeInfo& type = catalog_.at(index);
     std::erase(hosts_[index], &worker);
-    if (finished || type.owned_elsewhere) type.attached = !hosts_[index].empty();
+    if (finished || node_leaves_ || type.owned_elsewhere) type.attached = !hosts_[index].empty();
   }
   if (finished) worker.types.clear();
   catalog_.announce();
+}
+
+void WorkerDirectory::begin_leave() {
+  node_leaves_ = true;
+  for (auto& [session, worker] : workers_) {
+    if (worker.leaving) withdraw_types(worker, false);
+  }
 }
 
 void WorkerDirectory::retire(Worker& worker) {

@@ -42,6 +42,7 @@ class WorkerDirectory {
   void host(Worker& worker, TypeInfo& type, const HostedType& offered);
   // It gets no new shards, and those that it has are drained. GOODBYE follows the last.
   void retire(Worker& worker);
+  void begin_leave();  // of this node
   // It must have no shards.
   void remove(Worker& worker);
   [[nodiscard]] Worker* find(std::uint64_t session);
@@ -76,6 +77,7 @@ class WorkerDirectory {
   std::map<std::uint64_t, Worker> workers_;
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::map<std::uint64_t, Worker*> assigned_;
+  bool node_leaves_ = false;
 };
 
 inline constexpr std::string_view kMovedFromWorker =

@@ -119,6 +119,7 @@ class DataPlane {
   // This node leaves the cluster: workers that are not here yet go elsewhere.
   void begin_leave() {
     front_.refuse_workers();
+    remote_.workers().begin_leave();
     entities_.watchdog.begin_leave();
   }
   // No other node hosts these types: their workers go elsewhere too, and the states stay here until
