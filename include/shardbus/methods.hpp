@@ -175,6 +175,7 @@ Task<> decode_and_await(T& entity, Deliveries deliveries) {
   Delivery& delivery = *deliveries.front();
   std::optional<msgpack::zone> zone;
   const auto message = decode_message<B>(zone, delivery.payload);
+  if constexpr (!kCanHoldViews<M>) zone.reset();
   if (!message) {
     (void)delivery.port.fail(Errc::decode_failed, message.error().text());
   } else if constexpr (TakesContextAndPort<T, M>) {

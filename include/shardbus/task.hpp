@@ -83,7 +83,14 @@ struct AwaiterRef {
   TaskHost* host;
 };
 
+// Memory from a bounded per-thread cache. Any thread may give a block back, with the same size.
+SHARDBUS_EXPORT void* take_block(std::size_t bytes);
+SHARDBUS_EXPORT void give_block(void* block, std::size_t bytes) noexcept;
+
 struct PromiseBase {
+  static void* operator new(std::size_t bytes) { return take_block(bytes); }
+  static void operator delete(void* frame, std::size_t bytes) { give_block(frame, bytes); }
+
   struct ResumeParent : std::suspend_always {
     template <class Promise>
     std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> self) noexcept {

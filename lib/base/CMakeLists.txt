@@ -1,3 +1,4 @@
 shardbus_module(base HOT hash.cpp
-                SOURCES errors.cpp model/behaviour.cpp model/features.cpp
+                SOURCES errors.cpp
+  block_cache.cpp model/behaviour.cpp model/features.cpp
                 model/table.cpp model/text.cpp model/type_settings.cpp)

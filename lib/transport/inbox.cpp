@@ -35,6 +35,7 @@ bool Inbox::leave(const Outgoing& message, milliseconds timeout, ReplyCallback d
   if (!message.headers.empty()) call.headers = append(open_.texts, message.headers);
   call.from_entity = message.from_entity;
   if (!large) call.payload = append(open_.texts, message.payload);
+  if (open_.items.size() == 256) open_.items.reserve(kItemsKept);  // a burst: copy once
   open_.items.emplace_back(std::move(call));
   bytes_.fetch_add(message.payload.size(), std::memory_order_relaxed);
   return depth_.fetch_add(1) == 0;

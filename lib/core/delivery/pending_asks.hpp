@@ -50,6 +50,8 @@ class PendingAsks {
       free_.pop_back();
     } else {
       index = static_cast<std::uint32_t>(slots_.size());
+      // A burst skips the small doublings, each of which would copy into fresh pages.
+      if (index == 256) slots_.reserve(std::min(limit_, 16384U));
       slots_.emplace_back();
     }
     Slot& slot = slots_[index];

@@ -13,7 +13,7 @@ LocalTurn& as_local(Turn& turn) {
 }  // namespace
 
 std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
-  return std::make_shared<LocalTurn>(entities_.table, shard);
+  return std::allocate_shared<LocalTurn>(CachedAllocator<LocalTurn>(), entities_.table, shard);
 }
 
 void LocalBackend::resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) {
@@ -64,6 +64,8 @@ void LocalBackend::after_step(LocalTurn& turn) {
   for (LocalTurn::Wait& wait : report.waits) {
     if (wait.blocking) {
       turn.start_blocking(std::move(wait));
+    } else if (in_order_.empty() || in_order_.back().until <= wait.until) {
+      in_order_.push({wait.until, turn.weak_from_this(), wait.task});
     } else {
       sleepers_.push({wait.until, turn.weak_from_this(), wait.task});
     }
@@ -127,8 +129,11 @@ bool LocalBackend::salvage(EntityShard& shard, Cell& cell,
 }
 
 void LocalBackend::wake_sleepers() {
-  for (; next_wake() <= context_.now; sleepers_.pop()) {
-    if (const auto turn = sleepers_.top().turn.lock()) turn->make_ready(sleepers_.top().task);
+  for (Time due = next_wake(); due <= context_.now; due = next_wake()) {
+    const bool in_order = !in_order_.empty() && in_order_.front().until == due;
+    const Sleeper& first = in_order ? in_order_.front() : sleepers_.top();
+    if (const auto turn = first.turn.lock()) turn->make_ready(first.task);
+    in_order ? in_order_.pop() : sleepers_.pop();
   }
 }
 

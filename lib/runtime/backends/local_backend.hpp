@@ -28,7 +28,8 @@ class LocalBackend final : public Backend {
 
   void wake_sleepers();
   [[nodiscard]] Time next_wake() const {
-    return sleepers_.empty() ? kNever : sleepers_.top().until;
+    return std::min(in_order_.empty() ? kNever : in_order_.front().until,
+                    sleepers_.empty() ? kNever : sleepers_.top().until);
   }
 
  private:
@@ -46,6 +47,7 @@ class LocalBackend final : public Backend {
   DataContext& context_;
   EntityRuntime& entities_;
   Executor* executor_;
+  std::queue<Sleeper> in_order_;  // equal delays end in order, and need no heap
   std::priority_queue<Sleeper> sleepers_;
 };
 

@@ -32,7 +32,7 @@ class LocalTurn final : public Turn,
     std::optional<TurnOutcome> outcome;  // set once it has ended
     std::string error;
     std::string hook_error;
-    std::vector<Wait> waits;
+    CachedList<Wait> waits;
   };
 
   LocalTurn(EntityTable& table, const EntityShard& of);

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/block_cache.hpp"
 #include "core/shard/usage_order.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
@@ -52,8 +52,8 @@ struct Work {
   bool ready = false;
   bool involved = false;  // in more than plain inline messages
   Letters mailbox;
-  std::list<std::shared_ptr<Turn>> turns;  // in progress, oldest first
-  std::list<Wake> wakes;
+  CachedList<std::shared_ptr<Turn>> turns;  // in progress, oldest first
+  CachedList<Wake> wakes;
   Details details;
 };
 
