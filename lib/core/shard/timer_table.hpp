@@ -56,7 +56,12 @@ class TimerTable {
     Time due;
     std::uint64_t serial = 0;
   };
-  using Timers = std::map<std::tuple<std::uint64_t, std::string, std::string>, Entry, std::less<>>;
+  struct ByName {
+    using is_transparent = void;
+    using View = std::tuple<std::uint64_t, std::string_view, std::string_view>;
+    bool operator()(const View& a, const View& b) const { return a < b; }
+  };
+  using Timers = std::map<std::tuple<std::uint64_t, std::string, std::string>, Entry, ByName>;
 
   static std::size_t bytes_of(const Timers::value_type& timer);
   Timers::iterator erase(Timers::iterator timer);

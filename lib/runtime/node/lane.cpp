@@ -75,7 +75,7 @@ void Lane::run(bool spare) {
     signal.wait(lock, [&] { return stopping_ || next_queue(spare) != nullptr; });
     if (stopping_) return;
     if (!awake_()) {
-      signal.wait_for(lock, std::chrono::milliseconds(1));
+      signal.wait_for(lock, std::chrono::milliseconds(1), [this] { return stopping_; });
       continue;
     }
     std::deque<Job>& queue = *next_queue(spare);

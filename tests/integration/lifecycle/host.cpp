@@ -95,9 +95,9 @@ struct Announcing : Subject {
 };
 
 template <class T = Subject, class... M>
-void host(Node& node, const char* type, LifecycleOptions lifecycle, Method<M>... more) {
-  node.host<T>(type, {.shard_count = 4, .lifecycle = std::move(lifecycle)}, on<Script>("run"),
-               on<Add>("add"), std::move(more)...)
+void host(Node& node, const char* type, const LifecycleOptions& lifecycle, Method<M>... more) {
+  node.host<T>(type, {.shard_count = 4, .lifecycle = lifecycle}, on<Script>("run"), on<Add>("add"),
+               std::move(more)...)
       .check();
 }
 
