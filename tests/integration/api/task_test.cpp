@@ -203,6 +203,8 @@ TEST_P(Tasks, B8AsksThatExpireBehindABlockingHandlerDoNotStart) {
     return 0;
   };
   auto running = started.get_future();
+  // Publishes `plain_body` to the node; the thread sanitizer sees no ordering through a socket.
+  EXPECT_TRUE(node_.entity("s", "x").activate().value());
   const Client client = Client::connect({.nodes = {node_.listen_address()}}).value();
   client.entity("s", "x").tell("plain").check();
   running.wait();
