@@ -47,7 +47,7 @@ foreach(form IN ITEMS shared static)
 endforeach()
 # Raise the SOVERSION when a public struct or vtable changes, so that programs linked against the
 # older library keep loading that one.
-set_target_properties(shardbus PROPERTIES VERSION 1.${PROJECT_VERSION} SOVERSION 1)
+set_target_properties(shardbus PROPERTIES VERSION 2.${PROJECT_VERSION} SOVERSION 2)
 
 # Tests link this to reach internals. It goes through the archive, not the raw objects, so that a
 # test links only what it touches.

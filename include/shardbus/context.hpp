@@ -74,6 +74,34 @@ class SHARDBUS_EXPORT Context {
   // Also withdraws a tick that is already queued.
   void cancel_timer(std::string_view name) const;
 
+  // --- for durable entities; these throw std::logic_error in others, and outside their handlers
+  // and hooks. What they change is committed when the handler ends, and discarded if it fails ---
+
+  // Passes `event` to the entity's `apply`, and stores it under Persistence::events. Not in a
+  // read-only handler.
+  template <class E>
+  void emit(const E& event) const {
+    emit_bytes(std::string(pack(event)));
+  }
+  void emit_bytes(std::string event) const;
+  // How many events or changes of state the entity has had. An erase counts as one.
+  [[nodiscard]] std::uint64_t revision() const;
+  // Deletes the state, events and reminders when this handler ends, and passivates the entity.
+  void erase() const;
+
+  // Like timers, but stored: they activate a passivated entity and survive any restart.
+  template <class M = msgpack::type::nil_t>
+  void set_reminder(std::string_view name, milliseconds delay, std::string_view method,
+                    const M& message = {}) const {
+    add_reminder(name, delay, false, method, pack(message));
+  }
+  template <class M = msgpack::type::nil_t>
+  void set_periodic_reminder(std::string_view name, milliseconds period, std::string_view method,
+                             const M& message = {}) const {
+    add_reminder(name, period, true, method, pack(message));
+  }
+  void cancel_reminder(std::string_view name) const;
+
   // The next message, from `sender`, is for the entity `id`, which has to stay for the call: one
   // context serves the entities of a shard in turn.
   void serve(std::string_view id, std::uint64_t sender) {
@@ -82,6 +110,8 @@ class SHARDBUS_EXPORT Context {
   }
 
  private:
+  void add_reminder(std::string_view name, milliseconds delay, bool periodic,
+                    std::string_view method, std::string_view payload) const;
   void add_timer(std::string_view name, milliseconds delay, bool periodic, std::string_view method,
                  std::string_view payload) const;
 

@@ -4,7 +4,8 @@
 // answer later. A returned value answers the ask; void answers an ask with nil. An entity with
 // `save`/`load` (any type that msgpack packs) keeps its state through planned moves.
 // Handlers and the optional hooks `on_activate(Context&)` and `on_deactivate(Context&, StopReason)`
-// may return a Task.
+// may return a Task. An event-sourced entity declares `using StoredEvent = E;` and `apply(const
+// E&)`.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +35,7 @@ class SHARDBUS_EXPORT Entity {
   virtual ~Entity() = default;
   // Handles one message; answers through `delivery.port`.
   virtual void handle(Delivery& delivery) = 0;
-  // State for a planned move, or false if there is none to take along.
+  // State for a planned move or the store, or false if there is none.
   virtual bool save(std::string& state);
   virtual Status load(std::string_view state);
 
@@ -44,6 +45,8 @@ class SHARDBUS_EXPORT Entity {
   // Called only with EntityType::hooks: after `load`, and before `save`. The defaults do nothing.
   virtual Task<> run_activation_hook(Context& context);
   virtual Task<> run_deactivation_hook(Context& context, StopReason reason);
+  // Changes the state by one emitted or stored event, and does nothing else. The default fails.
+  virtual Status apply_stored_event(std::string_view event);
 };
 
 struct EntityType {
@@ -53,6 +56,10 @@ struct EntityType {
   std::function<std::unique_ptr<Entity>(const Context&)> create;
   std::vector<MethodOptions> methods{};
   bool hooks = false;
+  // False if the entities are known to lack `save` or `apply`; persistence that needs it is
+  // refused.
+  bool saves = true;
+  bool applies = true;
 };
 
 namespace detail {
@@ -64,6 +71,15 @@ concept HasActivationHook = requires(T& entity, Context& context) {
 template <class T>
 concept HasDeactivationHook = requires(T& entity, Context& context) {
   entity.on_deactivate(context, StopReason::idle);
+};
+
+template <class T>
+concept HasSave = requires(T& entity) {
+  entity.save();
+};
+template <class T>
+concept HasStoredEvent = requires {
+  typename T::StoredEvent;
 };
 
 template <class T>
@@ -126,6 +142,16 @@ class TypedEntity final : public Entity {
     }
     return {};
   }
+  Status apply_stored_event(std::string_view event) override {
+    if constexpr (HasStoredEvent<T>) {
+      const auto value = unpack<typename T::StoredEvent>(event);
+      if (!value) return value.error();
+      entity_.apply(*value);
+      return {};
+    } else {
+      return Entity::apply_stored_event(event);
+    }
+  }
 
  private:
   static T make(const Context& context) {
@@ -156,6 +182,8 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
     if (how.waits || how.access != MethodAccess::exclusive) type.methods.push_back(how);
   }
   type.hooks = detail::HasActivationHook<T> || detail::HasDeactivationHook<T>;
+  type.saves = detail::HasSave<T>;
+  type.applies = detail::HasStoredEvent<T>;
   return type;
 }
 

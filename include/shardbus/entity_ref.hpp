@@ -161,7 +161,7 @@ class EntityRef {
   Result<bool> activate(milliseconds timeout = kDefaultAskTimeout) const {
     return ask<bool>(kActivateMethod, {}, timeout);
   }
-  // Stops it in the same way, and discards its state. True: it was active.
+  // Stops it in the same way, and discards a state that is not durable. True: it was active.
   Result<bool> passivate(milliseconds timeout = kDefaultAskTimeout) const {
     return ask<bool>(kPassivateMethod, {}, timeout);
   }

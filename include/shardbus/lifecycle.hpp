@@ -26,10 +26,11 @@ enum class StopReason : std::uint8_t {
   idle,       // idle_timeout
   evicted,    // max_active
   requested,  // passivate()
-  failed,     // OnFailure::restart
+  failed,     // OnFailure::restart, or a durable entity that is rolled back
 };
 
-// Settings of a type on one node; nodes may differ. Passivation discards an entity's state.
+// Settings of a type on one node; nodes may differ. Passivation discards an entity's state, unless
+// it is durable.
 struct LifecycleOptions {
   // Passivates an entity that received no message for this long; 0: never. At most a year.
   std::chrono::milliseconds idle_timeout{0};

@@ -22,16 +22,18 @@ namespace shardbus {
 class SHARDBUS_EXPORT Node {
  public:
   // Binds the addresses, starts the threads, and begins to join; returns without waiting for that.
-  // Errors: bad_address, address_in_use, invalid_argument (names the option), exhausted.
+  // Errors: bad_address, address_in_use, invalid_argument (names the option), exhausted, and
+  // those of open_store.
   static Result<Node> start(NodeOptions options);
   Node(Node&&) noexcept;
   Node& operator=(Node&&) noexcept;
   ~Node();
 
   // Offers to run entities of a type. Messages for it wait until the cluster has given out its
-  // shards. Errors: invalid_argument (hosted already, or names the value), exhausted (more than 256
-  // types, or 73,728 shards in all), config_mismatch (the cluster knows another shard count or
-  // placement), stopped. Without the type's role, or with `proxy`, the node runs none of it.
+  // shards. Errors: invalid_argument (hosted already, no store for it, or names the value),
+  // exhausted (more than 256 types, or 73,728 shards in all), config_mismatch (the cluster knows
+  // another shard count or placement), stopped. Without the type's role, or with `proxy`, the node
+  // runs none of it.
   Status host(EntityType type);
   // The same for a C++ type: `node.host<Counter>("counter", on<Add>("add"), on<Get>("get"))`.
   template <class T, class... M>
@@ -56,6 +58,9 @@ class SHARDBUS_EXPORT Node {
   // every shard of every hosted type has an owner, and no move is open. Errors: timeout, stopped,
   // would_deadlock.
   Status wait_ready(milliseconds timeout, std::uint32_t members = 1) const;
+  // Waits until the entities that have started or passivated here so far are recorded in the store
+  // of remembered ids. Errors: store_unavailable, timeout, stopped, would_deadlock.
+  Status flush(milliseconds timeout = kDefaultAskTimeout) const;
   // Real addresses, after port 0 was resolved.
   [[nodiscard]] std::string listen_address() const;
   [[nodiscard]] std::string name() const;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "shardbus/durability.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/placement.hpp"
 #include "shardbus/retry.hpp"
@@ -25,7 +26,7 @@ using LogSink = std::function<void(LogLevel, std::string_view event, std::string
 enum class ThreadPlacement : std::uint8_t { follow, none };
 
 // Which side of a cluster goes on when its nodes cannot hear each other; bin/docs/failures.md tells
-// what each policy keeps. lease_majority is refused at the start: it needs a lease store.
+// what each policy keeps. lease_majority needs a PostgreSQL store.
 enum class DowningPolicy : std::uint8_t {
   keep_majority,
   static_quorum,
@@ -97,6 +98,8 @@ struct NodeOptions {
   // At most 24 of each. A type that uses one is served only if every member has it.
   std::vector<CustomPartitioner> partitioners{};
   std::vector<CustomAllocation> allocation_strategies{};
+  StoreOptions store{};        // for types with TypeOptions::persistence
+  RememberOptions remember{};  // for types with TypeOptions::remember
 };
 
 struct ClientOptions {

@@ -108,9 +108,10 @@ class ReplyPort : public AnyReplyPort {
   Status answer(const T& value) const {
     return state_ == nullptr ? Status() : state_->answer({Errc::ok, {}, pack(value)});
   }
-  // `invalid_argument` and `not_authorised` reject the message: use them before changing any state.
-  // Any other code that means "not delivered", such as that of a nested call, reaches the caller as
-  // `handler_failed` with its name in the text, because this handler has run.
+  // `invalid_argument`, `not_authorised` and `revision_conflict` reject the message: use them
+  // before changing any state. Any other code that means "not delivered", such as that of a nested
+  // call, reaches the caller as `handler_failed` with its name in the text, because this handler
+  // has run.
   Status fail(Errc code, std::string_view text) const {
     if (code != Errc::no_such_method) return AnyReplyPort::fail(code, text);
     return AnyReplyPort::fail(Errc::handler_failed, Status(code, std::string(text)).message());

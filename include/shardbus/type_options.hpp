@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "shardbus/durability.hpp"
 #include "shardbus/lifecycle.hpp"
 #include "shardbus/placement.hpp"
 
@@ -40,6 +41,12 @@ struct TypeOptions {
   // Id of one of NodeOptions::allocation_strategies, which replaces `placement`; empty: none.
   std::string allocation_strategy{};
   RebalancePolicy rebalance{};
+  // Makes the entities durable. Needs NodeOptions::store, and rules out reentrant methods.
+  Persistence persistence = Persistence::none;
+  DurabilityOptions durability{};
+  UpgradeHook upgrade{};  // empty: data of an older version is refused
+  // Active entities restart without a message after a move or crash, until they are passivated.
+  bool remember = false;
 };
 
 }  // namespace shardbus

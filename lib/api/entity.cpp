@@ -22,6 +22,11 @@ Status Entity::load(std::string_view state) {
   return {};
 }
 
+Status Entity::apply_stored_event(std::string_view /*event*/) {
+  return {Errc::invalid_argument,
+          "the entity cannot apply events; give it `using StoredEvent = E;` and `apply(const E&)`"};
+}
+
 Task<> Entity::run_task(Deliveries deliveries) {
   for (Delivery* delivery : deliveries) handle(*delivery);
   co_return;

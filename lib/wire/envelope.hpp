@@ -73,6 +73,7 @@ enum class Kind : std::uint8_t {
   cancel = 77,
   completed = 78,
   effect = 79,
+  part = 80,
 };
 
 constexpr bool is_stream(Kind kind) {
@@ -152,6 +153,7 @@ struct Hello {
   Credit credit;                  // what the acceptor may send at first (workers)
   bool lifecycle = false;         // the feature, LIFECYCLE.md
   std::map<std::string, Behaviour> behaviours{};  // worker, by type
+  bool durable = false;                           // the feature, DURABLE.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -173,6 +175,7 @@ struct Welcome {
   std::uint32_t ping_ms = 0;
   std::uint32_t worker_lease_ms = 0;  // 0: none
   bool lifecycle = false;
+  bool durable = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

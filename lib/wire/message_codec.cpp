@@ -70,6 +70,7 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::cancel:
     case Kind::completed:
     case Kind::effect:
+    case Kind::part:
       return true;
   }
   return false;

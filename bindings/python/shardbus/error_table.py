@@ -357,6 +357,42 @@ class ReplyEvicted(ShardbusError):
     may_have_happened = True
 
 
+class StoreUnavailable(ShardbusError):
+    """The store cannot be reached, refused the write, or has leased the shard to another node."""
+
+    code = 40
+    name = "store_unavailable"
+    retry = "same_call"
+    may_have_happened = False
+
+
+class StoreCorrupt(ShardbusError):
+    """The stored data is damaged."""
+
+    code = 41
+    name = "store_corrupt"
+    retry = "no"
+    may_have_happened = False
+
+
+class RecoveryFailed(ShardbusError):
+    """The entity could not be rebuilt from its stored data, which is unchanged."""
+
+    code = 42
+    name = "recovery_failed"
+    retry = "no"
+    may_have_happened = False
+
+
+class RevisionConflict(ShardbusError):
+    """The entity's revision is not the expected one."""
+
+    code = 43
+    name = "revision_conflict"
+    retry = "no"
+    may_have_happened = False
+
+
 ALL = (
     Timeout,
     UnknownOutcome,
@@ -397,4 +433,8 @@ ALL = (
     CallCycle,
     OperationConflict,
     ReplyEvicted,
+    StoreUnavailable,
+    StoreCorrupt,
+    RecoveryFailed,
+    RevisionConflict,
 )

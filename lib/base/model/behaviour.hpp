@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "shardbus/durability.hpp"
 #include "shardbus/lifecycle.hpp"
 #include "shardbus/status.hpp"
 
@@ -20,6 +21,9 @@ struct Behaviour {
   std::uint32_t mailbox_messages = 1000;
   std::vector<MethodOptions> methods{};
   bool hooks = false;
+  Persistence persistence = Persistence::none;
+  DurabilityOptions durability{};
+  bool remember = false;
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };

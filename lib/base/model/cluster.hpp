@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "shardbus/durability.hpp"
 #include "shardbus/placement.hpp"
 
 namespace shardbus {
@@ -80,6 +81,8 @@ struct PlacementSettings {
   bool strict = false;  // owners run it only with a majority behind them; moves it late, if at all
   std::string partitioner = {};  // id of a custom one; "": the standard hash
   RebalancePolicy rebalance = {};
+  Persistence persistence = Persistence::none;
+  std::string store = {};  // identifies the database of a durable type
   friend bool operator==(const PlacementSettings&, const PlacementSettings&) = default;
 };
 

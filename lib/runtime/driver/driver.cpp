@@ -65,6 +65,7 @@ void Driver::step(Time now) {
     apply(output);
   }
   sync_cluster();
+  sync_members();
   sync_lease();
   send_workers_away();
 }
@@ -137,6 +138,20 @@ void Driver::sync_cluster() {
     synced_.known_types = control_->known_types();
     port_.run([types = synced_.known_types](DataPlane& plane) { plane.set_known_types(types); });
   }
+}
+
+// Only durable types need them, to take over the shard leases of a removed node.
+void Driver::sync_members() {
+  const MemberSet& set = control_->members();
+  if (!set.counted || set.evidence || set.stamp == synced_.agreed) return;
+  const auto durable = [](const HostedType& type) { return !type.placement.store.empty(); };
+  if (std::ranges::none_of(config_.hosts, durable)) return;
+  synced_.agreed = set.stamp;
+  std::vector<NodeKey> keys;
+  for (const Member& member : set.members) {
+    if (member.state < MemberState::down) keys.push_back(member.node.key);
+  }
+  port_.run([keys = std::move(keys)](DataPlane& plane) { plane.set_agreed_members(keys); });
 }
 
 // The lease changes with almost every digest, so nodes without strict types skip it.

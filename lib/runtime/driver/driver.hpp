@@ -61,6 +61,7 @@ class Driver {
   struct Synced {
     std::uint64_t cluster_id = 0;
     std::vector<HostedType> known_types;
+    Stamp agreed;
     Time strict_until{};
     std::vector<std::string> only_here;
   };
@@ -70,6 +71,7 @@ class Driver {
   void connect(const NodeInfo& node);
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
+  void sync_members();
   void sync_lease();
   void send_workers_away();
 

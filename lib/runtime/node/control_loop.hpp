@@ -35,6 +35,7 @@ struct ControlOptions {
   std::vector<std::string> seeds;  // without this node's own address
   bool may_bootstrap = false;
   bool death_proof = true;
+  std::shared_ptr<Store> store;  // for lease-majority; may be null
 };
 
 class ControlLoop final : public DataListener, private DriverPort {

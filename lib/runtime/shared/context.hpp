@@ -51,6 +51,8 @@ struct DataConfig {
   // A coarse clock that another thread advances. Reading it for every handler costs one load.
   const std::atomic<Time>* pulse = &kNoPulse;
   std::vector<CustomPartitioner> partitioners = {};
+  StoreOptions store = {};        // `custom` is the opened store, or null
+  RememberOptions remember = {};  // likewise
 };
 
 // Reasons and outcomes that are counted; names are what operators see in `status`.
@@ -128,9 +130,10 @@ struct DataContext {
   bool held = false;         // for this pass; see DataListener::awake
   bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
   NodeKey slow_way;  // where a message had to wait behind many others; for who sends on to reset
-  std::uint64_t cluster_id = 0;  // set by the control loop once known
-  std::size_t parked_bytes = 0;  // of messages at shards that move
-  bool in_user_code = false;     // or in the entity runtime: messages for entities are only queued
+  std::uint64_t cluster_id = 0;         // set by the control loop once known
+  std::vector<NodeKey> agreed_members;  // of the last set that a full majority counted
+  std::size_t parked_bytes = 0;         // of messages at shards that move
+  bool in_user_code = false;  // or in the entity runtime: messages for entities are only queued
   std::weak_ptr<Congestion> congestion;  // of the last message's mailbox; reset by whoever asks
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
   Marks rare;

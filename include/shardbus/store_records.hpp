@@ -1,0 +1,202 @@
+// What a Store reads and writes. All are plain values. Ids, names of reminders, operation ids,
+// states and payloads are any bytes. Times are Unix milliseconds by the store's clock.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "shardbus/status.hpp"
+
+namespace shardbus::store {
+
+// --- leases ---
+
+// One incarnation of a node.
+struct Owner {
+  std::uint64_t key = 0;  // 53 bits; alone decides whether two owners are the same
+  std::string name{};
+  std::uint64_t incarnation = 0;
+};
+
+struct LeaseRequest {
+  std::string type;
+  std::uint32_t shard = 0;
+  // Names the mapping from ids to shards. A type changes its layout only while it has no valid
+  // lease: until then, a request with another one is not granted.
+  std::string layout{};
+  std::uint64_t displace = 0;  // key of an owner whose valid lease may be taken
+  bool pinned = false;         // nobody may displace this lease
+};
+
+struct Lease {
+  bool granted = false;
+  std::uint64_t epoch = 0;  // 1 for the first grant, and one more for each
+  Owner holder{};
+  std::string layout{};  // that of the type now
+};
+
+struct Fence {
+  std::string type;
+  std::uint32_t shard = 0;
+  std::uint64_t epoch = 0;
+};
+
+// --- what an entity has ---
+
+struct Event {
+  std::uint64_t revision = 0;
+  std::uint32_t version = 0;
+  std::string data{};
+  std::uint64_t epoch = 0;   // set by the store
+  std::int64_t time_ms = 0;  // likewise
+};
+
+// A state, or a snapshot of the events up to its revision.
+struct State {
+  std::uint64_t revision = 0;
+  std::uint32_t version = 0;
+  std::shared_ptr<const std::string> data{};  // null: none
+};
+
+struct Operation {
+  std::string id;
+  std::uint64_t fingerprint = 0;  // of the message; 53 bits
+  Errc code = Errc::ok;
+  std::string reply{};  // the payload, or the text of an error
+};
+
+struct OutboxMessage {
+  std::uint64_t sequence = 0;  // orders and identifies the stored messages of one sender
+  std::string type{};          // of the receiver
+  std::string id{};
+  std::string method{};
+  std::string headers{};
+  std::string payload{};
+  std::int64_t created_ms = 0;
+};
+
+struct Reminder {
+  std::string name;
+  std::int64_t due_ms = 0;
+  std::int64_t period_ms = 0;  // 0: fires once
+  std::string method{};
+  std::string payload{};
+};
+
+struct DeadLetter {
+  OutboxMessage message;
+  Errc code = Errc::ok;
+  std::string text{};  // any bytes
+  // These are set by the store.
+  std::uint64_t number = 0;
+  std::string sender_type{};
+  std::string sender_id{};
+  std::int64_t time_ms = 0;
+};
+
+// --- commits ---
+
+// Removals apply before additions.
+struct EntityWrite {
+  std::string id;
+  std::uint64_t expected_revision = 0;  // 0: it has never been changed
+  std::uint64_t revision = 0;           // afterwards; may be the same
+  std::optional<State> state{};         // replaces the stored one
+  std::uint64_t remove_events_to = 0;   // up to and including this revision
+  std::vector<Event> events{};
+  std::vector<Operation> operations{};  // distinct; each replaces one with its id
+  std::vector<std::uint64_t> remove_outbox{};
+  std::vector<OutboxMessage> outbox{};
+  std::vector<std::string> remove_reminders{};
+  std::vector<Reminder> reminders{};  // distinct; each replaces one with its name
+  std::vector<DeadLetter> dead_letters{};
+};
+
+// All of it is applied, or none. Without writes, it only checks the fence.
+struct ShardCommit {
+  Fence fence;
+  std::vector<EntityWrite> writes{};  // of distinct entities
+  bool release = false;               // ends the lease afterwards
+};
+
+struct Commit {
+  std::uint64_t writer = 0;           // Owner::key
+  std::uint64_t number = 0;           // grows with each commit of the writer, from 1
+  std::vector<ShardCommit> shards{};  // distinct, in any order
+};
+
+enum class Outcome : std::uint8_t {
+  committed,
+  stale,     // the lease has another epoch, has expired or was released
+  conflict,  // an entity's revision is not the expected one
+};
+
+// --- reads ---
+
+struct EntityKey {
+  std::string type;
+  std::string id;
+};
+
+inline constexpr std::size_t kLoadedOperationsMax = 256;
+
+// All defaults for an entity that has nothing stored.
+struct StoredEntity {
+  Status fault{};  // store_corrupt: this entity cannot be read
+  std::uint64_t revision = 0;
+  std::uint64_t epoch = 0;  // of the last change of the revision
+  State state{};
+  std::vector<Event> events{};          // all after the state, in order
+  std::vector<OutboxMessage> outbox{};  // in order
+  std::vector<Reminder> reminders{};
+  std::vector<std::string> operations{};  // ids; kLoadedOperationsMax of them if there are more
+};
+
+struct OperationKey {
+  EntityKey entity;
+  std::string id;
+};
+
+// Asks for the entities with an outbox message, or with a reminder that is due by `until_ms`.
+struct DueQuery {
+  std::string type;
+  // Those written under another layout of the type are included, whatever their shard.
+  std::vector<std::uint32_t> shards{};
+  std::int64_t until_ms = 0;
+  std::optional<std::string> after{};  // ids come in byte order
+  std::uint32_t limit = 1000;
+};
+
+struct TypeSummary {
+  std::string type;
+  std::uint64_t entities = 0;  // with a state or events
+  std::uint64_t events = 0;
+  std::uint64_t operations = 0;
+  std::uint64_t outbox = 0;
+  std::uint64_t reminders = 0;
+  std::uint64_t dead_letters = 0;
+  std::uint64_t remembered = 0;
+  std::uint64_t leases = 0;  // valid ones
+  std::uint64_t highest_epoch = 0;
+};
+
+struct Description {
+  std::string kind;      // "sqlite", "postgresql", "memory"
+  std::string location;  // without a password
+  std::string identity;  // at most 40 bytes of text; the same for all who share the data
+  std::uint32_t schema = 0;
+  bool shared = false;  // several nodes can use it
+};
+
+struct Health {
+  bool available = true;  // false while the circuit breaker is open
+  std::string last_error{};
+  std::uint32_t connections = 0;
+  std::uint64_t queued = 0;  // calls
+};
+
+}  // namespace shardbus::store
