@@ -1,0 +1,27 @@
+// The entry points of the SQL drivers, which exist only if they were built. All throw ResultError.
+#pragma once
+
+#include "shardbus/store.hpp"
+
+namespace shardbus::store {
+
+struct DriverOptions {
+  std::string target;    // StoreUrl::target
+  std::string location;  // the URL without its password
+  std::string cluster;
+  std::uint32_t connections = 0;
+  milliseconds timeout{};
+  milliseconds operation_retention{};
+  bool read_only = false;
+};
+
+std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);
+std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log);
+void check_postgresql_url(const std::string& url);
+
+inline std::int64_t unix_now_ms() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<milliseconds>(now).count();
+}
+
+}  // namespace shardbus::store

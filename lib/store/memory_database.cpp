@@ -1,0 +1,263 @@
+#include "store/memory_database.hpp"
+
+namespace shardbus::store {
+namespace {
+
+std::uint64_t valid_leases(const MemoryType& type, std::int64_t now) {
+  std::uint64_t count = 0;
+  for (const auto& [shard, lease] : type.leases) count += lease.expires_ms > now ? 1 : 0;
+  return count;
+}
+
+}  // namespace
+
+const MemoryType& MemoryDatabase::type_of(const std::string& name) const {
+  static const MemoryType kNone;
+  const auto found = types_.find(name);
+  return found == types_.end() ? kNone : found->second;
+}
+
+const MemoryEntity& MemoryDatabase::entity_of(const std::string& type,
+                                              const std::string& id) const {
+  static const MemoryEntity kNone;
+  const auto& entities = type_of(type).entities;
+  const auto found = entities.find(id);
+  return found == entities.end() ? kNone : found->second;
+}
+
+bool MemoryDatabase::holds(const Fence& fence) const {
+  const auto& leases = type_of(fence.type).leases;
+  const auto found = leases.find(fence.shard);
+  return found != leases.end() && found->second.epoch == fence.epoch &&
+         found->second.expires_ms > clock_();
+}
+
+Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds duration,
+                                            const std::vector<LeaseRequest>& requests) {
+  Store::Timed<Lease> leases{{}, clock_()};
+  std::set<std::string> seen;
+  for (const LeaseRequest& request : requests) {
+    MemoryType& type = types_[request.type];
+    if (seen.insert(request.type).second && type.layout != request.layout &&
+        valid_leases(type, leases.now_ms) == 0) {
+      type.layout = request.layout;
+    }
+    MemoryLease& lease = type.leases[request.shard];
+    const bool granted = type.layout == request.layout &&
+                         (lease.expires_ms <= leases.now_ms || lease.holder.key == owner.key ||
+                          (lease.holder.key == request.displace && !lease.pinned));
+    if (granted) lease = {owner, lease.epoch + 1, leases.now_ms + duration.count(), request.pinned};
+    leases.results.push_back({granted, lease.epoch, lease.holder, type.layout});
+  }
+  return leases;
+}
+
+Store::Timed<Outcome> MemoryDatabase::renew(milliseconds duration,
+                                            const std::vector<Fence>& fences) {
+  Store::Timed<Outcome> outcomes{{}, clock_()};
+  for (const Fence& fence : fences) {
+    const bool valid = holds(fence);
+    outcomes.results.push_back(valid ? Outcome::committed : Outcome::stale);
+    if (!valid) continue;
+    std::int64_t& expires = types_[fence.type].leases[fence.shard].expires_ms;
+    expires = std::max(expires, outcomes.now_ms + duration.count());
+  }
+  prune();
+  return outcomes;
+}
+
+std::vector<Outcome> MemoryDatabase::commit(const Commit& commit) {
+  prune();
+  LastCommit& last = writers_[commit.writer];
+  const bool changes = has_changes(commit);
+  if (changes && commit.number == last.number) return last.outcomes;
+  const bool overtaken = commit.number < last.number;
+  std::vector<Outcome> outcomes;
+  outcomes.reserve(commit.shards.size());
+  for (const ShardCommit& shard : commit.shards) {
+    outcomes.push_back(overtaken && has_changes(shard) ? Outcome::stale : commit_shard(shard));
+  }
+  if (changes && !overtaken) last = {commit.number, outcomes};
+  return outcomes;
+}
+
+Outcome MemoryDatabase::commit_shard(const ShardCommit& shard) {
+  const Fence& fence = shard.fence;
+  if (!holds(fence)) return Outcome::stale;
+  for (const EntityWrite& write : shard.writes) {
+    if (entity_of(fence.type, write.id).revision != write.expected_revision) {
+      return Outcome::conflict;
+    }
+  }
+  for (const EntityWrite& write : shard.writes) apply(fence, write);
+  if (shard.release) types_[fence.type].leases[fence.shard].expires_ms = 0;
+  return Outcome::committed;
+}
+
+void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write) {
+  const std::int64_t now = clock_();
+  MemoryType& type = types_[fence.type];
+  MemoryEntity& entity = type.entities[write.id];
+  if (entity.revision != write.revision) entity.epoch = fence.epoch;
+  entity.revision = write.revision;
+  if (write.state) entity.state = *write.state;
+  entity.events.erase(entity.events.begin(), entity.events.upper_bound(write.remove_events_to));
+  for (const Event& event : write.events) {
+    entity.events[event.revision] = {event.revision, event.version, event.data, fence.epoch, now};
+  }
+  for (const Operation& operation : write.operations) {
+    entity.operations[operation.id] = {operation, now + retention_.count()};
+    expiries_.push_back({now + retention_.count(), {{fence.type, write.id}, operation.id}});
+  }
+  for (const std::uint64_t sequence : write.remove_outbox) entity.outbox.erase(sequence);
+  for (const OutboxMessage& message : write.outbox) {
+    entity.outbox[message.sequence] = {message, fence.shard, type.layout};
+  }
+  for (const std::string& name : write.remove_reminders) entity.reminders.erase(name);
+  for (const Reminder& reminder : write.reminders) {
+    entity.reminders[reminder.name] = {reminder, fence.shard, type.layout};
+  }
+  for (const DeadLetter& letter : write.dead_letters) {
+    dead_letters_.push_back(
+        {letter.message, letter.code, letter.text, ++last_dead_letter_, fence.type, write.id, now});
+  }
+  if (entity.outbox.empty() && entity.reminders.empty()) {
+    type.scheduled.erase(write.id);
+  } else {
+    type.scheduled.insert(write.id);
+  }
+}
+
+std::vector<StoredEntity> MemoryDatabase::load(const std::vector<EntityKey>& keys) {
+  std::vector<StoredEntity> loaded;
+  for (const EntityKey& key : keys) {
+    const MemoryEntity& entity = entity_of(key.type, key.id);
+    StoredEntity& stored = loaded.emplace_back();
+    stored.revision = entity.revision;
+    stored.epoch = entity.epoch;
+    stored.state = entity.state;
+    stored.events = events(key, entity.state.revision, UINT32_MAX);
+    for (const auto& [sequence, message] : entity.outbox) stored.outbox.push_back(message.row);
+    for (const auto& [name, reminder] : entity.reminders) stored.reminders.push_back(reminder.row);
+    for (const auto& [id, operation] : entity.operations) {
+      if (stored.operations.size() == kLoadedOperationsMax) break;
+      stored.operations.push_back(id);
+    }
+  }
+  return loaded;
+}
+
+std::vector<std::optional<Operation>> MemoryDatabase::find_operations(
+    const std::vector<OperationKey>& keys) {
+  std::vector<std::optional<Operation>> results(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const auto& operations = entity_of(keys[i].entity.type, keys[i].entity.id).operations;
+    const auto found = operations.find(keys[i].id);
+    if (found != operations.end()) results[i] = found->second.row;
+  }
+  return results;
+}
+
+std::vector<std::string> MemoryDatabase::find_due(const DueQuery& query) {
+  const MemoryType& type = type_of(query.type);
+  const std::set<std::uint32_t> shards(query.shards.begin(), query.shards.end());
+  const auto wanted = [&](const auto& entry) {
+    return entry.second.layout != type.layout || shards.contains(entry.second.shard);
+  };
+  const auto due = [&](const auto& entry) {
+    return entry.second.row.due_ms <= query.until_ms && wanted(entry);
+  };
+  std::vector<std::string> ids;
+  auto id = query.after ? type.scheduled.upper_bound(*query.after) : type.scheduled.begin();
+  for (; id != type.scheduled.end() && ids.size() < query.limit; ++id) {
+    const MemoryEntity& entity = entity_of(query.type, *id);
+    if (std::any_of(entity.outbox.begin(), entity.outbox.end(), wanted) ||
+        std::any_of(entity.reminders.begin(), entity.reminders.end(), due)) {
+      ids.push_back(*id);
+    }
+  }
+  return ids;
+}
+
+std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t after_revision,
+                                          std::uint32_t limit) {
+  const auto& all = entity_of(key.type, key.id).events;
+  std::vector<Event> page;
+  for (auto at = all.upper_bound(after_revision); at != all.end() && page.size() < limit; ++at) {
+    page.push_back(at->second);
+  }
+  return page;
+}
+
+std::vector<DeadLetter> MemoryDatabase::dead_letters(std::uint64_t after_number,
+                                                     std::uint32_t limit) {
+  std::vector<DeadLetter> page;
+  for (const DeadLetter& letter : dead_letters_) {
+    if (page.size() == limit) break;
+    if (letter.number > after_number) page.push_back(letter);
+  }
+  return page;
+}
+
+std::uint64_t MemoryDatabase::remove_dead_letters(std::uint64_t to_number) {
+  return std::erase_if(dead_letters_,
+                       [=](const DeadLetter& letter) { return letter.number <= to_number; });
+}
+
+std::vector<TypeSummary> MemoryDatabase::summarize() {
+  std::vector<TypeSummary> summaries;
+  for (const auto& [name, type] : types_) {
+    TypeSummary& summary = summaries.emplace_back();
+    summary.type = name;
+    for (const auto& [id, entity] : type.entities) {
+      if (entity.state.data || !entity.events.empty()) ++summary.entities;
+      summary.events += entity.events.size();
+      summary.operations += entity.operations.size();
+      summary.outbox += entity.outbox.size();
+      summary.reminders += entity.reminders.size();
+    }
+    for (const DeadLetter& letter : dead_letters_) {
+      if (letter.sender_type == name) ++summary.dead_letters;
+    }
+    for (const auto& [shard, ids] : type.remembered) summary.remembered += ids.size();
+    summary.leases = valid_leases(type, clock_());
+    for (const auto& [shard, lease] : type.leases) {
+      summary.highest_epoch = std::max(summary.highest_epoch, lease.epoch);
+    }
+  }
+  return summaries;
+}
+
+std::vector<RememberedId> MemoryDatabase::remembered(const std::string& type, std::uint32_t shard,
+                                                     std::uint32_t shard_count) {
+  std::vector<RememberedId> found;
+  for (const auto& [stored, ids] : type_of(type).remembered) {
+    if (stored % shard_count != shard) continue;
+    for (const std::string& id : ids) found.push_back({stored, id});
+  }
+  return found;
+}
+
+void MemoryDatabase::remember(const std::vector<RememberChange>& changes) {
+  for (const RememberChange& change : changes) {
+    auto& ids = types_[change.type].remembered[change.shard];
+    if (change.remembered) {
+      ids.insert(change.id);
+    } else {
+      ids.erase(change.id);
+    }
+  }
+}
+
+bool MemoryDatabase::prune() {
+  const std::int64_t now = clock_();
+  for (; !expiries_.empty() && expiries_.front().at_ms < now; expiries_.pop_front()) {
+    const OperationKey& key = expiries_.front().key;
+    auto& operations = types_[key.entity.type].entities[key.entity.id].operations;
+    const auto found = operations.find(key.id);
+    if (found != operations.end() && found->second.expires_ms < now) operations.erase(found);
+  }
+  return false;
+}
+
+}  // namespace shardbus::store

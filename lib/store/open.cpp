@@ -1,0 +1,87 @@
+#include <random>
+
+#include "store/drivers.hpp"
+#include "store/memory_store.hpp"
+#include "store/url.hpp"
+
+namespace shardbus::store {
+namespace {
+
+[[maybe_unused]] void refuse_driver(const std::string& name, const std::string& option) {
+  fail(Errc::invalid_argument,
+       "this build of shardbus has no " + name + " driver; rebuild it with -D " + option + "=ON");
+}
+
+StoreUrl usable_url(std::string_view text) {
+  StoreUrl url = parse_store_url(text);
+#ifndef SHARDBUS_WITH_SQLITE
+  if (url.driver == Driver::sqlite) refuse_driver("SQLite", "SHARDBUS_WITH_SQLITE");
+#endif
+#ifdef SHARDBUS_WITH_POSTGRESQL
+  if (url.driver == Driver::postgresql) check_postgresql_url(url.target);
+#else
+  if (url.driver == Driver::postgresql) refuse_driver("PostgreSQL", "SHARDBUS_WITH_POSTGRESQL");
+#endif
+  return url;
+}
+
+void check_store_range(const std::string& name, std::int64_t value, std::int64_t low,
+                       std::int64_t high) {
+  if (value >= low && value <= high) return;
+  fail(Errc::invalid_argument, "store." + name + " is " + std::to_string(value) + "; use " +
+                                   std::to_string(low) + " to " + std::to_string(high));
+}
+
+std::shared_ptr<Store> open_memory(const DriverOptions& options) {
+  std::random_device random;
+  const std::string identity = "memory-" + std::to_string(random()) + std::to_string(random());
+  return std::make_shared<MemoryStore>(
+      std::make_shared<MemoryDatabase>(unix_now_ms, options.operation_retention, identity));
+}
+
+}  // namespace
+}  // namespace shardbus::store
+
+namespace shardbus {
+
+Status check_store_url(std::string_view url) {
+  try {
+    store::usable_url(url);
+    return {};
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+Result<std::shared_ptr<Store>> open_store(const StoreOptions& options, const std::string& cluster,
+                                          StoreAccess access, [[maybe_unused]] LogSink log) {
+  if (options.custom) return options.custom;
+  try {
+    const store::StoreUrl url = store::usable_url(options.url);
+    store::check_store_range("connections", options.connections, 2, 64);
+    store::check_store_range("timeout (ms)", options.timeout.count(), 100, 600'000);
+    store::check_store_range("operation_retention (ms)", options.operation_retention.count(), 1000,
+                             milliseconds(std::chrono::days(366)).count());
+    const store::DriverOptions driver{.target = url.target,
+                                      .location = redact_store_url(options.url),
+                                      .cluster = cluster,
+                                      .connections = options.connections,
+                                      .timeout = options.timeout,
+                                      .operation_retention = options.operation_retention,
+                                      .read_only = access == StoreAccess::read_only};
+#ifdef SHARDBUS_WITH_SQLITE
+    if (url.driver == store::Driver::sqlite) return open_sqlite(driver, std::move(log));
+#endif
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    if (url.driver == store::Driver::postgresql) return open_postgresql(driver, std::move(log));
+#endif
+    return store::open_memory(driver);
+  } catch (const ResultError& error) {
+    if (error.status().code() != Errc::unknown_outcome) return error.status();
+    return Status(Errc::store_unavailable, error.status().text());
+  } catch (const std::exception& error) {
+    return Status(Errc::store_unavailable, redact_store_url(options.url) + ": " + error.what());
+  }
+}
+
+}  // namespace shardbus

@@ -1,0 +1,60 @@
+// `Session`: one connection to a database, with the calls of Store in blocking form.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "shardbus/store.hpp"
+
+namespace shardbus::store {
+
+inline constexpr std::uint32_t kSchemaVersion = 1;
+// A result ends with the entity or row that takes it past this size.
+inline constexpr std::size_t kPageBytes = 16U << 20;
+
+// Errors are thrown as ResultError.
+class Session {
+ public:
+  virtual ~Session() = default;
+
+  virtual Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
+                                      const std::vector<LeaseRequest>& requests) = 0;
+  virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
+  virtual std::vector<Outcome> commit(const Commit& commit) = 0;
+
+  virtual std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) = 0;
+  virtual std::vector<std::optional<Operation>> find_operations(
+      const std::vector<OperationKey>& keys) = 0;
+  virtual std::vector<std::string> find_due(const DueQuery& query) = 0;
+
+  virtual std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
+                                    std::uint32_t limit) = 0;
+  virtual std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) = 0;
+  virtual std::uint64_t remove_dead_letters(std::uint64_t to_number) = 0;
+  virtual std::vector<TypeSummary> summarize() = 0;
+
+  virtual std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
+                                               std::uint32_t shard_count) = 0;
+  virtual void remember(const std::vector<RememberChange>& changes) = 0;
+
+  // Removes a bounded batch of expired rows. True if more may be left.
+  virtual bool prune() = 0;
+  // False once the connection is known to be lost. Does not block.
+  virtual bool connected() { return true; }
+};
+
+[[noreturn]] inline void fail(Errc code, std::string text) {
+  throw ResultError(Status(code, std::move(text)));
+}
+
+inline bool has_changes(const ShardCommit& shard) {
+  return shard.release || !shard.writes.empty();
+}
+inline bool has_changes(const Commit& commit) {
+  return std::any_of(commit.shards.begin(), commit.shards.end(),
+                     [](const ShardCommit& shard) { return has_changes(shard); });
+}
+
+}  // namespace shardbus::store

@@ -1,0 +1,186 @@
+#include "store/session_store.hpp"
+
+#include <future>
+
+namespace shardbus::store {
+namespace {
+
+constexpr std::size_t kRequestRowBytes = 128;
+
+template <class T, class Work>
+class TypedCall final : public Call {
+ public:
+  TypedCall(CallKind kind, std::size_t bytes, Store::Done<T> done, Work work)
+      : Call(kind, bytes), done_(std::move(done)), work_(std::move(work)) {}
+
+  void finish(Status status) override {
+    // What `done` holds is released now, even if the call is still running.
+    auto done = std::move(done_);
+    done(status.ok() ? Result<T>(std::move(result_)) : Result<T>(std::move(status)));
+  }
+
+ private:
+  void execute(Session& session) override { result_ = work_(session); }
+
+  Store::Done<T> done_;
+  Work work_;
+  T result_{};
+};
+
+template <class T, class Work>
+std::shared_ptr<Call> make_call(CallKind kind, std::size_t bytes, Store::Done<T> done, Work work) {
+  std::unique_ptr<Call> call =
+      std::make_unique<TypedCall<T, Work>>(kind, bytes, std::move(done), std::move(work));
+  return call;
+}
+
+std::size_t request_bytes(const Commit& commit) {
+  std::size_t bytes = commit.shards.size() * kRequestRowBytes;
+  const auto add = [&bytes](const std::string& data) { bytes += kRequestRowBytes + data.size(); };
+  for (const ShardCommit& shard : commit.shards) {
+    for (const EntityWrite& write : shard.writes) {
+      add(write.id);
+      if (write.state && write.state->data) add(*write.state->data);
+      for (const Event& event : write.events) add(event.data);
+      for (const Operation& operation : write.operations) add(operation.reply);
+      for (const OutboxMessage& message : write.outbox) add(message.payload);
+      for (const Reminder& reminder : write.reminders) add(reminder.payload);
+      for (const DeadLetter& letter : write.dead_letters) add(letter.message.payload);
+    }
+  }
+  return bytes;
+}
+
+class SubmittingRememberStore final : public RememberStore {
+ public:
+  using Ids = std::vector<RememberedId>;
+
+  explicit SubmittingRememberStore(SubmitCall submit) : submit_(std::move(submit)) {}
+
+  Result<Ids> load(const std::string& type, std::uint32_t shard,
+                   std::uint32_t shard_count) override {
+    if (shard_count == 0) return Status(Errc::invalid_argument, "shard_count is 0; use 1 or more");
+    if (shard >= shard_count) return Ids{};
+    return wait(CallKind::load_remembered, 1,
+                [=](Session& session) { return session.remembered(type, shard, shard_count); });
+  }
+
+  Status write(const std::vector<RememberChange>& changes) override {
+    const auto result = wait(CallKind::remember, changes.size(), [changes](Session& session) {
+      session.remember(changes);
+      return Ids{};
+    });
+    return result ? Status() : result.error();
+  }
+
+ private:
+  Result<Ids> wait(CallKind kind, std::size_t rows, UniqueFunction<Ids(Session&)> work) {
+    std::promise<Result<Ids>> promise;
+    auto future = promise.get_future();
+    auto done = [kept = std::move(promise)](Result<Ids> ids) mutable {
+      kept.set_value(std::move(ids));
+    };
+    submit_(make_call<Ids>(kind, rows * kRequestRowBytes, std::move(done), std::move(work)));
+    return future.get();
+  }
+
+  SubmitCall submit_;
+};
+
+}  // namespace
+
+bool Call::writes() const {
+  return kind_ == CallKind::acquire || kind_ == CallKind::renew || kind_ == CallKind::commit ||
+         kind_ == CallKind::remove_dead_letters || kind_ == CallKind::remember;
+}
+
+Status Call::run(Session& session) {
+  try {
+    execute(session);
+    return {};
+  } catch (const ResultError& error) {
+    if (writes() || error.status().code() != Errc::unknown_outcome) return error.status();
+    return {Errc::store_unavailable, error.status().text()};
+  } catch (const std::exception& error) {
+    return {writes() ? Errc::unknown_outcome : Errc::store_unavailable, error.what()};
+  }
+}
+
+std::shared_ptr<RememberStore> remember_through(SubmitCall submit) {
+  return std::make_shared<SubmittingRememberStore>(std::move(submit));
+}
+
+void SessionStore::acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
+                           Done<Timed<Lease>> done) {
+  const std::size_t bytes = requests.size() * kRequestRowBytes;
+  submit(make_call(CallKind::acquire, bytes, std::move(done),
+                   [by = std::move(owner), duration, all = std::move(requests)](Session& session) {
+                     return session.acquire(by, duration, all);
+                   }));
+}
+
+void SessionStore::renew(milliseconds duration, std::vector<Fence> fences,
+                         Done<Timed<Outcome>> done) {
+  const std::size_t bytes = fences.size() * kRequestRowBytes;
+  submit(make_call(CallKind::renew, bytes, std::move(done),
+                   [duration, all = std::move(fences)](Session& session) {
+                     return session.renew(duration, all);
+                   }));
+}
+
+void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) {
+  const CallKind kind = has_changes(*commit) ? CallKind::commit : CallKind::check;
+  const std::size_t bytes = request_bytes(*commit);
+  submit(make_call(kind, bytes, std::move(done),
+                   [kept = std::move(commit)](Session& session) { return session.commit(*kept); }));
+}
+
+void SessionStore::load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) {
+  const std::size_t bytes = keys.size() * kRequestRowBytes;
+  submit(make_call(CallKind::load, bytes, std::move(done),
+                   [all = std::move(keys)](Session& session) { return session.load(all); }));
+}
+
+void SessionStore::find_operations(std::vector<OperationKey> keys,
+                                   Done<std::vector<std::optional<Operation>>> done) {
+  const std::size_t bytes = keys.size() * kRequestRowBytes;
+  submit(make_call(
+      CallKind::find_operations, bytes, std::move(done),
+      [all = std::move(keys)](Session& session) { return session.find_operations(all); }));
+}
+
+void SessionStore::find_due(DueQuery query, Done<std::vector<std::string>> done) {
+  const std::size_t bytes = query.shards.size() * sizeof(std::uint32_t);
+  submit(make_call(CallKind::find_due, bytes, std::move(done),
+                   [kept = std::move(query)](Session& session) { return session.find_due(kept); }));
+}
+
+void SessionStore::events(EntityKey key, std::uint64_t after_revision, std::uint32_t limit,
+                          Done<std::vector<Event>> done) {
+  submit(make_call(CallKind::inspect, 0, std::move(done),
+                   [=, kept = std::move(key)](Session& session) {
+                     return session.events(kept, after_revision, limit);
+                   }));
+}
+
+void SessionStore::dead_letters(std::uint64_t after_number, std::uint32_t limit,
+                                Done<std::vector<DeadLetter>> done) {
+  submit(make_call(CallKind::inspect, 0, std::move(done),
+                   [=](Session& session) { return session.dead_letters(after_number, limit); }));
+}
+
+void SessionStore::remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) {
+  submit(make_call(CallKind::remove_dead_letters, 0, std::move(done),
+                   [=](Session& session) { return session.remove_dead_letters(to_number); }));
+}
+
+void SessionStore::summarize(Done<std::vector<TypeSummary>> done) {
+  submit(make_call(CallKind::inspect, 0, std::move(done), [](Session& session) {
+    auto types = session.summarize();
+    // Such types hold the cluster's own leases.
+    std::erase_if(types, [](const TypeSummary& one) { return one.type.starts_with('$'); });
+    return types;
+  }));
+}
+
+}  // namespace shardbus::store
