@@ -126,8 +126,7 @@ class Activation:
 
         def construct(_: object) -> None:
             nonlocal entity
-            entity = self.kind.cls(self.context)
-            self.pinned = _needs_this_thread(entity)
+            entity = self._construct()
 
         def load(_: object) -> Any:
             if state is None or not hasattr(entity, "load"):
@@ -138,32 +137,40 @@ class Activation:
             return getattr(entity, name)()
 
         def publish(_: object) -> None:
-            self.entity, self._state = entity, None
-            self._variables = isolated(contextvars.copy_context())
-            self._variables.run(SCOPE.set, None)
-            self._mutable = decimal.Context in map(type, self._variables.values())
+            self._publish(entity)
 
         place = ANY if state is None else self._place("load")
         hooks = [(self._place(name), functools.partial(hook, name))
                  for name in self.kind.on_activate]
         return [(THREAD, construct), (place, load), *hooks, (ANY, publish)]
 
+    def _construct(self) -> Any:
+        entity = self.kind.cls(self.context)
+        self.pinned = _needs_this_thread(entity)
+        return entity
+
+    def _publish(self, entity: Any) -> None:
+        self.entity, self._state = entity, None
+        self._variables = isolated(contextvars.copy_context())
+        self._variables.run(SCOPE.set, None)
+        self._mutable = decimal.Context in map(type, self._variables.values())
+
+    def _hook_failed(self, name: str) -> None:
+        LOG.exception("%s: deactivation hook %s failed", self, name)
+
     def _stop_hook(self, name: str, reason: str, _: object) -> Awaitable[None] | None:
         """A failure is only logged, so that the other hooks and `save` still run."""
-        def log() -> None:
-            LOG.exception("%s: deactivation hook %s failed", self, name)
-
         async def finish(result: Awaitable[object]) -> None:
             try:
                 await result
             except (Exception, SystemExit, asyncio.CancelledError):
-                log()
+                self._hook_failed(name)
 
         try:
             hook = getattr(self.entity, name)
             result = hook(reason) if self.kind.takes_reason(name, hook) else hook()
         except BaseException:
-            log()
+            self._hook_failed(name)
             return None
         return finish(result) if inspect.isawaitable(result) else None
 

@@ -11,11 +11,12 @@ from collections.abc import Callable, Mapping
 from inspect import Parameter
 from typing import Any
 
-from . import behaviour, convert
+from . import behaviour, convert, durability
 from .context import ReplyPort
 from .dict_style import expects_dict
 from .error_table import DecodeFailed, InvalidArgument
 from .marks import marks_in, takes_reason
+from .stored_values import EventCodec, StateCodec
 
 RESERVED = frozenset({"save", "load"})
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
@@ -43,7 +44,7 @@ class Binding:
     def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any]) -> None:
         self.function = _identity(method)
         inner = inspect.unwrap(method)
-        self._decorated = inner is not method
+        self.decorated = inner is not method
         if isinstance(inner, functools.partial):
             inner = inspect.unwrap(inner.func)
         self._code = getattr(inner, "__code__", None)
@@ -106,7 +107,7 @@ class Binding:
         """Converts the only positional argument."""
         if not self._converters:
             return value
-        if not self._decorated or len(self._parameters) == 1:
+        if not self.decorated or len(self._parameters) == 1:
             return self._convert(next(iter(self._parameters)), value)
         # The decorator may supply any of the parameters, so the value's shape decides.
         for name in self._converters:
@@ -124,12 +125,12 @@ class Binding:
             return None
         if any(frame.f_code is self._code for frame, _ in traceback.walk_tb(error.__traceback__)):
             return None
-        if self._decorated and "argument" not in str(error):
+        if self.decorated and "argument" not in str(error):
             return None
         try:
             self._signature.bind(*arguments[0], **arguments[1])
         except TypeError as reason:
-            return str(error if self._decorated else reason)
+            return str(error if self.decorated else reason)
         return None
 
     def _convert(self, name: str, value: Any) -> Any:
@@ -140,12 +141,12 @@ class Binding:
         """Returns the dataclass parameter whose fields the map holds, if it is not keywords."""
         for name, fields in self._dataclass_fields.items():
             parameter = self._parameters[name]
-            if not self._decorated and name != next(iter(self._parameters)):
+            if not self.decorated and name != next(iter(self._parameters)):
                 break
             if name in payload:
                 whole = name in fields and (not payload.keys() <= self._parameters.keys()
                                             or not isinstance(payload[name], (dict, type(None))))
-            elif self._decorated and len(self._parameters) > 1:
+            elif self.decorated and len(self._parameters) > 1:
                 whole = payload.keys() <= fields and not self._accepts(payload)
             else:
                 whole = parameter.default is Parameter.empty or not self._accepts(payload)
@@ -164,25 +165,33 @@ class Binding:
 class EntityClass:
     """A hosted class, with what is known about its methods."""
 
-    def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any]) -> None:
+    def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any],
+                 options: durability.Durability | None = None) -> None:
+        self.durability = options or durability.Durability()
+        self.durability.check_class(cls)  # it may be a subclass of the decorated one
+        self.durable = self.durability.durable
+        self.states: StateCodec | None = None  # built on first use, from a bound method
+        self.events: EventCodec | None = None
         self.cls = cls
         self.shard_count = shard_count
-        self._scope = dict(getattr(cls, "__shardbus_scope__", {}))
+        self.scope = dict(getattr(cls, "__shardbus_scope__", {}))
         for base in reversed(cls.__mro__):
-            self._scope.update(classes_in(vars(base)))
+            self.scope.update(classes_in(vars(base)))
         self._bindings: dict[str, Binding] = {}
         self._is_async: dict[str, bool] = {}
         self._takes_reason: dict[str, bool] = {}
         marks = marks_in(cls)
         self.on_activate = [name for name in marks if marks[name].hook == "on_activate"]
         self.on_deactivate = [name for name in marks if marks[name].hook == "on_deactivate"][::-1]
-        self._reserved = RESERVED.union(self.on_activate, self.on_deactivate)
+        reserved = RESERVED | durability.RESERVED if self.durable else RESERVED
+        self._reserved = reserved.union(self.on_activate, self.on_deactivate)
         for name, mark in marks.items():
-            if name in RESERVED or not (mark.hook or self.has_handler(name)):
+            if name in reserved or not (mark.hook or self.has_handler(name)):
                 raise InvalidArgument(f"{cls.__name__}.{name} is not a handler, so it cannot be "
                                       f"{mark.hook or mark.access or 'batch'}; rename the method "
                                       "or remove the decorator")
         self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
+        self.read_only = {name for name, mark in marks.items() if mark.access == "read_only"}
         self.overlaps = any(mark.access for mark in marks.values())
         self.restarts = bool(settings.get("on_failure"))
         self.behaviour = behaviour.with_methods(settings, marks)
@@ -208,7 +217,7 @@ class EntityClass:
         known = self._bindings.get(name)
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
-            known = self._bindings[name] = Binding(method, self._scope)
+            known = self._bindings[name] = Binding(method, self.scope)
         return known
 
 

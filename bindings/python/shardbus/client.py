@@ -199,7 +199,11 @@ class Caller:
     @_marks_errors
     def tell(self, address: tuple, method: str, value: Any,
              operation: Optional[EntityId]) -> None:
-        self.submit(self._stamped(make_call(*address, method, value, operation), False))
+        call, scope = make_call(*address, method, value, operation), SCOPE.get()
+        if scope is None:
+            self.submit(call)
+        elif not scope.holds(call, self):
+            self.submit(scope.stamp(call, self, False))
 
 
 class Entity:
@@ -254,7 +258,7 @@ class Entity:
         return self.ask("$activate", timeout=timeout)
 
     def passivate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
-        """Stops the entity in the same way and discards its state. True if it was active."""
+        """Stops the entity in the same way and keeps only durable state. True if it was active."""
         return self.ask("$passivate", timeout=timeout)
 
     def shard_id(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:

@@ -22,11 +22,20 @@ _PASSIVATE, _SET_TIMER, _CANCEL_TIMER = range(3)
 _Result = TypeVar("_Result")
 
 
+def _period(what: str, name: str, seconds: float) -> int:
+    period = behaviour.milliseconds("seconds", seconds)
+    if not period:
+        raise InvalidArgument(f"{what} {name!r} has period {seconds}; use at least 0.001 s")
+    return period
+
+
 class ReplyPort:
     """Answers one ask, now or later, from any thread. The first answer counts.
 
     A handler gets one through a parameter with this annotation; its return value is then ignored.
     """
+
+    _refusal: str | None = None  # of a tell
 
     def __init__(self, context: Context, address: Any) -> None:
         self._context = context
@@ -60,6 +69,8 @@ class ReplyPort:
         if self._open:
             self._open, self._answered = False, True
             self._context._fail(self._address, error)
+        elif self._address is None:
+            self._refusal = replies.describe(error)
 
 
 class Context:
@@ -109,7 +120,7 @@ class Context:
 
     def passivate(self) -> None:
         """Deactivates the entity after this handler. The next message starts a new one."""
-        self._effect("passivate", _PASSIVATE)
+        self._request_passivation()
         self._interrupted = True  # only now, so that no skipped turn is reported before the effect
 
     def set_timer(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
@@ -122,20 +133,66 @@ class Context:
     def set_periodic_timer(self, name: str, seconds: float, method: str,
                            payload: Any = None) -> None:
         """The same every `seconds`. Ticks that a busy entity misses are not made up."""
-        period = behaviour.milliseconds("seconds", seconds)
-        if not period:
-            raise InvalidArgument(f"timer {name!r} has period {seconds}; use at least 0.001 s")
+        period = _period("timer", name, seconds)
         self._timer(name, period, period, method, payload)
 
     def cancel_timer(self, name: str) -> None:
         """Does nothing if there is no such timer."""
         self._effect("cancel a timer", _CANCEL_TIMER, name)
 
-    def _timer(self, name: str, delay_ms: int, period_ms: int, method: str, value: Any) -> None:
+    # --- for durable entities; committed when the handler ends, discarded if it fails ---
+
+    def emit(self, event: Any) -> None:
+        """Passes `event` to the entity's `apply`, and stores it under persistence="events"."""
+        raise self._not_durable("emit")
+
+    @property
+    def revision(self) -> int:
+        """How many events or changes of state the entity has had. An erase counts as one."""
+        raise self._not_durable("read a revision")
+
+    def erase(self) -> None:
+        """Deletes the state, events and reminders after this handler, and passivates the entity."""
+        raise self._not_durable("erase")
+
+    def set_reminder(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
+        """Like `set_timer`, but it activates a passivated entity and survives any restart."""
+        self._reminder(_SET_TIMER, name, behaviour.milliseconds("seconds", seconds), 0, method,
+                       self._own_message("reminder", name, method, payload))
+
+    def set_periodic_reminder(self, name: str, seconds: float, method: str,
+                              payload: Any = None) -> None:
+        """The same every `seconds`."""
+        period = _period("reminder", name, seconds)
+        self._reminder(_SET_TIMER, name, period, period, method,
+                       self._own_message("reminder", name, method, payload))
+
+    def cancel_reminder(self, name: str) -> None:
+        """Does nothing if there is no such reminder."""
+        self._reminder(_CANCEL_TIMER, name)
+
+    # --- internals ---
+
+    def _reminder(self, what: int, name: str, delay_ms: int = 0, period_ms: int = 0,
+                  method: str = "", payload: bytes = b"") -> None:
+        raise self._not_durable("change a reminder")
+
+    def _not_durable(self, action: str) -> RuntimeError:
+        return RuntimeError(f"{self.type} {self.id!r} cannot {action}: its type is not durable; "
+                            "pass persistence='state' or 'events' to @shardbus.host")
+
+    def _request_passivation(self) -> None:
+        self._effect("passivate", _PASSIVATE)
+
+    def _own_message(self, what: str, name: str, method: str, value: Any) -> bytes:
         payload = make_call(self.type, self.id_bytes, method, value, None).payload
         if method != "$passivate" and not self._worker._classes[self.type].has_handler(method):
-            raise InvalidArgument(f"timer {name!r} calls {method!r}, which is not a handler of "
+            raise InvalidArgument(f"{what} {name!r} calls {method!r}, which is not a handler of "
                                   f"{self.type}; name a public method")
+        return payload
+
+    def _timer(self, name: str, delay_ms: int, period_ms: int, method: str, value: Any) -> None:
+        payload = self._own_message("timer", name, method, value)
         self._effect("set a timer", _SET_TIMER, name, delay_ms, period_ms, method, payload)
 
     def _effect(self, action: str, what: int, name: str = "", delay_ms: int = 0,
@@ -145,9 +202,11 @@ class Context:
             raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
                                  "the lifecycle feature; upgrade the node")
         if not self._ended:
-            self._worker._send_effect(
-                wire.envelope(wire.Kind.EFFECT, self._activation, what, name.encode(), delay_ms,
-                              period_ms, method, payload), self.epoch)
+            self._send_effect(wire.envelope(wire.Kind.EFFECT, self._activation, what, name.encode(),
+                                            delay_ms, period_ms, method, payload))
+
+    def _send_effect(self, envelope: bytes) -> None:
+        self._worker._send_effect(envelope, self.epoch)
 
     def _reply(self, address: wire.Correlation, value: object) -> None:
         if address is not None and not self._discarded:

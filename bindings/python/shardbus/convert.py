@@ -31,11 +31,11 @@ _COLLECTIONS: dict[Any, Any] = {
 
 def pack(value: object) -> bytes:
     """Encodes a payload, reply or state."""
-    packed: bytes = msgpack.Packer(use_bin_type=True, default=_plain).pack(value)
+    packed: bytes = msgpack.Packer(use_bin_type=True, default=plain).pack(value)
     return packed
 
 
-def _plain(value: Any) -> Any:
+def plain(value: Any) -> Any:
     if dataclasses.is_dataclass(type(value)):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, enum.Enum):

@@ -16,13 +16,18 @@ from . import convert
 _TAKE_DICTS = frozenset({"dict", "len", "list", "sorted", "json.dump", "json.dumps"})
 
 
-def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) -> bool:
-    """True if the function does with the parameter, or its items, what the dataclass cannot do."""
+def source_nodes(function: Any) -> list[ast.AST]:
+    """Returns nothing if the source is not available."""
     try:
         source = inspect.getsource(function)
-        nodes = list(ast.walk(ast.parse("if 1:\n" + source if source[0].isspace() else source)))
+        return list(ast.walk(ast.parse("if 1:\n" + source if source[0].isspace() else source)))
     except (OSError, TypeError, SyntaxError):
-        return False
+        return []
+
+
+def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) -> bool:
+    """True if the function does with the parameter, or its items, what the dataclass cannot do."""
+    nodes = source_nodes(function)
     members = [member for member in convert.alternatives(hint, names) if member is not type(None)]
     for member in members:
         variables = {name}

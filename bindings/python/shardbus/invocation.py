@@ -82,6 +82,13 @@ class Invocation(Job):
             self._fail_all(HandlerFailed(text))
         return Failure(FAILED if active else INACTIVE, text)
 
+    def handler_ran(self, error: BaseException) -> bool:
+        """False if the job was refused before its handler could change anything."""
+        if not hasattr(self, "_binding"):
+            return False
+        mismatch = self._arguments and self._binding.mismatch(error, self._arguments)
+        return self._binding.decorated or not mismatch
+
     def _begin(self) -> tuple[Any, Binding]:
         if clock.now() >= self._deadline:
             raise Refusal(
@@ -122,6 +129,7 @@ class BatchInvocation(Invocation):
                 self._decoded.append(port)
             except DecodeFailed as error:
                 port.fail(error)
+        self._binding = binding
         return method(payloads) if payloads else None
 
     def reply(self) -> None:

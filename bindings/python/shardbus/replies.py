@@ -22,17 +22,24 @@ def encode_reply(address: wire.Correlation, value: object, limit: int) -> bytes:
     payload = convert.pack(value)
     if len(payload) <= limit:
         return wire.reply(address, payload)
-    return encode_error(address, HandlerFailed(
-        f"the handler ran, but its reply of {len(payload)} bytes exceeds the limit of {limit} "
-        "bytes; return less data per ask"))
+    return encode_error(address, too_large(len(payload), limit))
+
+
+def too_large(size: int, limit: int) -> ShardbusError:
+    return HandlerFailed(f"the handler ran, but its reply of {size} bytes exceeds the limit of "
+                         f"{limit} bytes; return less data per ask")
 
 
 def encode_error(address: wire.Correlation, error: object) -> bytes:
-    """Returns an ERROR. An error that the handler created keeps its code."""
+    return wire.error(address, *code_and_text(error))
+
+
+def code_and_text(error: object) -> tuple[int, str]:
+    """An error that the handler created keeps its code."""
     if isinstance(error, ShardbusError):
         valid = isinstance(error.code, int) and 0 < error.code <= MAX_ERROR_CODE
         # "Not delivered" is true of the nested call, but not of the ask whose handler made it.
         if valid and (error.may_have_happened or not error._from_call):
             text = error.text if isinstance(error.text, str) else describe(error.text)
-            return wire.error(address, error.code, text)
-    return wire.error(address, HandlerFailed.code, describe(error))
+            return error.code, text
+    return HandlerFailed.code, describe(error)

@@ -37,16 +37,16 @@ class Reports:
     def add(self, turn: int, outcome: int, data: bytes | None) -> None:
         size = _ENTRY_OVERHEAD + (len(data) if data else 0)
         if self._size + size > FLUSH_BYTES:
-            self._flush()
+            self.flush()
         self._entries.append((turn, outcome, data))
         self._size += size
         if len(self._entries) == 1:
-            self._post(self._flush)
+            self._post(self.flush)
 
     def clear(self) -> None:
         self._entries, self._size = [], 0
 
-    def _flush(self) -> None:
+    def flush(self) -> None:
         if self._entries:
             self._send(wire.envelope(wire.Kind.COMPLETED, self._entries))
             self.clear()

@@ -32,6 +32,8 @@ class Scope:
     __slots__ = ("context", "number", "activation", "gate", "runner", "deadline", "headers",
                  "sender", "port")
 
+    durable = False  # if true, replies are held until the turn ends
+
     context: Context
     number: int  # of the turn
     activation: int
@@ -45,6 +47,10 @@ class Scope:
     def handler_starts(self) -> None:
         """Called with the gate held, once the entity is active."""
 
+    def holds(self, call: Call, caller: object) -> bool:
+        """True if the turn keeps this tell for its outbox."""
+        return False
+
     def stamp(self, call: Call, caller: object, waits: bool) -> Call:
         """Adds the activation and, if the handler waits for the reply, its chain and deadline."""
         if self.runner is None:
@@ -57,7 +63,7 @@ class Scope:
             headers["$act"] = self.activation
         if waits and self._handler_waits_here():
             port = self.port
-            caller_waits = port is None or not port._answered
+            caller_waits = port is None or not port._answered or self.durable
             chain = _read_chain(self.headers) if caller_waits else []
             headers["$chain"] = _newest([*chain, (context.type, context.id_bytes, self.number)])
             if caller_waits and self.deadline < (math.inf if deadline is None else deadline):

@@ -34,7 +34,7 @@ FLUSH_BYTES = 64 << 10
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
-                       Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL,
+                       Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
@@ -56,6 +56,7 @@ class Settings(NamedTuple):
     table: bool = False  # whether we want to know the owners of shards
     behaviours: Optional[dict] = None  # by type name
     needs_lifecycle: str = ""  # the settings that rule out a node without the feature
+    needs_durable: str = ""
 
 
 class Call(NamedTuple):
@@ -193,6 +194,11 @@ class Session:
         else:
             self._waiting.append(envelope)
             self._flush(now)
+
+    def answer_now(self, envelope: bytes) -> None:
+        """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
+        self._spent = (self._spent[0] + 1, self._spent[1] + len(envelope))
+        self.send(envelope)
 
     def answer_free(self, envelope: bytes, now: float) -> None:
         """Sends what needs no credit, but not before what was handed over before."""
@@ -339,7 +345,7 @@ class Session:
         own = self.settings
         fields: dict = {"version": [1, 0], "role": own.role, "cluster": own.cluster,
                         "sender": own.sender, "name": own.name, "max_batch": own.max_batch,
-                        "features": [wire.LIFECYCLE]}
+                        "features": [wire.LIFECYCLE, wire.DURABLE]}
         if own.behaviours:
             fields["behaviours"] = own.behaviours
         if own.table:
@@ -354,8 +360,11 @@ class Session:
             return  # the answer to a repeated HELLO
         if self.state == "open":
             self._lose("the node began another session")
+        if self.settings.needs_durable and not welcome.durable:
+            self._decline(welcome, wire.DURABLE, self.settings.needs_durable, now)
+            return
         if self.settings.needs_lifecycle and not welcome.lifecycle:
-            self._decline(welcome, now)
+            self._decline(welcome, wire.LIFECYCLE, self.settings.needs_lifecycle, now)
             return
         self.state = "open"
         self.welcome = welcome
@@ -374,9 +383,9 @@ class Session:
         self.handler.session_opened()
         self._flush(now)
 
-    def _decline(self, welcome: wire.Welcome, now: float) -> None:
-        text = (f"node {welcome.node.name} lacks the lifecycle feature, needed by "
-                f"{self.settings.needs_lifecycle}; upgrade the node or remove these settings")
+    def _decline(self, welcome: wire.Welcome, feature: str, settings: str, now: float) -> None:
+        text = (f"node {welcome.node.name} lacks the {feature} feature, needed by "
+                f"{settings}; upgrade the node or remove these settings")
         if self.state == "open":
             self.state = "greeting"
         self._take_reject(wire.Refusal(ConfigMismatch.code, text, 0), now)

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from . import clock, wire
 from .activation import Activation
+from .durable_turn import DurableTurn
 from .executor import Executor
+from .parts import Parts
 from .reports import FAILED, INACTIVE, SKIPPED, Reports
 from .turn import Slot, Turn
 
@@ -34,10 +36,14 @@ class TurnDelivery:
         # mailbox drains. Only a state stays behind them, so that its next host cannot overtake.
         self._reports = Reports(session.send, self.post)
         self._states = Reports(lambda data: session.answer_free(data, clock.now()), self.post)
+        self.flush = self._reports.flush
+        self.parts = Parts(session)
 
     # --- from the protocol ---
 
     def put(self, request: wire.TurnRequest, size: int, arrival: int) -> None:
+        if self.parts.received:
+            request = self.parts.complete(request)
         slot = self._slots.get(request.activation)
         if slot is None:
             if request.type not in self._protocol.classes:
@@ -49,7 +55,8 @@ class TurnDelivery:
             activation = self._protocol.new_activation(request.type, request.id)
             activation.context._activation = request.activation
             slot = self._slots[request.activation] = Slot(request.activation, activation)
-        slot.put(Turn(self, slot, request, size, arrival))
+        form = DurableTurn if slot.activation.kind.durable else Turn
+        slot.put(form(self, slot, request, size, arrival))
         self.busy[slot] = None
         self._advance(slot)
 
@@ -92,6 +99,7 @@ class TurnDelivery:
         self.drop_all()
         self._reports.clear()
         self._states.clear()
+        self.parts.received.clear()
 
     # --- from turns ---
 
@@ -181,6 +189,10 @@ class TurnDelivery:
         if turn.context.epoch != self._protocol.epoch:
             return
         reports = self._states if turn.reason == "moved" else self._reports
-        reports.add(turn.number, outcome, turn.data)
+        data = turn.data
+        if turn.durable:
+            data = cast(DurableTurn, turn).close(outcome, self._session)
+            data = data and self.parts.send_excess(turn.number, data)
+        reports.add(turn.number, outcome, data)
         if turn.is_invoke:
             self._protocol.credit.finished(turn.size)

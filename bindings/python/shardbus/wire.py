@@ -10,6 +10,7 @@ import msgpack
 MAX_INTEGER = (1 << 53) - 1
 MAX_UINT64 = (1 << 64) - 1
 LIFECYCLE = "lifecycle"
+DURABLE = "durable"
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
 FLAG_GREETED = 1
 FRAME_BYTES = 1 << 20
@@ -78,6 +79,7 @@ class Kind(enum.IntEnum):
     CANCEL = 77
     COMPLETED = 78
     EFFECT = 79
+    PART = 80
 
 
 TABLE_BYTE = bytes([Kind.TABLE])
@@ -429,6 +431,7 @@ class Welcome(NamedTuple):
     ping_ms: int
     worker_lease_ms: int
     lifecycle: bool = False
+    durable: bool = False
 
 
 class Refusal(NamedTuple):
@@ -473,6 +476,11 @@ class TurnRequest(NamedTuple):
 class Cancel(NamedTuple):
     activation: int
     discard: bool
+
+
+class Part(NamedTuple):
+    turn: int
+    data: bytes
 
 
 def _headers(value: Any) -> Optional[dict]:
@@ -547,7 +555,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("frame_bytes", FRAME_BYTES), limit("batch", 1024),
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
-        LIFECYCLE in as_list(fields.get("features", []), 0))
+        *(name in as_list(fields.get("features", []), 0) for name in (LIFECYCLE, DURABLE)))
 
 
 def _refuse_zero() -> int:
@@ -603,12 +611,17 @@ def parse_cancel(envelope: Envelope) -> Cancel:
     return Cancel(as_int(activation, MAX_UINT64), as_bool(discard))
 
 
+def parse_part(envelope: Envelope) -> Part:
+    turn, data = as_list(envelope.body, 2)[:2]
+    return Part(as_int(turn, MAX_UINT64), as_bytes(data, PAYLOAD_BYTES))
+
+
 PARSERS = {
     Kind.TELL: parse_message, Kind.ASK: parse_message, Kind.REPLY: parse_reply,
     Kind.ERROR: parse_reply, Kind.WELCOME: parse_welcome, Kind.REJECT: parse_refusal,
     Kind.NO_SESSION: parse_refusal, Kind.CREDIT: parse_credit, Kind.RESTORE: parse_restore,
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
-    Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel,
+    Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
 }
 
 

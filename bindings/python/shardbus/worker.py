@@ -19,6 +19,7 @@ from .binding import EntityClass, classes_in
 from .client import Caller, listed, new_sender
 from .context import Context as Context
 from .context import ReplyPort as ReplyPort
+from .durability import Durability
 from .error_table import InvalidArgument
 from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
@@ -43,6 +44,7 @@ class HostedType(NamedTuple):
     shard_count: int
     settings: dict
     placement: Placement
+    durability: Durability
 
 
 def _interrupt(*_: object) -> None:
@@ -50,6 +52,9 @@ def _interrupt(*_: object) -> None:
 
 
 def host(name: str, shards: int = 256, *,
+         persistence: Optional[Literal["none", "state", "events"]] = None, remember: bool = False,
+         reads: Literal["checked", "leased"] = "checked", snapshot_every: int = 100,
+         keep_events: Optional[int] = None, version: int = 1,
          idle_timeout: Optional[float] = None, max_active: Optional[int] = None,
          eviction: Literal["lru", "segmented_lru"] = "lru",
          on_failure: Literal["resume", "restart"] = "resume",
@@ -63,7 +68,7 @@ def host(name: str, shards: int = 256, *,
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. Optional `save()`
-    and `load(state)` carry its state through planned moves.
+    and `load(state)` carry its state through planned moves, and with `persistence` through crashes.
 
     Times are in seconds. README.md describes the options, under "Type options".
     """
@@ -79,9 +84,13 @@ def host(name: str, shards: int = 256, *,
         slow_handler=slow_handler, mailbox_messages=mailbox_messages,
         operation_window=operation_window, singletons=singletons)
     placed = Placement(placement, allocation_strategy, partitioner, rebalance)
+    durability = Durability("none" if persistence is None else persistence, remember, reads,
+                            snapshot_every, keep_events, version)
+    settings.update(durability.encode())
 
     def mark(cls: _Class) -> _Class:
-        cls.__shardbus_type__ = HostedType(name, shards, settings, placed)
+        durability.check_class(cls)
+        cls.__shardbus_type__ = HostedType(name, shards, settings, placed, durability)
         frame = sys._getframe(1)
         if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
             cls.__shardbus_scope__ = classes_in(frame.f_locals)
@@ -100,18 +109,21 @@ class Worker(Caller):
     def __init__(self, addresses: Union[str, Sequence[str]], classes: Iterable[type], *,
                  threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW):
         hosted = checks.hosted(classes).values()
-        self._classes = {mark.name: EntityClass(cls, mark.shard_count, mark.settings)
-                         for cls, mark in hosted}
+        self._classes = {
+            mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability)
+            for cls, mark in hosted}
         types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
         behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}
         options = {mark.name: behaviour.describe(behaviours.get(mark.name, {}))
                    + mark.placement.needs_lifecycle() for _, mark in hosted}
         needs = ", ".join(f"{key} ({', '.join(used)})" for key, used in options.items() if used)
+        stored = ", ".join(f"{key} ({option})" for key, used in options.items()
+                           for option in used if option in ("persistence", "remember"))
         sender = new_sender()
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
-                            behaviours=behaviours, needs_lifecycle=needs)
+                            behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored)
         self._session = Session(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window

@@ -15,6 +15,8 @@ from . import wire
 from .activation import Activation
 from .binding import EntityClass
 from .context import Context
+from .durable_activation import DurableActivation
+from .durable_context import DurableContext
 from .executor import Executor
 from .session import Handler, Session
 from .shard_delivery import ShardDelivery
@@ -112,6 +114,8 @@ class WorkerProtocol(Handler):
             self.turns.put(value, size, self._arrived)
         elif isinstance(value, wire.Cancel):
             self.turns.cancel(value)
+        elif isinstance(value, wire.Part):
+            self.turns.parts.add(value)
         else:
             self.shards.received(value, size, self._arrived)
 
@@ -122,8 +126,12 @@ class WorkerProtocol(Handler):
         return self._left is not None
 
     def new_activation(self, type_name: str, entity_id: bytes) -> Activation:
+        kind = self.classes[type_name]
+        if kind.durable:
+            durable = DurableContext(self.worker, type_name, entity_id, self.epoch)
+            return DurableActivation(kind, durable, self._variables)
         context = Context(self.worker, type_name, entity_id, self.epoch)
-        return Activation(self.classes[type_name], context, self._variables)
+        return Activation(kind, context, self._variables)
 
     def idle(self) -> None:
         if self._left and self._node_has_all and not any(mode.busy for mode in self._modes):

@@ -1,0 +1,85 @@
+"""The durability options of a type, and what they require of its class."""
+
+from __future__ import annotations
+
+import inspect
+from typing import Any, NamedTuple
+
+from . import behaviour, checks, wire
+from .error_table import InvalidArgument
+from .marks import marks_in
+
+# Other types may have handlers with these names.
+RESERVED = frozenset({"apply", "upgrade_state", "upgrade_event"})
+
+_PERSISTENCE = ("none", "state", "events")
+_READS = ("checked", "leased")
+_PARAMETERS = {"save": ["self"], "load": ["self", "state"], "apply": ["self", "event"],
+               "upgrade_state": ["self", "version", "state"],
+               "upgrade_event": ["self", "version", "event"]}
+
+
+class Durability(NamedTuple):
+    persistence: str = "none"
+    remember: bool = False
+    reads: str = "checked"
+    snapshot_every: int = 100
+    keep_events: int | None = None
+    version: int = 1
+
+    @property
+    def durable(self) -> bool:
+        return self.persistence != "none"
+
+    def encode(self) -> dict[str, Any]:
+        """Validates the options, and returns the HELLO keys that differ from the defaults."""
+        if not isinstance(self.remember, bool):
+            raise InvalidArgument(f"remember={self.remember!r}: use True or False")
+        checks.whole("snapshot_every", self.snapshot_every, 0, behaviour.MAX_COUNT)
+        checks.whole("version", self.version, 1, behaviour.MAX_COUNT)
+        keys = {"persistence": behaviour.choice("persistence", self.persistence, _PERSISTENCE),
+                "reads": behaviour.choice("reads", self.reads, _READS), "remember": self.remember}
+        keys = {key: value for key, value in keys.items() if value}
+        if self.keep_events is not None:
+            keys["keep_events"] = checks.whole("keep_events", self.keep_events, 0, wire.MAX_INTEGER)
+        for name in ("reads", "snapshot_every", "keep_events", "version"):
+            if not self.durable and getattr(self, name) != self._field_defaults[name]:
+                raise InvalidArgument(f"{name}={getattr(self, name)!r} is for durable types; add "
+                                      "persistence='state' or 'events'")
+        return keys
+
+    def check_class(self, cls: type) -> None:
+        if not self.durable:
+            return
+        subject = f"{cls.__name__} has persistence={self.persistence!r}"
+        events = self.persistence == "events"
+        needed = {"apply": events, "save": not events or self.snapshot_every > 0}
+        needed["load"] = needed["save"]
+        for name in needed:
+            if needed[name] and not callable(getattr(cls, name, None)):
+                other = ", or pass snapshot_every=0" if events and name != "apply" else ""
+                raise InvalidArgument(f"{subject} but no {name}; add `{_form(name)}`{other}")
+        for name in _PARAMETERS:
+            _check_form(cls, name)
+        for name, mark in marks_in(cls).items():
+            if mark.access == "reentrant":
+                raise InvalidArgument(f"{subject}, so {name} cannot be reentrant: its changes "
+                                      "could not be rolled back alone; remove the decorator")
+
+
+def _form(name: str) -> str:
+    return f"def {name}({', '.join(_PARAMETERS[name])})"
+
+
+def _check_form(cls: type, name: str) -> None:
+    """Otherwise a wrong `load` would show only after the next crash."""
+    method = inspect.getattr_static(cls, name, None)
+    if not inspect.isfunction(method):
+        return
+    remedy = f"write `{_form(name)}`"
+    if name in RESERVED and inspect.iscoroutinefunction(inspect.unwrap(method)):
+        raise InvalidArgument(f"{cls.__name__}.{name} cannot be async; {remedy}")
+    try:
+        inspect.signature(method, follow_wrapped=False).bind(*_PARAMETERS[name])
+    except TypeError as error:
+        raise InvalidArgument(f"{cls.__name__}.{name}: {error}; {remedy}") from None

@@ -1,0 +1,216 @@
+"""The context of a durable entity. It assigns everything that the entity does to a turn."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, cast
+
+from . import checks, convert, replies, wire
+from .changes import Answer, envelope_of
+from .client import Caller, Entity, EntityId
+from .context import TIMER_NAME_BYTES, Context
+from .error_table import HandlerFailed, StaleOwner, TooLarge
+from .errors import ShardbusError
+from .reports import FAILED, Failure
+from .scope import SCOPE, Scope
+from .session import Call
+
+if TYPE_CHECKING:
+    from .durable_turn import DurableTurn
+    from .journal import Journal
+    from .worker import Worker
+
+
+class DurableContext(Context):
+    _journal: Journal  # exists before the entity does
+
+    def __init__(self, worker: Worker, type_name: str, entity_id: bytes, epoch: int) -> None:
+        super().__init__(worker, type_name, entity_id, epoch)
+        # Never held while the entity's code runs. Reentrant, since a collected port answers.
+        self._lock = threading.RLock()
+        self._emitting = threading.RLock()  # threads must apply events in their stored order
+        self._open: dict[DurableTurn, None] = {}  # started and not reported; only reads overlap
+        self._rolled_back = False
+
+    def entity(self, type_name: str, entity_id: EntityId) -> Entity:
+        return Entity(cast(Caller, _EntityCaller(self)), *Caller._address(type_name, entity_id))
+
+    @property
+    def revision(self) -> int:
+        return self._journal.revision
+
+    def emit(self, event: Any) -> None:
+        with self._emitting:
+            turn = self._turn_for("emit", writes=True)
+            replayed = self._journal.record(event, turn.changes)
+            try:
+                self._journal.apply(replayed)
+            except BaseException as error:
+                turn.spoil(f"apply failed: {replies.describe(error)}")  # even if it is caught
+                raise
+
+    def erase(self) -> None:
+        with self._emitting:
+            self._turn_for("erase", writes=True).changes.erase = True
+
+    def passivate(self) -> None:
+        with self._lock:
+            turn = self._turn()
+            if turn is None:
+                super().passivate()
+            else:
+                self._request_passivation()
+                turn.changes.passivates = True
+
+    def _reminder(self, what: int, name: str, delay_ms: int = 0, period_ms: int = 0,
+                  method: str = "", payload: bytes = b"") -> None:
+        checks.text("reminder name", name, 0, TIMER_NAME_BYTES)
+        with self._emitting, self._lock:
+            changes = self._turn_for("change a reminder", writes=False).changes
+            changes.reserve(len(name.encode()) + len(method.encode()) + len(payload))
+            changes.reminders.append((what, name.encode(), delay_ms, period_ms, method, payload))
+
+    # --- which turn ---
+
+    def _turn(self) -> DurableTurn | None:
+        """Threads and older tasks do not know the turn, but a handler may be waiting for them."""
+        scope = SCOPE.get()
+        if scope in self._open:
+            return scope
+        if len(self._open) != 1:
+            return None
+        (turn,) = self._open
+        return turn if turn.writes or isinstance(scope, _EntityCaller) else None
+
+    def _turn_for(self, action: str, writes: bool) -> DurableTurn:
+        self._refuse_in_apply(action)
+        with self._lock:
+            turn = self._turn()
+        if turn is None or turn.sealed:
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} outside a handler or "
+                               "hook; send it a message that does")
+        if writes and not turn.writes:
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} in a read-only handler; "
+                               "remove @read_only")
+        return turn
+
+    def _refuse_in_apply(self, action: str) -> None:
+        if self._journal.applier == threading.get_ident():
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} in `apply`, which runs "
+                               "again at each recovery; do that in the handler")
+
+    # --- output ---
+
+    def _hold_tell(self, call: Call, caller: object) -> bool:
+        if caller is not self._worker:
+            return False
+        self._refuse_in_apply("tell")
+        if len(call.payload) > (limit := self._payload_limit()):
+            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
+        with self._lock:
+            turn = self._turn()
+            if turn is None or self._discarded:
+                return False
+            head = (call.type, call.id, call.method, call.headers)
+            turn.changes.reserve(len(wire.pack(head)) + len(call.payload))
+            turn.changes.tells.append((*head, call.payload))
+            return True
+
+    def _fence(self, call: Call, caller: object) -> Call:
+        """Makes the node hold the call until the state that it may reveal is committed."""
+        if caller is not self._worker:
+            return call
+        self._refuse_in_apply("ask")
+        lost = self._discarded or self.epoch != self._worker._protocol.epoch
+        if lost or (self._rolled_back and SCOPE.get() not in self._open):
+            raise StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the "
+                             "store; stop its background work")
+        self._flush_reports()
+        return call._replace(headers={**(call.headers or {}), "$act": self._activation})
+
+    def _send_effect(self, envelope: bytes) -> None:
+        with self._lock:
+            turn = self._turn()
+            if turn is not None:
+                turn.changes.reserve(len(envelope))
+                turn.changes.effects.append(envelope)
+            elif not self._rolled_back:
+                super()._send_effect(envelope)
+
+    def _reply(self, address: wire.Correlation, value: object) -> None:
+        if address is not None:
+            payload, limit = convert.pack(value), self._payload_limit()
+            if len(payload) <= limit:
+                self._answer(address, (0, payload))
+            else:
+                self._fail(address, replies.too_large(len(payload), limit))
+
+    def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
+        if address is not None:
+            code, text = replies.code_and_text(error)
+            self._answer(address, (code, Failure(FAILED, text).data))
+
+    def _answer(self, address: Any, answer: Answer) -> None:
+        port = (address[0], address[1])
+        with self._lock:
+            turn = self._turn()
+            if turn is None or port not in turn.answers:
+                turn = next((other for other in self._open if port in other.answers), turn)
+            if turn is not None:
+                turn.hold_answer(port, answer)
+            elif not self._discarded:
+                if self._rolled_back and not answer[0]:
+                    answer = (HandlerFailed.code, b"the entity was rolled back before it replied")
+                self._flush_reports()
+                self._worker.answer(envelope_of(port, answer), self.epoch)
+
+    def _flush_reports(self) -> None:
+        self._worker.link.call(self._worker._protocol.turns.flush)
+
+    def _payload_limit(self) -> int:
+        welcome = self._worker._session.welcome
+        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
+
+
+class _EntityCaller(Scope):
+    """Stands in for the worker, and gives a scope to threads that inherit no context variables."""
+
+    __slots__ = ()
+    context: DurableContext
+
+    def __init__(self, context: DurableContext) -> None:
+        self.context = context
+        self.gate = self.runner = self.sender = None
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.context._worker, name)
+
+    def tell(self, *arguments: Any) -> None:
+        with self._scoped():
+            self.context._worker.tell(*arguments)
+
+    def ask_future(self, *arguments: Any, **named: Any) -> Any:
+        with self._scoped():
+            return self.context._worker.ask_future(*arguments, **named)
+
+    async def ask_async(self, *arguments: Any) -> Any:
+        with self._scoped():
+            return await self.context._worker.ask_async(*arguments)
+
+    def holds(self, call: Call, caller: object) -> bool:
+        return self.context._hold_tell(call, caller)
+
+    def stamp(self, call: Call, caller: object, waits: bool) -> Call:
+        return self.context._fence(call, caller)
+
+    @contextlib.contextmanager
+    def _scoped(self) -> Iterator[None]:
+        if SCOPE.get() is None:
+            SCOPE.set(self)
+        try:
+            yield
+        finally:
+            if SCOPE.get() is self:
+                SCOPE.set(None)

@@ -1,0 +1,108 @@
+"""A turn of a durable entity. Its output is held until its outcome is known (DURABLE.md)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from . import wire
+from .changes import Answer, Changes, Port, envelope_of
+from .durable_context import DurableContext
+from .error_table import HandlerFailed, NoReply
+from .reports import DONE, FAILED, INACTIVE, Failure
+from .session import Call, Session
+from .turn import Slot, Turn
+
+if TYPE_CHECKING:
+    from .turn_delivery import TurnDelivery
+
+
+class DurableTurn(Turn):
+    __slots__ = ("changes", "answers", "writes", "sealed", "failure", "_single")
+
+    durable = True
+    context: DurableContext
+
+    def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
+                 arrival: int) -> None:
+        super().__init__(owner, slot, request, size, arrival)
+        calls = request.calls
+        self.changes = Changes()
+        self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have started
+        self.writes = not calls or calls[0].method not in slot.activation.kind.read_only
+        self.concurrent &= not self.writes
+        self.sealed = False  # the entity's state is final for this job
+        self.failure: str | None = None  # why it fails although nothing may have been raised
+        self._single = len(calls) == 1
+
+    def admit(self) -> bool:
+        if not super().admit():
+            return False
+        with self.context._lock:
+            self.context._open[self] = None
+            self.sealed = False
+            for call in self.calls:
+                if isinstance(call.correlation, list):
+                    self.answers.setdefault((call.correlation[0], call.correlation[1]))
+        return True
+
+    def holds(self, call: Call, caller: object) -> bool:
+        return self.context._hold_tell(call, caller)
+
+    def stamp(self, call: Call, caller: object, waits: bool) -> Call:
+        return super().stamp(self.context._fence(call, caller), caller, waits)
+
+    def hold_answer(self, port: Port, answer: Answer) -> None:
+        if port not in self.answers:
+            self.changes.reserve(len(answer[1]))
+            self.changes.replies.append((*port, *answer))
+        elif self.answers[port] is None:
+            self.answers[port] = answer
+            if answer[0] not in (0, NoReply.code):  # a dropped port is no decision to fail
+                self.call_failed(answer[1].decode())
+
+    def call_failed(self, text: str) -> None:
+        if self._single:
+            self.spoil(text)
+
+    def spoil(self, text: str) -> None:
+        if self.failure is None and not self.sealed:
+            self.failure = text
+
+    def seal(self) -> None:
+        with self.context._emitting, self.context._lock:
+            self.sealed = True
+
+    def done(self, result: Failure | bytes | None) -> None:
+        self.sealed = True
+        if isinstance(result, Failure):
+            self.calls = ()
+            if self.writes:
+                self.context._rolled_back = True
+                self.slot.failed |= result.outcome == FAILED
+        super().done(result)
+
+    def close(self, outcome: int, session: Session) -> bytes | None:
+        """Sends what must precede the report, and returns the report's data."""
+        context, changes, data = self.context, self.changes, self.data
+        with context._lock:
+            context._open.pop(self, None)
+        answers, self.answers, self.changes = self.answers, {}, Changes()  # tasks keep the turn
+        if self.reason is not None or context._discarded:
+            context._journal.release()
+        if context._discarded:
+            return data
+        if outcome == DONE:
+            data = changes.encode(self.slot.activation.kind.durability.version)
+            context._journal.revision += changes.erase
+            context._interrupted |= changes.erase or changes.passivates
+            for effect in changes.effects:
+                session.send(effect)
+        else:
+            failed = (HandlerFailed.code, data or b"")
+            answers = {port: answer if answer and answer[0] else failed
+                       for port, answer in answers.items() if outcome != INACTIVE}
+            answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
+        for port, answer in answers.items():
+            if answer is not None:
+                session.answer_now(envelope_of(port, answer))
+        return data
