@@ -1,10 +1,9 @@
 #include "store/remember_format.hpp"
 
-#include <zlib.h>
-
 #include <array>
 #include <set>
 
+#include "store/checksum.hpp"
 #include "wire/big_endian.hpp"
 #include "wire/limits.hpp"
 
@@ -20,10 +19,6 @@ constexpr std::size_t kHeaderBytes = kMagic.size() + 4 + kChecksumBytes;
 constexpr std::size_t kPrefixBytes = 3 + kChecksumBytes;
 constexpr std::size_t kRecordBytesMax = kPrefixBytes + wire::kEntityIdBytesMax + kChecksumBytes;
 
-std::uint64_t checksum(std::string_view bytes) {
-  return ::crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size());
-}
-
 void append_number(std::string& out, std::uint64_t value, unsigned width) {
   std::array<char, 8> bytes{};
   wire::store_big_endian(bytes.data(), value, width);
@@ -32,13 +27,13 @@ void append_number(std::string& out, std::uint64_t value, unsigned width) {
 
 void append_checked(std::string& out, std::string_view bytes) {
   out += bytes;
-  append_number(out, checksum(bytes), kChecksumBytes);
+  append_number(out, store::crc32_of(bytes), kChecksumBytes);
 }
 
 // Whether `bytes` starts with a block of `size` bytes that ends in its checksum.
 bool starts_checked(std::string_view bytes, std::size_t size) {
   const std::size_t data = size - kChecksumBytes;
-  return bytes.size() >= size && checksum(bytes.substr(0, data)) ==
+  return bytes.size() >= size && store::crc32_of(bytes.substr(0, data)) ==
                                      wire::load_big_endian(bytes.data() + data, kChecksumBytes);
 }
 
