@@ -24,7 +24,8 @@ shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/r
                       ctl/render_moves.cpp)
 
 shardbus_tool_library(shardbus_config daemon/command_line.cpp daemon/config.cpp
-                      daemon/config_file.cpp daemon/log.cpp daemon/options.cpp)
+                      daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
+                      daemon/store_options.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 
 add_executable(shardbusd shardbusd.cpp daemon/accept.cpp daemon/resources.cpp daemon/signals.cpp)

@@ -63,6 +63,22 @@ Exit exit_of(const Status& status) {
   }
 }
 
+// Before a node has joined, only its stores give these errors.
+Exit exit_of_start(const Status& status) {
+  switch (status.code()) {
+    case Errc::store_unavailable:
+    case Errc::unknown_outcome:
+      return Exit::store_unavailable;
+    case Errc::not_authorised:
+    case Errc::store_corrupt:
+    case Errc::version_mismatch:
+    case Errc::config_mismatch:
+      return Exit::store_refused;
+    default:
+      return exit_of(status);
+  }
+}
+
 // What the ready line tells; the rest of the status is for shardbusctl.
 struct Addresses {
   std::string peer, gossip;
@@ -159,7 +175,7 @@ Exit run(Config& config, Signals& signals) {
   if (const std::string missing = raise_descriptor_limit(options.node.sessions); !missing.empty())
     return fail(Exit::resources, missing);
   shardbus::Result<Node> node = Node::start(options.node);
-  if (!node) return fail(exit_of(node.error()), node.error().message());
+  if (!node) return fail(exit_of_start(node.error()), node.error().message());
   options.node.log(shardbus::LogLevel::info, "daemon.started",
                    "name=" + node->name() + " listen=" + node->listen_address());
   if (options.builtin_types) {

@@ -16,6 +16,7 @@ std::optional<milliseconds> parse_duration(std::string_view text) {
   if (unit == "ms") factor = 1;
   if (unit == "s") factor = 1000;
   if (unit == "m") factor = 60'000;
+  if (unit == "h") factor = 3'600'000;
   if (factor == 0 || number > kMax / factor) return {};
   return milliseconds(static_cast<milliseconds::rep>(number * factor));
 }

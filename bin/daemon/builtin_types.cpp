@@ -124,10 +124,74 @@ class KeyValue final : public shardbus::Entity {
     is_set_ = true;
     return {};
   }
+  [[nodiscard]] bool is_set() const { return is_set_; }
 
  private:
   std::string value_;
   bool is_set_ = false;
+};
+
+// Stored as {"add": n} or {"reset": 0}.
+struct CounterEvent {
+  bool reset = false;
+  std::uint64_t amount = 0;
+
+  void msgpack_pack(msgpack::packer<msgpack::sbuffer>& packer) const {
+    packer.pack_map(1).pack(std::string_view(reset ? "reset" : "add")).pack(amount);
+  }
+  void msgpack_unpack(const msgpack::object& event) {
+    if (event.type != msgpack::type::MAP) throw msgpack::type_error();
+    const msgpack::object* added = find_key(event, "add");
+    reset = added == nullptr;
+    if (reset && find_key(event, "reset") == nullptr) throw msgpack::type_error();
+    if (!reset) added->convert(amount);
+  }
+};
+
+// It emits under either persistence, so that a deployment can switch between them.
+class DurableCounter {
+ public:
+  using StoredEvent = CounterEvent;
+
+  std::uint64_t handle(const Add& add, shardbus::Context& context) {
+    context.emit(CounterEvent{.amount = add.amount});
+    return total_;
+  }
+  std::uint64_t handle(const Get&) { return total_; }
+  void handle(const Reset&, shardbus::Context& context) {
+    context.emit(CounterEvent{.reset = true});
+  }
+  void apply(const CounterEvent& event) { total_ = event.reset ? 0 : total_ + event.amount; }
+  [[nodiscard]] std::uint64_t save() const { return total_; }
+  void load(std::uint64_t total) { total_ = total; }
+
+ private:
+  std::uint64_t total_ = 0;
+};
+
+// Its one event is {"set": value}. A delete erases the entity with its history.
+class DurableKeyValue final : public shardbus::Entity {
+ public:
+  void handle(Delivery& delivery) override {
+    if (delivery.method == "set") {
+      std::string event(kSet);
+      event += delivery.payload.empty() ? shardbus::pack_nothing() : delivery.payload;
+      delivery.context->emit_bytes(std::move(event));
+      return answer(delivery, shardbus::pack_nothing());
+    }
+    if (delivery.method == "delete" && value_.is_set()) delivery.context->erase();
+    value_.handle(delivery);
+  }
+  bool save(std::string& state) override { return value_.save(state); }
+  Status load(std::string_view state) override { return value_.load(state); }
+  Status apply_stored_event(std::string_view event) override {
+    if (!event.starts_with(kSet)) return {Errc::decode_failed, "the event is not {\"set\": value}"};
+    return value_.load(event.substr(kSet.size()));
+  }
+
+ private:
+  static constexpr std::string_view kSet = "\x81\xa3set";
+  KeyValue value_;
 };
 
 template <class T>
@@ -152,9 +216,29 @@ shardbus::EntityType kv_type() {
   return raw_type<KeyValue>("kv");
 }
 
+shardbus::EntityType durable_counter_type() {
+  return shardbus::entity_type<DurableCounter>("counter", {}, shardbus::on<Add>("add"),
+                                               shardbus::on<Get>("get").read_only(),
+                                               shardbus::on<Reset>("reset"));
+}
+
+shardbus::EntityType durable_kv_type() {
+  shardbus::EntityType type = raw_type<DurableKeyValue>("kv");
+  type.methods.push_back({"get", shardbus::MethodAccess::read_only});
+  return type;
+}
+
 Status host_builtin_types(shardbus::Node& node, const shardbus::TypeOptions& options) {
-  for (shardbus::EntityType& type : std::vector{echo_type(), counter_type(), kv_type()}) {
+  const bool durable = options.persistence != shardbus::Persistence::none;
+  for (shardbus::EntityType& type :
+       std::vector{echo_type(), durable ? durable_counter_type() : counter_type(),
+                   durable ? durable_kv_type() : kv_type()}) {
     type.options = options;
+    if (type.name == "echo") {
+      type.options.persistence = shardbus::Persistence::none;
+      type.options.remember = false;
+    }
+    if (type.options.persistence == shardbus::Persistence::none) type.options.durability = {};
     if (Status hosted = node.host(std::move(type)); !hosted) return hosted;
   }
   return {};

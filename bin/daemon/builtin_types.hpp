@@ -11,8 +11,12 @@ namespace shardbusd {
 shardbus::EntityType echo_type();
 shardbus::EntityType counter_type();
 shardbus::EntityType kv_type();
+// The same methods and saved states, for either kind of persistence.
+shardbus::EntityType durable_counter_type();
+shardbus::EntityType durable_kv_type();
 
-// Hosts all three with these options. Errors: those of Node::host.
+// Hosts all three with these options; echo is never durable or remembered.
+// Errors: those of Node::host.
 shardbus::Status host_builtin_types(shardbus::Node& node, const shardbus::TypeOptions& options);
 
 }  // namespace shardbusd

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/nearest.hpp"
+#include "common/redact.hpp"
 #include "daemon/config.hpp"
 #include "daemon/exit_codes.hpp"
 
@@ -104,7 +105,8 @@ void report_extras(const CLI::App& app, Source& source) {
   for (std::string word : app.remaining()) {
     if (word == kGivenEmpty) word.clear();
     const bool is_flag = word.size() > 1 && word[0] == '-';
-    const std::string name = word.substr(0, word.find('='));
+    const std::string shown = shardbus_tools::without_password(word);
+    const std::string name = shown.substr(0, std::min(shown.find('='), word.find('=')));
     if (is_flag) source.push_back({"flag " + name, 0, {}, unknown_flag(name)});
     // A plain word behind an unknown flag is most likely its value.
     if (!is_flag && !after_flag)
@@ -146,7 +148,7 @@ Source read_flags(const std::vector<std::string>& arguments, Request& request) {
   try {
     app.parse(reversed(arguments));
   } catch (const CLI::ParseError& error) {
-    source.push_back({"flags", 0, {}, error.what()});
+    source.push_back({"flags", 0, {}, shardbus_tools::without_password(error.what())});
     return source;
   }
   for (std::size_t i = 0; i < flags.options.size(); ++i) {

@@ -96,8 +96,6 @@ void check_together(Config& config) {
     refuse_policy("quorum_size", "belongs to downing = static-quorum alone");
   if (node.downing != shardbus::DowningPolicy::keep_oldest && !node.down_if_alone)
     refuse_policy("down_if_alone", "belongs to downing = keep-oldest alone");
-  if (node.downing == shardbus::DowningPolicy::lease_majority)
-    refuse_policy("downing", "lease-majority needs a lease store, not available yet");
   for (const std::string& seed : node.seeds) {
     const bool address = !seed.starts_with("file://");
     if (address && split_address(seed).port == 0)
@@ -108,6 +106,28 @@ void check_together(Config& config) {
   if (follows && listen.port > kLastWithTwoAfter)
     refuse("the ports after " + std::to_string(listen.port) +
            " are for peer_listen and gossip_listen; choose one below 65534, or set both");
+}
+
+void check_stores(Config& config) {
+  const shardbus::NodeOptions& node = config.options.node;
+  const shardbus::TypeOptions& builtin = config.options.builtin;
+  const auto refuse = [&](const std::string& key, const std::string& problem) {
+    config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
+  };
+  // A store whose URL was refused is not also reported as missing.
+  const auto refused = [&](const std::string& key) {
+    return std::ranges::any_of(config.problems, [&](const std::string& problem) {
+      return problem.find(": " + key + ": ") != std::string::npos;
+    });
+  };
+  if (refused("store")) return;
+  const std::string& url = node.store.url;
+  if (builtin.persistence != shardbus::Persistence::none && url.empty())
+    refuse("builtin_persistence", "needs a store; set store to sqlite:PATH or postgresql://...");
+  if (builtin.remember && url.empty() && node.remember.url.empty() && !refused("remember_store"))
+    refuse("builtin_remember", "needs a store; set store, or remember_store to file:DIRECTORY");
+  if (node.downing == shardbus::DowningPolicy::lease_majority && !url.starts_with("postgres"))
+    refuse("downing", "lease-majority needs a PostgreSQL store; set store to postgresql://...");
 }
 
 }  // namespace
@@ -136,6 +156,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   if (!config.request.file.empty()) apply_source(read_file(config.request.file), config);
   apply_source(flags, config);
   check_together(config);
+  check_stores(config);
   return config;
 }
 

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "common/nearest.hpp"
+#include "common/redact.hpp"
 #include "daemon/config.hpp"
 
 namespace shardbusd {
@@ -98,7 +99,8 @@ class FileReader {
   }
 
   void read_table(const toml::table& table, const std::string& prefix) {
-    for (const auto& [key, node] : table) read_node(prefix + std::string(key.str()), node);
+    for (const auto& [key, node] : table)
+      read_node(prefix + shardbus_tools::without_password(key.str()), node);
   }
 
   void read_node(const std::string& key, const toml::node& node) {
@@ -152,28 +154,37 @@ class FileReader {
                        "", node.source().begin.line});
   }
 
+  static std::string shown_value(const Option& option, const toml::node& node) {
+    std::ostringstream text;
+    node.visit([&](const auto& value) { text << value; });
+    // An array or table may hold any number of passwords, in any form.
+    const bool secret =
+        option.form == Form::store || shardbus_tools::without_password(text.str()) != text.str();
+    return secret ? "the value" : text.str();
+  }
+
   // The value as the texts that `assign` takes, if it has the TOML type of the option.
   static std::optional<std::vector<std::string>> to_texts(const Option& option,
                                                           const toml::node& node,
                                                           std::string& wrong_type) {
     DaemonOptions any;
     const Field field = option.field(any);
-    std::ostringstream shown;
-    node.visit([&](const auto& value) { shown << value; });
+    const std::string shown = shown_value(option, node);
     if (std::holds_alternative<bool*>(field)) {
       if (node.is_boolean()) return {{node.ref<bool>() ? "true" : "false"}};
-      wrong_type = shown.str() + " is neither true nor false";
-    } else if (std::holds_alternative<std::uint32_t*>(field)) {
+      wrong_type = shown + " is neither true nor false";
+    } else if (std::holds_alternative<std::uint32_t*>(field) ||
+               std::holds_alternative<std::int64_t*>(field)) {
       if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
-      wrong_type = shown.str() + " is not a whole number";
+      wrong_type = shown + " is not a whole number";
     } else if (std::holds_alternative<std::vector<std::string>*>(field)) {
       if (auto list = to_list(node)) return list;
-      wrong_type = shown.str() + " is not a list of strings";
+      wrong_type = shown + " is not a list of strings";
     } else {
       if (node.is_string()) return {{node.ref<std::string>()}};
-      wrong_type = shown.str() + " is not a string";
+      wrong_type = shown + " is not a string";
       if (std::holds_alternative<milliseconds*>(field) && node.is_integer())
-        wrong_type = shown.str() + " needs a unit, such as \"" + shown.str() + "s\"";
+        wrong_type = shown + " needs a unit, such as \"" + shown + "s\"";
     }
     return {};
   }
@@ -211,7 +222,8 @@ Source read_file(const std::filesystem::path& file) {
   const bool folder = std::filesystem::is_directory(file, error);
   if (!stream || folder) {
     const std::string why = folder ? "it is a folder" : std::strerror(reason);
-    source.push_back({file.string(), 0, {}, "cannot be read: " + why});
+    source.push_back(
+        {shardbus_tools::without_password(file.string()), 0, {}, "cannot be read: " + why});
     return source;
   }
   std::string text;

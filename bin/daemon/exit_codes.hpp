@@ -14,6 +14,8 @@ enum class Exit : int {
   resources = 4,
   second_signal = 5,
   leave_timeout = 6,
+  store_unavailable = 7,
+  store_refused = 8,
 };
 
 struct ExitRow {
@@ -29,6 +31,8 @@ inline constexpr std::array kExitTable{
     ExitRow{Exit::resources, "too few file descriptors or too little memory"},
     ExitRow{Exit::second_signal, "a second SIGTERM or SIGINT stopped it at once"},
     ExitRow{Exit::leave_timeout, "leave_timeout passed before all shards were handed over"},
+    ExitRow{Exit::store_unavailable, "the store cannot be reached or written; a retry may succeed"},
+    ExitRow{Exit::store_refused, "the store refused the login, is in use, damaged or too new"},
 };
 
 }  // namespace shardbusd

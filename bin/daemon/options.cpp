@@ -8,6 +8,8 @@
 
 #include "common/duration.hpp"
 #include "common/nearest.hpp"
+#include "common/redact.hpp"
+#include "daemon/store_options.hpp"
 
 namespace shardbusd {
 namespace {
@@ -84,8 +86,9 @@ std::vector<Option> placement_options() {
        Form::any,
        {"available", "strict"}},
       {"builtin_idle_timeout", [](O& o) -> Field { return &o.builtin.lifecycle.idle_timeout; },
-       "Passivate built-in entities idle for this long, discarding their state; 0ms: never.", 0,
-       kSecond * 3600 * 24 * 365},
+       "Passivate built-in entities idle for this long, discarding state that is not durable; 0ms: "
+       "never.",
+       0, kSecond * 3600 * 24 * 365},
       {"builtin_max_active", [](O& o) -> Field { return &o.builtin.lifecycle.max_active; },
        "Active entities per built-in type on this node; the least recently used are passivated; 0: "
        "no limit.",
@@ -213,7 +216,14 @@ bool is_seed(std::string_view text) {
   return is_address(text);
 }
 
+bool is_remember_store(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return false;
+  return text.empty() || text == "memory" || (text.starts_with("file:") && text != "file:");
+}
+
 std::string check_form(const Option& option, std::string_view text) {
+  if (option.form == Form::store)
+    return text.empty() ? "" : std::string(shardbus::check_store_url(text).text());
   if (text.size() < option.min || text.size() > option.max)
     return range_error(option, in_quotes(text) + " (" + std::to_string(text.size()) + " bytes)");
   bool right = true;
@@ -221,6 +231,7 @@ std::string check_form(const Option& option, std::string_view text) {
   if (option.form == Form::host) right = is_host(text);
   if (option.form == Form::address) right = is_address(text);
   if (option.form == Form::seed) right = is_seed(text);
+  if (option.form == Form::remember_store) right = is_remember_store(text);
   if (option.form == Form::optional_address) right = text.empty() || is_address(text);
   return right ? "" : in_quotes(text) + " does not fit; use " + describe_values(option);
 }
@@ -237,6 +248,17 @@ std::string set(const Option& option, std::string_view text, std::uint32_t* valu
   if (*number < option.min || *number > option.max) return range_error(option, text);
   *value = static_cast<std::uint32_t>(*number);
   return "";
+}
+
+std::string set(const Option& option, std::string_view text, std::int64_t* value) {
+  if (text == "-1") {
+    *value = -1;
+    return "";
+  }
+  std::uint32_t count = 0;
+  std::string problem = set(option, text, &count);
+  if (problem.empty()) *value = count;
+  return problem;
 }
 
 std::string set(const Option& option, std::string_view text, milliseconds* value) {
@@ -287,6 +309,9 @@ std::string set_list(const Option& option, const std::vector<std::string>& texts
                      std::vector<std::string>* value) {
   std::vector<std::string> parts;
   for (const std::string& text : texts) {
+    // Split at a comma, a password would no longer be recognised.
+    if (shardbus_tools::without_password(text) != text)
+      return in_quotes(text) + " does not fit; use " + describe_values(option);
     for (std::string& part : split(text)) {
       if (std::string problem = check_form(option, part); !problem.empty()) return problem;
       parts.push_back(std::move(part));
@@ -306,8 +331,11 @@ std::string name_from_key(std::string_view prefix, std::string_view key, char be
   return name;
 }
 
-std::string show(const Option&, const std::string* value) {
-  return in_quotes(*value);
+std::string show(const Option& option, const std::string* value) {
+  return in_quotes(option.form == Form::store ? shardbus::redact_store_url(*value) : *value);
+}
+std::string show(const Option&, const std::int64_t* value) {
+  return std::to_string(*value);
 }
 std::string show(const Option&, const std::vector<std::string>* value) {
   std::string text;
@@ -339,6 +367,10 @@ std::string describe_text(const Option& option) {
       return "tcp://HOST:PORT";
     case Form::seed:
       return "tcp://HOST:PORT, dns://NAME:PORT or file:///PATH";
+    case Form::store:
+      return "sqlite:PATH, postgresql://... or memory";
+    case Form::remember_store:
+      return "file:DIRECTORY or memory";
     case Form::any:
       break;
   }
@@ -351,7 +383,8 @@ const std::vector<Option>& option_table() {
   static const std::vector<Option> kTable = [] {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
-         std::vector{placement_options(), time_options(), bound_options()})
+         std::vector{placement_options(), store_options(), remember_options(), time_options(),
+                     bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();
@@ -372,6 +405,7 @@ std::string describe_values(const Option& option) {
   const std::string min = std::to_string(option.min), max = std::to_string(option.max);
   if (std::holds_alternative<bool*>(field)) return "true or false";
   if (std::holds_alternative<std::uint32_t*>(field)) return "number " + min + ".." + max;
+  if (std::holds_alternative<std::int64_t*>(field)) return "number -1.." + max;
   if (std::holds_alternative<milliseconds*>(field))
     return "duration " + shardbus_tools::format_duration(as_duration(option.min)) + ".." +
            shardbus_tools::format_duration(as_duration(option.max));
@@ -404,7 +438,8 @@ std::string to_toml(const Option& option, const DaemonOptions& options) {
 }
 
 std::string in_quotes(std::string_view text) {
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return nlohmann::json(shardbus_tools::without_password(text))
+      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace shardbusd

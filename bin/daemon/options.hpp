@@ -26,14 +26,26 @@ struct DaemonOptions {
   LogFormat log_format = LogFormat::text;
 };
 
-// Where an option's value lives; its type decides how the value is written.
+// Where an option's value lives; its type decides how the value is written. An int64_t is a
+// count, or -1 for no limit.
 using Field =
     std::variant<std::string*, std::vector<std::string>*, std::uint32_t*, milliseconds*, bool*,
                  shardbus::ThreadPlacement*, shardbus::Placement*, shardbus::Consistency*,
-                 shardbus::DowningPolicy*, shardbus::LogLevel*, LogFormat*>;
+                 shardbus::DowningPolicy*, shardbus::LogLevel*, LogFormat*, std::int64_t*,
+                 shardbus::Persistence*, shardbus::Reads*, shardbus::FsyncPolicy*,
+                 shardbus::RememberMode*, shardbus::RememberFailure*>;
 
 // What a text value must look like.
-enum class Form : std::uint8_t { any, node_name, host, address, optional_address, seed };
+enum class Form : std::uint8_t {
+  any,
+  node_name,
+  host,
+  address,
+  optional_address,
+  seed,
+  store,
+  remember_store
+};
 
 struct Option {
   std::string_view key;  // in TOML; "log.level" is level in [log]
@@ -63,7 +75,7 @@ std::string assign(const Option& option, const std::vector<std::string>& texts,
 
 // The value as TOML writes it.
 std::string to_toml(const Option& option, const DaemonOptions& options);
-// A TOML (and JSON) string literal of `text`.
+// A TOML (and JSON) string literal of `text`, without any database password.
 std::string in_quotes(std::string_view text);
 
 }  // namespace shardbusd

@@ -117,8 +117,8 @@ TEST_F(DaemonConfigTest, DowningNeedsWhatBelongsToIt) {
               ElementsAre("flag --quorum-size: quorum_size: belongs to downing = static-quorum "
                           "alone"));
   EXPECT_THAT(problems({"--downing", "lease-majority"}),
-              ElementsAre("flag --downing: downing: lease-majority needs a lease store, not "
-                          "available yet"));
+              ElementsAre("flag --downing: downing: lease-majority needs a PostgreSQL store; set "
+                          "store to postgresql://..."));
 }
 
 TEST_F(DaemonConfigTest, SeedsAreAddressesNamesOrFiles) {

@@ -1,0 +1,13 @@
+// The rows of the option table for durable and remembered entities.
+#pragma once
+
+#include <vector>
+
+#include "daemon/options.hpp"
+
+namespace shardbusd {
+
+std::vector<Option> store_options();
+std::vector<Option> remember_options();
+
+}  // namespace shardbusd
