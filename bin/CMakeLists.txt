@@ -39,7 +39,8 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/bench/figures.cpp ctl/bench/floor.cpp ctl/bench/frozen_clients.cpp
                ctl/bench/gossip.cpp ctl/bench/handoff.cpp ctl/bench/latency.cpp
                ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
-               ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp)
+               ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
+               ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/render.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
 # The Python side of `bench io` is compiled in, so that an installed shardbusctl needs no data file.

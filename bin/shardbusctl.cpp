@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "common/nearest.hpp"
+#include "common/redact.hpp"
 #include "ctl/bench/bench.hpp"
 #include "ctl/commands.hpp"
 #include "ctl/session.hpp"
+#include "ctl/store/commands.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -94,13 +96,28 @@ std::string help_of(const CLI::App& program) {
          (command == &program ? "" : ", and shardbusctl --help for what goes before a command");
 }
 
+// Errors repeat arguments, and a store URL may have been given in the wrong place.
+Failure without_passwords(Failure failure, const std::vector<std::string>& words) {
+  for (std::string word : words) {
+    if (word.starts_with("--")) word.erase(0, word.find('=') + 1);
+    const std::string shown = shardbus_tools::without_password(word);
+    if (shown == word) continue;
+    for (std::size_t at = 0; (at = failure.text.find(word, at)) != std::string::npos;
+         at += shown.size())
+      failure.text.replace(at, word.size(), shown);
+  }
+  return failure;
+}
+
 int run(int count, char** arguments) {
   CLI::App app("shardbusctl: looks at a shardbus cluster, calls its entities, and measures it",
                "shardbusctl");
   Globals globals;
+  const std::vector<std::string> words(arguments + 1, arguments + count);
   try {
     add_globals(app, globals);
     add_commands(app, globals);
+    add_store_commands(app, globals);
     bench::add_bench(app, globals);
     app.require_subcommand(1);
     app.footer(footer());
@@ -108,12 +125,13 @@ int run(int count, char** arguments) {
     return static_cast<int>(Exit::ok);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);  // --help, --version
-    std::string wrong = unknown_word(app, {arguments + 1, arguments + count});
+    std::string wrong = unknown_word(app, words);
     if (wrong.empty()) wrong = error.what();
-    print_failure({Exit::usage, wrong + "; " + help_of(app), {}}, globals.json);
+    print_failure(without_passwords({Exit::usage, wrong + "; " + help_of(app), {}}, words),
+                  globals.json);
     return static_cast<int>(Exit::usage);
   } catch (const Failure& failure) {
-    print_failure(failure, globals.json);
+    print_failure(without_passwords(failure, words), globals.json);
     return static_cast<int>(failure.code);
   }
 }

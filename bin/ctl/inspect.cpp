@@ -8,6 +8,7 @@
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
+#include "ctl/store/commands.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -154,14 +155,15 @@ void follow_events(const Globals& globals, const EventArguments& given) {
 
 void add_events(CLI::App& app, const Globals& globals) {
   auto given = std::make_shared<EventArguments>();
-  CLI::App& command =
-      add_command(app, "events", "Follow membership changes and shard moves, one per line.");
+  CLI::App& command = add_command(
+      app, "events",
+      "Follow membership changes and shard moves, or list the stored events of TYPE ID.");
   command.add_flag("--entities", given->topics.entities)
       ->description("Also activations and deactivations on all nodes.");
   command.add_option("--count", given->count, "Stop after this many events.")
       ->check(CLI::Range(1, 1'000'000'000));
   add_duration(command, "--for", given->duration, "")->description("Stop after this long.");
-  command.callback([&globals, given] { follow_events(globals, *given); });
+  add_stored_events(command, globals, [&globals, given] { follow_events(globals, *given); });
 }
 
 }  // namespace

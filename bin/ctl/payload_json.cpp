@@ -8,6 +8,7 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace shardbusctl {
@@ -261,11 +262,12 @@ Json read_map(const msgpack::object_map& map) {
   Json object = Json::object();
   Json pairs = Json::array();
   bool plain = true;
+  std::set<std::string> seen;  // the object's own look-up is linear, and a state may be large
   for (std::uint32_t i = 0; i < map.size; ++i) {
     const Json key = read(map.ptr[i].key);
-    plain = plain && key.is_string() && !object.contains(key.get<std::string>());
+    plain = plain && key.is_string() && seen.insert(key.get<std::string>()).second;
     const Json value = read(map.ptr[i].val);
-    if (plain) object[key.get<std::string>()] = value;
+    if (plain) object.get_ref<Json::object_t&>().emplace_back(key.get<std::string>(), value);
     pairs.push_back(Json::array({key, value}));
   }
   if (plain && map.size == 1 && is_form(object.begin().key())) plain = false;

@@ -53,6 +53,9 @@ class Session {
   Json ask_node(const std::string& node, std::string_view method, const Json& arguments);
   shardbus::Result<Json> try_ask(const shardbus::Outgoing& message, milliseconds timeout);
   Json ask(const shardbus::Outgoing& message, milliseconds timeout);
+  shardbus::Result<std::string> ask_bytes(const shardbus::Outgoing& message) {
+    return via_->ask_and_wait(message, globals_.timeout);
+  }
   void tell(const shardbus::Outgoing& message);
 
   // Later messages carry this operation id.

@@ -334,10 +334,11 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
   } else if (call.method == "stats") {
     return answer_result(plane, to, admin_stats(plane));
   } else {
-    return plane.answer(to, {Errc::no_such_method,
-                             "$node has status, members, shards, where, load, down, order, plan, "
-                             "moves, history, owners, entities, stats, events and deduplicates",
-                             {}});
+    return plane.answer(
+        to, {Errc::no_such_method,
+             "$node has status, members, shards, where, load, down, order, plan, "
+             "moves, history, owners, entities, stats, events, deduplicates and store_*",
+             {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});
 }

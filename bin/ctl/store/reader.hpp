@@ -1,0 +1,42 @@
+// Reads stored data through a node, or directly from the database.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <shardbus/store.hpp>
+#include <string>
+
+#include "ctl/session.hpp"
+
+namespace shardbusctl {
+
+struct StoreSource {
+  std::optional<std::string> url;  // none: through a node
+  std::string cluster = shardbus::NodeOptions().cluster;
+};
+
+// Errors end the command.
+std::shared_ptr<shardbus::Store> open_store_or_fail(const std::string& url,
+                                                    const std::string& cluster,
+                                                    shardbus::StoreAccess access,
+                                                    milliseconds timeout);
+
+// Methods and results are those of `query_store`, with states, events and payloads decoded.
+//
+// Errors: all calls end the command by a Failure, except try_query().
+class StoreReader {
+ public:
+  StoreReader(const Globals& globals, const StoreSource& source);
+
+  Json query(std::string_view method, const Json& arguments);
+  shardbus::Result<Json> try_query(std::string_view method, const Json& arguments);
+
+ private:
+  shardbus::Result<std::string> through_node(std::string_view method, std::string_view payload);
+
+  // Exactly one is set.
+  std::optional<Session> session_;
+  std::shared_ptr<shardbus::Store> store_;
+};
+
+}  // namespace shardbusctl
