@@ -139,8 +139,10 @@ class TypedEntity final : public Entity {
       auto value = unpack<std::decay_t<decltype(entity_.save())>>(state);
       if (!value) return value.error();
       entity_.load(std::move(*value));
+      return {};
+    } else {
+      return Entity::load(state);
     }
-    return {};
   }
   Status apply_stored_event(std::string_view event) override {
     if constexpr (HasStoredEvent<T>) {

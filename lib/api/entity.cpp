@@ -4,6 +4,8 @@
 #include <charconv>
 #include <limits>
 
+#include "runtime/entity/handler_scope.hpp"
+
 namespace shardbus {
 
 std::string_view Context::sender() const {
@@ -14,12 +16,16 @@ std::string_view Context::sender() const {
 
 bool Entity::save(std::string& state) {
   (void)state;
+  const runtime::DurableTurn* const turn = runtime::HandlerScope::durable_turn();
+  if (turn != nullptr && !turn->stores_events)
+    throw std::logic_error("the type has Persistence::state; override Entity::save and load");
   return false;
 }
 
 Status Entity::load(std::string_view state) {
   (void)state;
-  return {};
+  if (runtime::HandlerScope::durable_turn() == nullptr) return {};
+  return {Errc::invalid_argument, "a state is stored, but the entity has no `save` and `load`"};
 }
 
 Status Entity::apply_stored_event(std::string_view /*event*/) {

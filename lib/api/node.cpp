@@ -46,6 +46,10 @@ Status Node::wait_ready(milliseconds timeout, std::uint32_t members) const {
   return impl_->core->wait_ready(timeout, members);
 }
 
+Status Node::flush(milliseconds timeout) const {
+  return impl_->core->flush(timeout);
+}
+
 std::string Node::listen_address() const {
   return impl_->core->info().front;
 }

@@ -92,9 +92,11 @@ Status downing(const NodeOptions& options) {
   if (!options.down_if_alone && options.downing != DowningPolicy::keep_oldest) {
     return {Errc::invalid_argument, "down_if_alone belongs to downing = keep-oldest alone"};
   }
-  if (options.downing == DowningPolicy::lease_majority) {
+  const bool shared_store =
+      options.store.custom != nullptr || options.store.url.starts_with("postgres");
+  if (options.downing == DowningPolicy::lease_majority && !shared_store) {
     return {Errc::invalid_argument,
-            "downing = lease-majority needs a lease store, not available yet"};
+            "downing = lease-majority needs a lease store; set store to a PostgreSQL URL"};
   }
   return {};
 }
@@ -157,6 +159,13 @@ Status validate(const NodeOptions& options) {
         in_range("client_credit", options.client_credit, 1, 1 << 20),
         in_range("peer_credit", options.peer_credit, 64, 1 << 20),
         in_range("buffered_messages", options.buffered_messages, 1, 1 << 24),
+        in_range("store.connections", options.store.connections, 2, 64),
+        in_range("store.timeout ms", options.store.timeout.count(), 100, 600'000),
+        in_range("store.lease_time ms", options.store.lease_time.count(), 500, 600'000),
+        in_range("store.operation_retention ms", options.store.operation_retention.count(), 1000,
+                 kLongestDelay.count()),
+        in_range("remember.queue", options.remember.queue, 1, 1 << 24),
+        in_range("remember.restart_rate", options.remember.restart_rate, 1, 10'000'000),
         in_range("sessions", options.sessions, 1, 1 << 20),
         in_range("pending_asks", options.pending_asks, 1, (1 << 24) - 1)}) {
     if (!checked) return checked;
@@ -181,12 +190,21 @@ Status validate(const EntityType& type) {
     return bad("role of type " + type.name, "\"" + type.options.role + "\"",
                "0 to 64 of letters, digits and . _ : -");
   }
-  return check_behaviour({type.options.lifecycle, type.options.mailbox_messages, type.methods});
+  if (type.options.persistence == Persistence::state && !type.saves) {
+    return {Errc::invalid_argument,
+            "type " + type.name + " has Persistence::state; give it `save` and `load`"};
+  }
+  if (type.options.persistence == Persistence::events && !type.applies) {
+    return {Errc::invalid_argument,
+            "type " + type.name +
+                " has Persistence::events; give it `using StoredEvent = E;` and `apply(const E&)`"};
+  }
+  return check_behaviour(behaviour_of(type));
 }
 
 bool headers_fit(const Outgoing& message) {
-  constexpr std::size_t kBesideLargestPayload = 3072;
-  return message.headers.size() <= kBesideLargestPayload && wire::is_header_map(message.headers);
+  return message.headers.size() <= wire::kUserHeadersBytesMax &&
+         wire::is_header_map(message.headers);
 }
 
 Status explain(Fault fault, const Outgoing& message, milliseconds timeout) {

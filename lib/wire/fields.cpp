@@ -53,6 +53,14 @@ void read_rebalance(Cursor& in, RebalancePolicy& out) {
   });
 }
 
+void read_persistence(Cursor& in, PlacementSettings& out) {
+  read_array(in, 2, [&] {
+    out.persistence =
+        static_cast<Persistence>(in.uint(static_cast<std::uint64_t>(Persistence::events)));
+    read_string(in, kEndpointBytesMax, out.store);
+  });
+}
+
 void read_hosted_type(Cursor& in, HostedType& out) {
   const std::uint32_t count = in.array();
   if (count < 2) return in.fail();
@@ -64,7 +72,8 @@ void read_hosted_type(Cursor& in, HostedType& out) {
   if (count > 5) out.placement.strict = in.boolean();
   if (count > 6) read_string(in, kCustomIdBytesMax, out.placement.partitioner);
   if (count > 7) read_rebalance(in, out.placement.rebalance);
-  if (count > 8) in.skip(count - 8);
+  if (count > 8) read_persistence(in, out.placement);
+  if (count > 9) in.skip(count - 9);
 }
 
 }  // namespace
@@ -229,8 +238,11 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
   for (const HostedType& type : types) {
     const bool settings = type.placement != PlacementSettings{};
     const RebalancePolicy& policy = type.placement.rebalance;
-    const bool extended = !type.placement.partitioner.empty() || policy != RebalancePolicy{};
-    out.array(extended ? 8 : (settings ? 6 : 2));
+    const bool durable =
+        type.placement.persistence != Persistence::none || !type.placement.store.empty();
+    const bool extended =
+        durable || !type.placement.partitioner.empty() || policy != RebalancePolicy{};
+    out.array(extended ? (durable ? 9 : 8) : (settings ? 6 : 2));
     out.str(type.name);
     out.uint(type.shard_count);
     if (!settings) continue;
@@ -244,6 +256,10 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
     out.boolean(policy.enabled);
     out.uint(policy.threshold);
     out.uint(policy.concurrency);
+    if (!durable) continue;
+    out.array(2);
+    out.uint(static_cast<std::uint64_t>(type.placement.persistence));
+    out.str(type.placement.store);
   }
 }
 

@@ -35,6 +35,12 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.chain = bytes;
     } else if (key == "$repeat") {
       out.repeat = true;
+    } else if (key == "$outbox") {
+      out.outbox = true;
+    } else if (key == "$after") {
+      out.after = value.bytes(kOperationBytesMax);
+    } else if (key == "$reminder") {
+      out.reminder = value.bytes(kHeadersBytesMax);
     } else if (key == "$act") {
       out.activation = value.uint();
     }
@@ -74,6 +80,21 @@ std::string with_operation(std::string_view headers, std::string_view operation)
 std::string with_repeat(std::string_view headers) {
   std::string out = with_header_key(headers, "$repeat");
   Writer(out).boolean(true);
+  return out;
+}
+
+std::string with_outbox(std::string_view headers, std::string_view after) {
+  std::string out = with_header_key(headers, "$outbox");
+  Writer(out).boolean(true);
+  if (after.empty()) return out;
+  out = with_header_key(out, "$after");
+  Writer(out).bin(after);
+  return out;
+}
+
+std::string with_reminder(std::string_view headers, std::string_view name) {
+  std::string out = with_header_key(headers, "$reminder");
+  Writer(out).bin(name);
   return out;
 }
 

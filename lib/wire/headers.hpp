@@ -20,6 +20,9 @@ struct Headers {
   std::uint64_t activation = 0;
   bool bad_operation = false;  // present, but not a string of at most 64 bytes
   bool repeat = false;         // an earlier attempt may have had its effect
+  bool outbox = false;         // this and the next two: DURABLE.md
+  std::string_view after;
+  std::optional<std::string_view> reminder;
 };
 
 // A handler that waits for the message, directly or through the later links.
@@ -42,5 +45,8 @@ std::string with_operation(std::string_view headers, std::string_view operation)
 std::string with_chain(std::string_view headers, const CallChain& chain);
 // Adds the key that sets Headers::repeat.
 std::string with_repeat(std::string_view headers);
+// `after` may be empty.
+std::string with_outbox(std::string_view headers, std::string_view after);
+std::string with_reminder(std::string_view headers, std::string_view name);
 
 }  // namespace shardbus::wire

@@ -60,14 +60,6 @@ void write_timer(Writer& out, const TimerSpec& timer) {
   out.bin(timer.payload);
 }
 
-void read_timer(Cursor& in, TimerSpec& out) {
-  out.name = in.bytes(kTimerNameBytesMax);
-  out.delay = read_delay(in);
-  out.period = read_delay(in);
-  out.method = in.text(kMethodBytesMax);
-  out.payload = in.bytes(kPayloadBytesMax);
-}
-
 constexpr std::pair<std::string_view, milliseconds LifecycleOptions::*> kDelayKeys[] = {
     {"idle_timeout_ms", &LifecycleOptions::idle_timeout},
     {"restart_backoff_ms", &LifecycleOptions::restart_backoff},
@@ -91,6 +83,14 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
     options.operation_window = in.narrow<std::uint32_t>();
   } else if (key == "mailbox_messages") {
     out.mailbox_messages = in.narrow<std::uint32_t>();
+  } else if (key == "persistence") {
+    out.persistence = read_enum_number(in, Persistence::events);
+  } else if (key == "reads") {
+    out.durability.reads = read_enum_number(in, Reads::leased);
+  } else if (key == "keep_events") {
+    out.durability.keep_events = static_cast<std::int64_t>(in.uint());
+  } else if (key == "remember") {
+    out.remember = in.boolean();
   } else if (key == "singletons") {
     read_list(in, kBatchMax, options.singletons,
               [&](std::string& id) { id = in.bytes(kEntityIdBytesMax); });
@@ -110,7 +110,22 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
 
 void write_behaviour(Writer& out, const Behaviour& behaviour) {
   const LifecycleOptions& options = behaviour.lifecycle;
-  out.map(std::size(kDelayKeys) + 7);
+  const bool stored = behaviour.persistence != Persistence::none || behaviour.remember ||
+                      behaviour.durability.reads != Reads::checked;
+  const bool trims = behaviour.durability.keep_events >= 0;
+  out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0));
+  if (stored) {
+    out.str("persistence");
+    write_enum_number(out, behaviour.persistence);
+    out.str("reads");
+    write_enum_number(out, behaviour.durability.reads);
+    out.str("remember");
+    out.boolean(behaviour.remember);
+  }
+  if (trims) {
+    out.str("keep_events");
+    out.uint(static_cast<std::uint64_t>(behaviour.durability.keep_events));
+  }
   for (const auto& [name, field] : kDelayKeys) {
     out.str(name);
     write_delay(out, options.*field);
@@ -246,6 +261,14 @@ Errc decode(const Envelope& in, EffectRequest& out) {
   out.effect.kind = read_enum_number(from, Effect::Kind::cancel_timer);
   read_timer(from, out.effect.timer);
   return from.error();
+}
+
+void read_timer(Cursor& in, TimerSpec& out) {
+  out.name = in.bytes(kTimerNameBytesMax);
+  out.delay = read_delay(in);
+  out.period = read_delay(in);
+  out.method = in.text(kMethodBytesMax);
+  out.payload = in.bytes(kPayloadBytesMax);
 }
 
 void write_behaviours(Writer& out, const std::map<std::string, Behaviour>& behaviours) {

@@ -79,6 +79,9 @@ Errc decode(const Envelope& in, Cancel& out);
 Errc decode(const Envelope& in, Completed& out);
 Errc decode(const Envelope& in, EffectRequest& out);
 
+// Five elements: name, delay, period, method and payload.
+void read_timer(Cursor& in, TimerSpec& out);
+
 // The `behaviours` key of HELLO.
 void write_behaviours(Writer& out, const std::map<std::string, Behaviour>& behaviours);
 void read_behaviours(Cursor& in, std::map<std::string, Behaviour>& out);

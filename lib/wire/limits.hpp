@@ -17,6 +17,7 @@ inline constexpr std::uint32_t kTypeBytesMax = 64;
 inline constexpr std::uint32_t kMethodBytesMax = 128;
 inline constexpr std::uint32_t kCorrelationBytesMax = 40;  // encoded, opaque form
 inline constexpr std::uint32_t kHeadersBytesMax = 8192;
+inline constexpr std::uint32_t kUserHeadersBytesMax = 3072;  // fit beside the largest payload
 inline constexpr std::uint32_t kNodeNameBytesMax = 64;
 inline constexpr std::uint32_t kEndpointBytesMax = 256;
 inline constexpr std::uint32_t kTextBytesMax = 1024;

@@ -17,16 +17,20 @@ void read_role(Cursor& in, Role& out) {
   out = static_cast<Role>(found - std::begin(kRoleNames));
 }
 
-void write_features(Writer& out) {
+void write_features(Writer& out, bool durable) {
   out.str("features");
-  out.array(1);
+  out.array(durable ? 2 : 1);
   out.str("lifecycle");
+  if (durable) out.str("durable");
 }
 
-void read_features(Cursor& in, bool& lifecycle) {
+void read_features(Cursor& in, bool& lifecycle, bool& durable) {
   for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
-    if (in.bytes(kTextBytesMax) == "lifecycle") lifecycle = true;
+    const std::string_view feature = in.bytes(kTextBytesMax);
+    lifecycle = lifecycle || feature == "lifecycle";
+    durable = durable || feature == "durable";
   }
+  durable = durable && lifecycle;
 }
 
 struct HelloSeen {
@@ -69,7 +73,7 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
     out.max_batch = in.narrow<std::uint32_t>();
     if (out.max_batch == 0) in.fail();
   } else if (key == "features") {
-    read_features(in, out.lifecycle);
+    read_features(in, out.lifecycle, out.durable);
   } else if (key == "behaviours") {
     read_behaviours(in, out.behaviours);
   } else if (key == "table") {
@@ -138,7 +142,7 @@ bool read_welcome_key(Cursor& in, std::string_view key, Welcome& out, WelcomeSee
   } else if (key == "limits") {
     read_limits(in, out.limits);
   } else if (key == "features") {
-    read_features(in, out.lifecycle);
+    read_features(in, out.lifecycle, out.durable);
   } else if (key == "ping_ms") {
     out.ping_ms = in.narrow<std::uint32_t>();
   } else if (key == "worker_lease_ms") {
@@ -185,7 +189,7 @@ void encode(std::string& out, const Hello& hello) {
   to.boolean(hello.wants_table);
   to.str("credit");
   write_credit(to, hello.credit);
-  if (hello.lifecycle) write_features(to);
+  if (hello.lifecycle) write_features(to, hello.durable);
   if (!hello.behaviours.empty()) {
     to.str("behaviours");
     write_behaviours(to, hello.behaviours);
@@ -232,7 +236,7 @@ void encode(std::string& out, const Welcome& welcome) {
   write_limits(to, welcome.limits);
   to.str("ping_ms");
   to.uint(welcome.ping_ms);
-  if (welcome.lifecycle) write_features(to);
+  if (welcome.lifecycle) write_features(to, welcome.durable);
   if (welcome.worker_lease_ms == 0) return;
   to.str("worker_lease_ms");
   to.uint(welcome.worker_lease_ms);

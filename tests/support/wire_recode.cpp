@@ -1,5 +1,6 @@
 #include "support/wire_recode.hpp"
 
+#include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::test {
@@ -57,6 +58,8 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::Completed>(in, out);
     case Kind::effect:
       return through<wire::EffectRequest>(in, out);
+    case Kind::part:
+      return through<wire::Part>(in, out);
     case Kind::offer:
       return through_offer(in, out);
     default:

@@ -1,6 +1,14 @@
 #include "base/model/behaviour.hpp"
 
+#include "shardbus/entity.hpp"
+
 namespace shardbus {
+
+Behaviour behaviour_of(const EntityType& type) {
+  const TypeOptions& options = type.options;
+  return {options.lifecycle,   options.mailbox_messages, type.methods,    type.hooks,
+          options.persistence, options.durability,       options.remember};
+}
 
 Status check_behaviour(const Behaviour& behaviour) {
   struct Range {
@@ -16,6 +24,7 @@ Status check_behaviour(const Behaviour& behaviour) {
                              options.restart_backoff.count(), year},
                             {"slow_handler ms", options.slow_handler.count(), 0, year},
                             {"operation_window", options.operation_window, 1, 10'000'000},
+                            {"keep_events", behaviour.durability.keep_events, -1, INT64_MAX},
                             {"number of singletons", std::ssize(options.singletons), 0, 256}};
   for (const std::string& id : options.singletons) {
     ranges.push_back({"length of a singleton's id", std::ssize(id), 0, 256});
@@ -23,6 +32,11 @@ Status check_behaviour(const Behaviour& behaviour) {
   for (const MethodOptions& method : behaviour.methods) {
     if (method.name.starts_with('$')) {
       return {Errc::invalid_argument, "method " + method.name + " has a reserved name; drop the $"};
+    }
+    if (method.access == MethodAccess::reentrant && behaviour.persistence != Persistence::none) {
+      return {Errc::invalid_argument, "method " + method.name +
+                                          " is reentrant, so it could commit half of another "
+                                          "handler's changes; make it exclusive or read-only"};
     }
     if (method.batch > 0) ranges.push_back({"batch of " + method.name, method.batch, 1, 10'000});
   }

@@ -28,6 +28,9 @@ struct Behaviour {
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };
 
+struct EntityType;
+Behaviour behaviour_of(const EntityType& type);
+
 // Errors: invalid_argument, naming the option, its value and its range.
 Status check_behaviour(const Behaviour& behaviour);
 

@@ -26,7 +26,7 @@ std::string partitioner_in(const NodeFeatures& features, std::string_view type) 
 
 NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
                          const std::vector<CustomAllocation>& strategies) {
-  NodeFeatures features{std::string(kLifecycleFeature)};
+  NodeFeatures features{std::string(kLifecycleFeature), std::string(kDurableFeature)};
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }
@@ -36,13 +36,17 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
 }
 
 bool needs_features(const HostedType& type) {
-  return !type.placement.partitioner.empty() ||
+  return !type.placement.partitioner.empty() || type.placement.persistence != Persistence::none ||
          type.placement.strategy.starts_with(kCustomStrategy);
 }
 
 std::string missing_feature(const std::string& who, const NodeFeatures& features,
                             const HostedType& type) {
   const PlacementSettings& wanted = type.placement;
+  if (wanted.persistence != Persistence::none &&
+      std::ranges::count(features, kDurableFeature) == 0) {
+    return "type '" + type.name + "' is durable, which " + who + " does not support; upgrade it";
+  }
   if (const std::string has = partitioner_in(features, type.name); has != wanted.partitioner) {
     return "partitioner of type '" + type.name + "': its host has " +
            partitioner_text(wanted.partitioner) + ", " + who + " has " + partitioner_text(has) +

@@ -12,6 +12,7 @@ namespace shardbus {
 using NodeFeatures = std::vector<std::string>;
 
 inline constexpr std::string_view kLifecycleFeature = "lifecycle";
+inline constexpr std::string_view kDurableFeature = "durable";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.
@@ -21,7 +22,7 @@ inline constexpr std::size_t kCustomIdBytesMax = 48;
 NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
                          const std::vector<CustomAllocation>& strategies);
 
-// Whether every node needs a custom function for the type.
+// Whether every node needs a custom function, or a recent version, for the type.
 bool needs_features(const HostedType& type);
 
 // Why `who` cannot route or place `type`, with the remedy; empty if it can.

@@ -9,6 +9,11 @@ std::string on_off(bool value) {
   return value ? "true" : "false";
 }
 
+std::string persistence_text(Persistence persistence) {
+  if (persistence == Persistence::none) return "none";
+  return persistence == Persistence::state ? "state" : "events";
+}
+
 std::string policy_text(const RebalancePolicy& policy) {
   return std::string(policy.enabled ? "on" : "none") + " (threshold " +
          std::to_string(policy.threshold) + ", concurrency " + std::to_string(policy.concurrency) +
@@ -60,6 +65,15 @@ std::string differing_type(const std::string& who, const HostedType& cluster,
   if (a.partitioner != b.partitioner) {
     return differing_setting(who, "partitioner" + type, partitioner_text(a.partitioner),
                              partitioner_text(b.partitioner), "NodeOptions::partitioners");
+  }
+  if (a.persistence != b.persistence) {
+    return differing_setting(who, "persistence" + type, persistence_text(a.persistence),
+                             persistence_text(b.persistence),
+                             option("persistence", "builtin_persistence"));
+  }
+  if (a.store != b.store) {
+    return "store" + type + ": the cluster has " + a.store + ", " + who + " has " + b.store +
+           "; several nodes can host a durable type only on one PostgreSQL database";
   }
   if (a.rebalance != b.rebalance) {
     return differing_setting(who, "rebalance policy" + type, policy_text(a.rebalance),

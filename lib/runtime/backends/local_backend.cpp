@@ -58,8 +58,10 @@ void LocalBackend::after_step(LocalTurn& turn) {
   Work& work = *turn.cell->work;
   LocalTurn::Report& report = turn.report();
   work.details.executing = false;
-  for (Effect& effect : std::exchange(turn.effects(), {})) {
-    entities_.activations.apply(shard, *turn.cell, std::move(effect));
+  if (!turn.durable || report.outcome) {  // a durable turn may still be rolled back
+    for (Effect& effect : std::exchange(turn.effects(), {})) {
+      entities_.activations.apply(shard, *turn.cell, std::move(effect));
+    }
   }
   for (LocalTurn::Wait& wait : report.waits) {
     if (wait.blocking) {

@@ -2,6 +2,8 @@
 
 #include <list>
 
+#include "base/raised.hpp"
+#include "runtime/backends/local_storage.hpp"
 #include "runtime/shared/user_code.hpp"
 #include "wire/headers.hpp"
 
@@ -33,7 +35,8 @@ struct LocalTurn::OwnedDelivery : Delivery {
   OwnedDelivery(LocalTurn& turn, const Letter& letter)
       : Delivery{letter.message().method,
                  letter.message().payload,
-                 {turn.environment_.via, &turn.gate_, letter.reply_address(turn.type_->node)},
+                 {turn.environment_.via, turn.environment_.context.messenger().get(),
+                  letter.reply_address(turn.type_->node)},
                  &turn.environment_.context} {}
 };
 
@@ -72,11 +75,14 @@ void LocalTurn::step(std::coroutine_handle<> task) {
     task.resume();
   } else {
     environment_.context.serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
+    environment_.durable = durable.get();
+    if (durable) durable->entity = cell->entity.get();
     task_ = kind == Kind::invoke ? invoke() : kind == Kind::activate ? activate() : deactivate();
     task_->start(*this);
   }
   if (!task_->done()) return;
   task_.reset();
+  if (durable) note_rejection();
   if (report_.error.empty()) {
     report_.outcome = TurnOutcome::done;
   } else {
@@ -90,15 +96,40 @@ bool LocalTurn::construct() {
   report_.error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
     if (state) entity->load(*state).check();
+    if (durable) {
+      const Raised replaying(durable->replaying);
+      recover_entity(*entity, type_->definition.options, durable->before);
+      durable->entity = entity.get();
+    }
     cell->entity = std::move(entity);
   });
   return report_.error.empty();
+}
+
+// Throws what `save` does.
+void LocalTurn::capture() {
+  if (!durable || durable->read_only) return;
+  if (durable->applying) throw std::runtime_error("an emitted event could not be applied");
+  capture_state(*cell->entity, type_->definition.options, *durable);
+}
+
+// A turn that is rolled back sets no timers either.
+void LocalTurn::note_rejection() {
+  durable->rejected =
+      kind == Kind::invoke && letters.size() == 1 &&
+      std::ranges::any_of(durable->changes.replies, [this](const Changes::Reply& one) {
+        return one.reply.code != Errc::ok && one.reply.code != Errc::no_reply &&
+               one.to == letters.front()->reply_address(type_->node);
+      });
+  if (!durable->rejected && report_.error.empty()) return;
+  std::erase_if(effects(), [](const Effect& one) { return one.kind != Effect::Kind::passivate; });
 }
 
 Task<> LocalTurn::activate() {
   if (!construct() || !type_->definition.hooks) co_return;
   try {
     co_await cell->entity->run_activation_hook(environment_.context);
+    capture();
   } catch (...) {
     report_.error = caught_text();
     cell->entity.reset();
@@ -123,6 +154,7 @@ Task<> LocalTurn::invoke() {
     } else {
       cell->entity->handle(first);
     }
+    capture();
   } catch (...) {
     report_.error = caught_text();
   }
@@ -137,11 +169,12 @@ Task<> LocalTurn::deactivate() {
   try {
     if (type_->definition.hooks) {
       co_await cell->entity->run_deactivation_hook(environment_.context, reason);
+      capture();
     }
   } catch (...) {
-    report_.hook_error = caught_text();
+    (durable ? report_.error : report_.hook_error) = caught_text();
   }
-  if (reason == StopReason::moved) report_.error = save_entity(*cell->entity, state);
+  if (reason == StopReason::moved && !durable) report_.error = save_entity(*cell->entity, state);
   cell->entity.reset();
 }
 
@@ -150,7 +183,9 @@ Time LocalTurn::deadline() const {
   if (kind != Kind::invoke) return kNever;
   Time last{};
   for (const Letter& letter : letters) {
-    last = std::max(last, letter.kept.asker() == kNoNode ? kNever : letter.kept.deadline());
+    last = std::max(last, letter.kept.asker() == kNoNode || letter.traits.outbox
+                              ? kNever
+                              : letter.kept.deadline());
   }
   return last;
 }
@@ -183,8 +218,8 @@ void LocalTurn::start_blocking(Wait wait) {
 
 Result<std::string> LocalTurn::prepare_ask(std::string_view headers, milliseconds& timeout) {
   wire::CallChain chain;
-  // After its reply, nobody is waiting for this handler.
-  if (port_ == nullptr || !port_->settled()) {
+  // After its reply, nobody is waiting for this handler, unless the reply is held.
+  if (port_ == nullptr || !port_->settled() || durable) {
     if (deadline() != kNever) {
       const auto left = std::chrono::ceil<milliseconds>(deadline() - type_->clock());
       if (left.count() <= 0) return Status(Errc::expired, "the handler's own deadline has passed");

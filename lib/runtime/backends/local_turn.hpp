@@ -74,6 +74,8 @@ class LocalTurn final : public Turn,
   Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) override;
   void step(std::coroutine_handle<> task);
   bool construct();
+  void capture();
+  void note_rejection();
   Task<> activate();
   Task<> invoke();
   Task<> deactivate();

@@ -64,6 +64,10 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
     wire::Completed completed;
     if (wire::decode(envelope, completed) != Errc::ok) return false;
     by_turn_.on_completed(session, completed);
+  } else if (envelope.kind == wire::Kind::part) {
+    wire::Part part;
+    if (wire::decode(envelope, part) != Errc::ok) return false;
+    by_turn_.on_part(session, part);
   } else if (envelope.kind == wire::Kind::effect) {
     wire::EffectRequest request;
     if (wire::decode(envelope, request) != Errc::ok) return false;

@@ -39,13 +39,17 @@ class RemoteBackend final : public Backend {
   void detach(EntityShard& shard, Ending ending) override;
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
-  // For released, completed and effect. False: it is malformed.
+  // For released, completed, part and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent);
   [[nodiscard]] bool is_fenced(const wire::Message& message) const {
     return by_turn_.is_fenced(message);
+  }
+
+  [[nodiscard]] EntityShard* durable_sender(const wire::Message& message) const {
+    return by_turn_.durable_sender(message);
   }
 
   void tick() { by_shard_.tick(); }

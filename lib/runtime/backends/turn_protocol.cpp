@@ -13,19 +13,33 @@ void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
   const wire::TurnHead head{turn->number, activation, turn->shard->kind.info->name,
                             turn->cell->id()};
   if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, sent);
+  if (turn->kind == Turn::Kind::activate) return activate(worker, head, *turn);
   std::string envelope;
-  if (turn->kind == Turn::Kind::deactivate) {
-    wire::encode(envelope, wire::Deactivate{head, turn->reason});
-  } else {
-    wire::Activate activate{head, std::nullopt};
-    if (turn->state) activate.state = *turn->state;
-    wire::encode(envelope, activate);
+  wire::encode(envelope, wire::Deactivate{head, turn->reason});
+  sessions_.send_state(worker.session, envelope);
+}
+
+void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Turn& turn) {
+  wire::Activate order{head, std::nullopt};
+  if (turn.state) order.state = *turn.state;
+  std::string recovery, envelope;
+  if (turn.durable) {
+    any_durable_ = true;
+    recovery = wire::encode_recovery(std::exchange(turn.durable->before, {}));
+    std::string_view rest = recovery;
+    for (; rest.size() > wire::kPayloadBytesMax; rest.remove_prefix(wire::kPayloadBytesMax)) {
+      wire::encode(envelope, wire::Part{head.turn, rest.substr(0, wire::kPayloadBytesMax)});
+      sessions_.send_state(worker.session, std::exchange(envelope, {}));
+    }
+    order.state = rest;
   }
+  wire::encode(envelope, order);
   sessions_.send_state(worker.session, envelope);
 }
 
 void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent) {
   const std::shared_ptr<Turn> turn = sent.turn;
+  if (turn->durable) turn->durable->before = {};  // or each pipelined turn would keep a state
   wire::Invoke order{head, turn->concurrent};
   for (std::uint32_t left = turn->letters.size(); left > 0; --left) {
     std::unique_ptr<Letter> letter = turn->letters.pop();
@@ -35,7 +49,7 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent
       entities_.table.recycle(std::move(letter));
       continue;
     }
-    if (!relay.none()) sent.relays.push_back(relay.slot);
+    if (!relay.none() && !turn->durable) sent.relays.push_back(relay.slot);
     order.calls.push_back(
         {relay, message.method, workers_.time_left_ms(*letter), message.headers, message.payload});
     turn->letters.push(std::move(letter));
@@ -83,6 +97,13 @@ bool TurnProtocol::is_fenced(const wire::Message& message) const {
   return !fenced_.empty() && fenced_.contains(wire::parse_headers(message.headers).activation);
 }
 
+EntityShard* TurnProtocol::durable_sender(const wire::Message& message) const {
+  if (!any_durable_) return nullptr;
+  const auto found = activations_.find(wire::parse_headers(message.headers).activation);
+  if (found == activations_.end()) return nullptr;
+  return found->second.shard->kind.durable != nullptr ? found->second.shard : nullptr;
+}
+
 void TurnProtocol::on_worker_gone(std::uint64_t session) {
   std::erase_if(sent_, [&](const auto& entry) {
     if (entry.second.session == session) unfence(entry.second.activation);
@@ -97,13 +118,35 @@ void TurnProtocol::on_completed(std::uint64_t session, const wire::Completed& co
       context_.count(Count::late_answers);
       continue;
     }
-    const Sent sent = std::move(sent_.extract(found).mapped());
+    Sent sent = std::move(sent_.extract(found).mapped());
     sent.turn == nullptr ? unfence(sent.activation) : complete(sent, report);
   }
 }
 
-void TurnProtocol::complete(const Sent& sent, const wire::Completed::Entry& report) {
+void TurnProtocol::on_part(std::uint64_t session, const wire::Part& part) {
+  const auto found = sent_.find(part.turn);
+  if (found == sent_.end() || found->second.session != session)
+    return context_.count(Count::late_answers);
+  Sent& sent = found->second;
+  if (sent.turn && sent.turn->durable && sent.parts.size() <= kChangeBytesMax)
+    sent.parts += part.bytes;
+}
+
+void TurnProtocol::read_changes(Sent& sent, wire::Completed::Entry& report) {
+  std::string_view data = std::exchange(report.data, {}).value_or("");
+  if (!sent.parts.empty()) data = sent.parts += data;
+  Changes& changes = sent.turn->durable->changes;
+  if (data.empty() ||
+      (data.size() <= kChangeBytesMax && wire::decode_changes(data, changes) == Errc::ok))
+    return;
+  changes = {};
+  report.outcome = TurnOutcome::failed;
+  report.data = "the worker's changes are malformed or larger than 256 MiB, and were discarded";
+}
+
+void TurnProtocol::complete(Sent& sent, wire::Completed::Entry report) {
   Turn& turn = *sent.turn;
+  if (turn.durable && report.outcome == TurnOutcome::done) read_changes(sent, report);
   TurnOutcome outcome = report.outcome;
   // An outcome that does not fit its turn counts as a failure, so that nothing is retried forever.
   if (turn.kind == Turn::Kind::deactivate) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/backends/worker_directory.hpp"
+#include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::runtime {
@@ -27,9 +28,12 @@ class TurnProtocol {
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
 
   void on_completed(std::uint64_t session, const wire::Completed& completed);
+  void on_part(std::uint64_t session, const wire::Part& part);
   void on_effect(std::uint64_t session, wire::EffectRequest request);
   // Whether a message comes from an activation that was discarded while its handler ran.
   [[nodiscard]] bool is_fenced(const wire::Message& message) const;
+  // The shard of the durable entity that sent a message; null for any other sender.
+  [[nodiscard]] EntityShard* durable_sender(const wire::Message& message) const;
   void on_worker_gone(std::uint64_t session);
 
  private:
@@ -43,10 +47,13 @@ class TurnProtocol {
     std::uint64_t session = 0;
     std::uint64_t activation = 0;
     std::vector<std::uint64_t> relays{};
+    std::string parts{};  // of its report
   };
 
   void invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent);
-  void complete(const Sent& sent, const wire::Completed::Entry& report);
+  void activate(const Worker& worker, const wire::TurnHead& head, Turn& turn);
+  static void read_changes(Sent& sent, wire::Completed::Entry& report);
+  void complete(Sent& sent, wire::Completed::Entry report);
   void unfence(std::uint64_t activation);
 
   DataContext& context_;
@@ -59,6 +66,7 @@ class TurnProtocol {
   std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
   std::uint64_t last_activation_ = 0;
+  bool any_durable_ = false;
 };
 
 }  // namespace shardbus::runtime

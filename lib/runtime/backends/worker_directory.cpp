@@ -6,10 +6,13 @@ namespace shardbus::runtime {
 
 std::string WorkerDirectory::objection(const HostedType& offered,
                                        const std::map<std::string, Behaviour>* behaviours) {
-  if (std::string text = catalog_.mismatch(offered); !text.empty()) return text;
+  const bool described = behaviours != nullptr && behaviours->contains(offered.name);
+  const Behaviour behaviour = described ? behaviours->at(offered.name) : Behaviour{};
+  const Result<HostedType> settings = catalog_.with_storage(offered, behaviour);
+  if (!settings) return settings.error().text();
+  if (std::string text = catalog_.mismatch(*settings); !text.empty()) return text;
   if (behaviours != nullptr) {
-    const auto found = behaviours->find(offered.name);
-    const Status valid = found == behaviours->end() ? Status() : check_behaviour(found->second);
+    const Status valid = check_behaviour(behaviour);
     return valid ? "" : "type " + offered.name + ": " + valid.text();
   }
   const TypeInfo* const type = catalog_.find(offered.name);
@@ -48,7 +51,7 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
   if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
-  catalog_.attach(type, offered);
+  catalog_.attach(type, *catalog_.with_storage(offered, worker.behaviours[type.name]));
   entities_.activations.configure(entities_.table.kind(type), worker.behaviours[type.name]);
   entities_.table.unpause(Pause::no_host);
 }
@@ -156,6 +159,10 @@ wire::Correlation WorkerDirectory::open_relay(const Worker& worker, const Entity
                                               const Letter& letter) {
   const ReplyAddress caller = letter.reply_address(context_.self());
   if (!caller.valid()) return {};
+  if (letter.call != nullptr) {  // it has a slot of this node already
+    if (Asks::Ask* const ask = asks_.slots().find(caller.slot)) ask->target = worker.key();
+    return {{}, context_.self(), caller.slot};
+  }
   AskOrigin origin;
   origin.node = NodeKey{caller.node};
   origin.slot = caller.slot;
@@ -171,7 +178,8 @@ wire::Correlation WorkerDirectory::open_relay(const Worker& worker, const Entity
 }
 
 std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
-  if (letter.kept.deadline() == kNever || letter.kept.asker() == kNoNode) return 0;
+  if (letter.kept.deadline() == kNever || letter.kept.asker() == kNoNode || letter.traits.outbox)
+    return 0;
   const auto left = std::chrono::ceil<milliseconds>(letter.kept.deadline() - context_.recent());
   return static_cast<std::uint32_t>(
       std::clamp<std::int64_t>(left.count(), 1, wire::kTimeLeftMsMax));

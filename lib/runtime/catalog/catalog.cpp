@@ -6,6 +6,7 @@
 #include "base/model/features.hpp"
 #include "base/model/text.hpp"
 #include "base/model/type_settings.hpp"
+#include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
 
@@ -102,6 +103,41 @@ void Catalog::announce() {
   }
   std::ranges::sort(hosted, {}, &HostedType::name);
   context_.listener->on_hosted_types(std::move(hosted));
+}
+
+Result<HostedType> Catalog::with_storage(HostedType type, const Behaviour& behaviour) const {
+  const DataConfig& config = context_.config;
+  PlacementSettings& settings = type.placement;
+  settings.persistence = behaviour.persistence;
+  settings.store.clear();
+  if (!may_run(settings)) {  // routing needs no store
+    if (const HostedType* known = find_hosted(known_types_, type.name))
+      settings.store = known->placement.store;
+    return type;
+  }
+  if (behaviour.remember && config.remember.custom == nullptr) {
+    return Status(Errc::invalid_argument,
+                  "type " + type.name +
+                      " is remembered, but the node has no store for ids; set --store or "
+                      "--remember-store (NodeOptions::store or remember)");
+  }
+  if (behaviour.persistence == Persistence::none) return type;
+  if (config.store.custom == nullptr) {
+    return Status(Errc::invalid_argument,
+                  "type " + type.name +
+                      " is durable, but the node has no store; set --store (NodeOptions::store) to "
+                      "sqlite:PATH or postgresql://...");
+  }
+  const store::Description store = config.store.custom->describe();
+  // With the name, two nodes differ even if one has a copy of the other's file.
+  settings.store =
+      store.kind + " " + store.identity + (store.shared ? "" : " on " + config.self.name);
+  return type;
+}
+
+bool Catalog::is_durable(std::string_view type) const {
+  const HostedType* const known = find_hosted(known_types_, type);
+  return known != nullptr && known->placement.persistence != Persistence::none;
 }
 
 std::string Catalog::mismatch(const HostedType& offered) const {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/hash.hpp"
+#include "base/model/behaviour.hpp"
 #include "runtime/shared/context.hpp"
 #include "shardbus/entity.hpp"
 
@@ -63,6 +64,11 @@ class Catalog {
   void attach(TypeInfo& type, const HostedType& offered);
   // Tells the control plane what is hosted here.
   void announce();
+
+  // Adds the persistence, and this node's store. Errors: invalid_argument (the node lacks a store).
+  Result<HostedType> with_storage(HostedType type, const Behaviour& behaviour) const;
+  // Anywhere in the cluster.
+  [[nodiscard]] bool is_durable(std::string_view type) const;
 
   // Why a worker may not host the type as offered; empty if it may.
   [[nodiscard]] std::string mismatch(const HostedType& offered) const;

@@ -1,1 +1,1 @@
-shardbus_module(runtime_data HOT data_plane.cpp front_door.cpp peer_door.cpp)
+shardbus_module(runtime_data HOT data_plane.cpp front_door.cpp peer_door.cpp SOURCES storage.cpp)

@@ -30,7 +30,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       links_(context_),
       sessions_(context_, links_),
       asks_(context_, links_, sessions_),
-      entities_(context_, asks_, std::move(messenger), executor != nullptr),
+      entities_(context_, asks_, messenger, executor != nullptr),
       local_(context_, entities_, executor),
       remote_(context_, catalog_, sessions_, asks_, entities_),
       shards_(context_, catalog_, links_),
@@ -46,12 +46,20 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   links_.set_events(topology_);
   entities_.table.set_backends(local_, remote_);
   regions_.set_sender(router_);
+  if (!context_.config.store.custom && !context_.config.remember.custom) return;
+  storage_ = std::make_unique<Storage>(Storage::Surroundings{
+      entities_, catalog_, links_, asks_, std::move(messenger),
+      [this](const Outgoing& message) { return tell(message); },
+      [this](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+        ask(message, timeout, std::move(done));
+      }});
 }
 
 void DataPlane::end() {
   if (ended_) return;
   if (held()) return context_.rare.hit(Mark::pass_held);
   std::size_t budget = kPassBudget;
+  if (storage_) storage_->receive();
   if (local_.next_wake() <= context_.now) local_.wake_sleepers();
   if (entities_.activations.timers().next_deadline() <= context_.now) entities_.fire_timers();
   run(budget);
@@ -65,6 +73,7 @@ void DataPlane::end() {
     sessions_.flush();
     run(budget);
   }
+  if (storage_) storage_->send();
   links_.flush();
   sessions_.flush();
   more_ = budget == 0;
@@ -89,6 +98,10 @@ void DataPlane::tick() {
   entities_.moves.tick();
   entities_.activations.expire_idle();
   has_singletons_ = !left_ && !abandoned_ && regions_.keep_singletons_alive();
+  if (storage_ && next_claim_ <= context_.now) {
+    if (!left_ && !abandoned_) regions_.claim_stored_shards();
+    next_claim_ = context_.now + kSingletonCheck;
+  }
   remote_.tick();
   asks_.tick();
   topology_.part_from_departed();
@@ -105,14 +118,18 @@ Time DataPlane::next_deadline() {
                 entities_.table.next_sweep(), entities_.moves.next_deadline(),
                 entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
                 front_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
-  return std::min({std::max(next, next_tick_), local_.next_wake(),
+  const Time stored =
+      storage_ ? std::min(storage_->next_deadline(), std::max(next_claim_, next_tick_)) : kNever;
+  return std::min({std::max(next, next_tick_), stored, local_.next_wake(),
                    entities_.activations.timers().next_deadline()});
 }
 
 Errc DataPlane::host(EntityType type) {
+  const Result<HostedType> settings = settings_of(type);
+  if (!settings) return settings.error().code();
   const Type* const known = router_.add_type(type.name, type.options.shard_count);
   if (known == nullptr) return Errc::exhausted;
-  const Errc outcome = catalog_.host(*known->info, hosted_type(type, context_.config.partitioners));
+  const Errc outcome = catalog_.host(*known->info, *settings);
   has_singletons_ = has_singletons_ || !type.options.lifecycle.singletons.empty();
   if (outcome == Errc::ok && known->info->local) entities_.host(*known->info, std::move(type));
   return outcome;
@@ -205,6 +222,7 @@ void DataPlane::refuse_late(ReplyCallback& done) {
 void DataPlane::abandon(Errc code, std::string_view text) {
   entities_.replies.release();
   abandoned_ = true;
+  if (storage_) storage_->abandon(text);
   held_.drop_held_tells(code);
   asks_.abandon(code, text);
 }
@@ -249,6 +267,7 @@ void DataPlane::add_entity_counters(DataStatus& status) {
   for (const TypeStats& stats : type_stats()) {
     const TypeInfo& type = *catalog_.find(stats.type);
     if (type.local) status.entities += stats.active;
+    if (type.placement.persistence != Persistence::none) continue;  // has its own gauges
     const bool paused = type.placement.strict && !context_.strict_right->holds();
     if (paused) unleased += stats.queued;
     if (!paused && type.local && !entities_.table.pooled()) waiting += stats.queued;
@@ -286,6 +305,7 @@ DataStatus DataPlane::status() {
   status.counters["held_messages"] = held_.size();
   status.counters["held_messages_limit"] = config.buffered_messages;
   add_entity_counters(status);
+  if (storage_) storage_->add_counters(status.counters);
   status.counters["parked_bytes"] = context_.parked_bytes;
   status.counters["parked_bytes_limit"] = config.buffered_bytes;
   status.counters["held_bytes"] = held_.bytes();

@@ -15,6 +15,7 @@
 #include "runtime/backends/local_backend.hpp"
 #include "runtime/data/front_door.hpp"
 #include "runtime/data/peer_door.hpp"
+#include "runtime/data/storage.hpp"
 #include "runtime/entity/inspection.hpp"
 
 namespace shardbus::runtime {
@@ -75,6 +76,11 @@ class DataPlane {
     entities_.replies.hold(to, reply);
   }
   Errc host(EntityType type);
+  // Errors: invalid_argument (it needs a store that this node lacks).
+  [[nodiscard]] Result<HostedType> settings_of(const EntityType& type) const {
+    return catalog_.with_storage(hosted_type(type, context_.config.partitioners),
+                                 behaviour_of(type));
+  }
   // Why `host` says config_mismatch.
   [[nodiscard]] std::string differs(const HostedType& type, const std::string& who) const {
     return catalog_.differs(type, who);
@@ -92,7 +98,7 @@ class DataPlane {
   // own.
   [[nodiscard]] bool parted() const {
     return peers_.parted() && front_.parted() && held_.size() == 0 &&
-           !entities_.moves.any_draining();
+           !entities_.moves.any_draining() && (!storage_ || storage_->closed());
   }
   // Destroys the entities; the last thing before the plane itself goes.
   void end_entities();
@@ -129,6 +135,7 @@ class DataPlane {
   // The last words of a node that has left, or could not in time.
   void give_up_states() {
     left_ = true;
+    if (storage_) storage_->close();
     entities_.moves.give_up_states();
   }
   // To a member, or who may become one.
@@ -156,6 +163,7 @@ class DataPlane {
   [[nodiscard]] const ShardTable& shards() const { return shards_; }
   [[nodiscard]] Router& router() { return router_; }
   [[nodiscard]] Topology& topology() { return topology_; }
+  [[nodiscard]] Storage* storage() { return storage_.get(); }  // null without a store
   [[nodiscard]] DataStatus status();
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 
@@ -189,6 +197,8 @@ class DataPlane {
   Topology topology_;
   FrontDoor front_;
   PeerDoor peers_;
+  std::unique_ptr<Storage> storage_;
+  Time next_claim_{};
   bool has_singletons_ = false;
   bool left_ = false;
   bool ended_ = false;

@@ -21,7 +21,8 @@ constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 
 bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
-         kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect;
+         kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect ||
+         kind == wire::Kind::part;
 }
 
 }  // namespace
@@ -166,6 +167,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::released:
     case wire::Kind::completed:
     case wire::Kind::effect:
+    case wire::Kind::part:
       if (remote_.on_envelope(session->number, envelope)) return;
       break;
     case wire::Kind::offer: {
@@ -233,12 +235,38 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
   message.flags &= ~wire::kFlagFromEntity;
   if (session->role == wire::Role::worker) {
     message.flags |= wire::kFlagFromEntity;
-    if (remote_.is_fenced(message)) {
-      if (!ask) return asks_.refuse(kNoNode, 0, Errc::not_ready, kMovedFromWorker);
-      return send_error(*session, message.correlation, Errc::not_ready, kMovedFromWorker);
-    }
+    if (remote_.is_fenced(message))
+      return refuse_message(*session, message, Errc::not_ready, kMovedFromWorker);
+    if (EntityShard* const sender = remote_.durable_sender(message))
+      return dispatch_after_commit(*session, message, *sender);
   }
   dispatch(*session, message);
+}
+
+[[gnu::noinline]] void FrontDoor::refuse_message(FrontSession& session,
+                                                 const wire::Message& message, Errc code,
+                                                 std::string_view text) {
+  if (message.kind == wire::Kind::tell) return asks_.refuse(kNoNode, 0, code, text);
+  send_error(session, message.correlation, code, text);
+}
+
+[[gnu::noinline]] void FrontDoor::dispatch_after_commit(FrontSession& session,
+                                                        const wire::Message& message,
+                                                        EntityShard& sender) {
+  if (gated_bytes_ >= context_.config.buffered_bytes)
+    return refuse_message(session, message, Errc::overloaded, kCommitBacklog);
+  std::string envelope;
+  wire::encode(envelope, message);
+  gated_bytes_ += envelope.size();
+  auto send = [this, number = session.number, envelope = std::move(envelope)](bool committed) {
+    gated_bytes_ -= envelope.size();
+    FrontSession* const worker = sessions_.find(number);
+    if (worker == nullptr) return;
+    wire::Message held = wire::own_envelope(envelope).message;
+    committed ? dispatch(*worker, held)
+              : refuse_message(*worker, held, Errc::not_ready, kNotCommitted);
+  };
+  sender.kind.durable->after_commit(sender, std::move(send));
 }
 
 void FrontDoor::dispatch(FrontSession& session, wire::Message& message) {
@@ -375,6 +403,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session = &sessions_.open(connection, delimited);
   session->role = hello.role;
   session->lifecycle = hello.lifecycle;
+  session->durable = hello.durable;
   sessions_.set_sender(*session, hello.sender);
   session->label =
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
@@ -395,6 +424,7 @@ void FrontDoor::welcome(FrontSession& session) {
   wire::Welcome answer;
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
+  answer.durable = session.durable;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

@@ -63,6 +63,10 @@ class FrontDoor {
                 const wire::Envelope& envelope);
   wire::Reject objection(const wire::Hello& hello, const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
+  void refuse_message(FrontSession& session, const wire::Message& message, Errc code,
+                      std::string_view text);
+  void dispatch_after_commit(FrontSession& session, const wire::Message& message,
+                             EntityShard& sender);
   void dispatch(FrontSession& session, wire::Message& message);
   void dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved);
   void dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved);
@@ -86,7 +90,8 @@ class FrontDoor {
   RemoteBackend& remote_;
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
-  wire::Moved moved_;  // what to tell the sender of the message that is being dispatched
+  wire::Moved moved_;            // what to tell the sender of the message that is being dispatched
+  std::size_t gated_bytes_ = 0;  // of messages that wait for a commit
   bool leaving_ = false;
   bool refuses_workers_ = false;
   Time last_message_{};  // while leaving

@@ -17,6 +17,13 @@ ClusterEvent entity_event(const char* kind, const EntityShard& shard, const Cell
 void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.behaviour = std::move(behaviour);
   const LifecycleOptions& options = kind.options();
+  kind.durable = kind.behaviour.persistence != Persistence::none ? table_.durable() : nullptr;
+  kind.remember = kind.behaviour.remember ? table_.remember() : nullptr;
+  kind.was_stored = kind.was_stored || kind.durable != nullptr || kind.remember != nullptr;
+  kind.starts_in_turn = kind.behaviour.hooks || kind.remember != nullptr;
+  for (const std::unique_ptr<EntityShard>& shard : kind.shards) {
+    if (shard != nullptr) shard->backlog = &table_.backlog_of(kind);
+  }
   kind.passivates = options.max_active > 0 || options.idle_timeout.count() > 0;
   kind.overlaps = std::ranges::any_of(kind.behaviour.methods, [](const MethodOptions& method) {
     return method.access != MethodAccess::exclusive;
@@ -41,6 +48,7 @@ void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
   cell.phase = phase;
   ++shard.active;
   ++shard.kind.totals.activations;
+  note(shard, cell, RememberPort::Step::activated);
   if (context_.now >= trace_until_) return;
   context_.listener->on_entity_event(entity_event("entity.activated", shard, cell, ""));
   context_.listener->log(LogLevel::debug, "entity.activated", describe(shard, cell));
@@ -56,9 +64,14 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
     details.stop = details.stop_when_idle = std::nullopt;
     details.interrupted = false;
   }
-  if (reason && *reason != StopReason::moved) {
+  const bool stays = reason && *reason != StopReason::moved;
+  const bool failed = reason == StopReason::failed;
+  note(shard, cell,
+       stays && !failed ? RememberPort::Step::passivated : RememberPort::Step::interrupted);
+  const bool rolled_back = failed && shard.kind.durable != nullptr &&
+                           shard.kind.options().on_failure == OnFailure::resume;
+  if (stays && !rolled_back) {
     timers_.cancel_all(shard.key(), cell.id());
-    const bool failed = *reason == StopReason::failed;
     ++(failed ? shard.kind.totals.restarts : shard.kind.totals.passivations);
     context_.count(failed ? Count::restarts : Count::passivations);
   }

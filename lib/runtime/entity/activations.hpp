@@ -19,6 +19,10 @@ class Activations {
   void begin(EntityShard& shard, Cell& cell, core::Phase phase);
   // Without a reason, it failed to start or was abandoned; its timers then stay.
   void end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason);
+  // Does nothing unless the type is remembered.
+  static void note(EntityShard& shard, const Cell& cell, RememberPort::Step step) {
+    if (shard.kind.remember != nullptr) shard.kind.remember->on_step(shard, cell.id(), step);
+  }
   // Counts a message for a type that passivates. Returns the entity that must make room, if any;
   // the caller advances it.
   [[nodiscard]] Work* use(EntityShard& shard, Cell& cell);

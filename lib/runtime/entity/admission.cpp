@@ -58,6 +58,10 @@ void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Me
     if (congestion == nullptr) congestion = std::make_shared<Congestion>(Congestion{shard.backlog});
     context_.congestion = congestion;
   }
+  if (shard.kind.durable != nullptr) {
+    if (const auto& congestion = table_.update_durable_congestion())
+      context_.congestion = congestion;
+  }
   const bool first = shard.ready.empty();
   queue(shard, cell, table_.make_letter(shard, sender, message, deadline), traits);
   // A batch waits for the end of the pass, to take in the rest of the input.
@@ -87,11 +91,17 @@ void Admission::post(EntityShard& shard, const Outgoing& message, std::uint64_t 
 // Entities that keep up must not be refused because others have filled the node's backlog.
 bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message) const {
   if (context_.accepted) return true;
+  if (shard.kind.durable != nullptr) {  // senders of tells are slowed, but have credit left
+    const bool needed =
+        message.kind == wire::Kind::tell && (message.flags & wire::kFlagGreeted) != 0;
+    return (needed || traits_of(shard.kind, message).chained) &&
+           fits(*shard.backlog, message, kWithReserve);
+  }
   if (!shard.local() || shard.pause != Pause::none) return false;
   const Cell* const cell = shard.cells.find(message.id);
   const Work* const work = cell == nullptr ? nullptr : cell->work;
   const bool at_once = work == nullptr && shard.direct && !shard.strict && may_run_now();
-  if (at_once && !shard.kind.behaviour.hooks && !traits_of(shard.kind, message).waits) return true;
+  if (at_once && !shard.kind.starts_in_turn && !traits_of(shard.kind, message).waits) return true;
   const Backlog& backlog = *shard.backlog;
   if (backlog.bytes + message.bytes() + kLetterOverhead > backlog.byte_limit) return false;
   if ((shard.strict || !table_.pooled()) && !fits(backlog, message, kWithReserve)) return false;

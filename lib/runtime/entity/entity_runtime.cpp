@@ -6,8 +6,7 @@ namespace shardbus::runtime {
 
 void EntityRuntime::host(const TypeInfo& type, EntityType definition) {
   EntityKind& kind = table.kind(type);
-  activations.configure(kind, {definition.options.lifecycle, definition.options.mailbox_messages,
-                               definition.methods, definition.hooks});
+  activations.configure(kind, behaviour_of(definition));
   kind.local = std::make_shared<const LocalType>(LocalType{
       std::move(definition), context.config.self.name, context.self(), context.config.clock});
   for (EntityShard* const shard : table.shards()) {  // workers had them so far
@@ -15,11 +14,19 @@ void EntityRuntime::host(const TypeInfo& type, EntityType definition) {
   }
 }
 
-void EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
-  if (shard.draining() || shard.untracked) return;
+bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
+  if (shard.draining() || shard.untracked) return false;
   const Cell* const cell = shard.cells.find(id);
-  if (cell == nullptr || (cell->phase == core::Phase::inactive && cell->work->mailbox.empty())) {
-    admission.post(shard, {{}, id, kActivateMethod, {}}, 0);
+  if (cell != nullptr && (cell->phase != core::Phase::inactive || !cell->work->mailbox.empty()))
+    return false;
+  admission.post(shard, {{}, id, kActivateMethod, {}}, 0);
+  return true;
+}
+
+void EntityRuntime::reschedule(EntityShard& shard) {
+  table.unpause(shard);
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work != nullptr) table.schedule(*cell->work);
   }
 }
 
@@ -29,7 +36,7 @@ void EntityRuntime::fire_timers() {
   for (int i = 0; i < kPerPass; ++i) {
     const auto tick = activations.timers().fire(context.now);
     if (!tick) return;
-    EntityShard& shard = *table.kinds()[tick->shard >> 32].shards[tick->shard & UINT32_MAX];
+    EntityShard& shard = table.shard(tick->shard);
     admission.post(shard, {{}, tick->entity, tick->timer->method, tick->timer->payload},
                    tick->serial);
   }

@@ -28,8 +28,10 @@ struct EntityRuntime {
 
   // This process runs the type from now on.
   void host(const TypeInfo& type, EntityType definition);
-  // Starts a singleton of an owned shard unless it is active or about to be.
-  void keep_alive(EntityShard& shard, std::string_view id);
+  // Starts an entity of an owned shard. False: it is active or about to be, or the shard drains.
+  bool keep_alive(EntityShard& shard, std::string_view id);
+  // Has the scheduler look at every busy entity of the shard again.
+  void reschedule(EntityShard& shard);
   void fire_timers();
   // Destroys the entities and the gates, which keep the node alive.
   void shut_down();

@@ -22,6 +22,8 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   if (!message.headers.empty()) {
     const wire::Headers headers = wire::parse_headers(message.headers);
     traits.has_operation = headers.operation.has_value();
+    traits.outbox = headers.outbox;
+    traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
   }
   traits.special =
@@ -34,7 +36,8 @@ EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node
       node_(std::move(node)),
       pooled_(pooled),
       local_backlog_{context.config.buffered_messages, context.config.buffered_bytes},
-      remote_backlog_(local_backlog_) {}
+      remote_backlog_(local_backlog_),
+      durable_backlog_(local_backlog_) {}
 
 EntityKind& EntityTable::kind(const TypeInfo& type) {
   while (kinds_.size() <= type.index) kinds_.emplace_back();
@@ -56,15 +59,36 @@ void EntityTable::bind(EntityShard& shard) {
   const LocalType* const type = shard.kind.local.get();
   shard.mode = EntityShard::Mode::serving;
   shard.backend = type != nullptr ? local_ : remote_;
-  shard.backlog = type != nullptr ? &local_backlog_ : &remote_backlog_;
-  shard.direct = type != nullptr && !pooled_;
+  shard.backlog = &backlog_of(shard.kind);
+  shard.direct = type != nullptr && !pooled_ && shard.kind.durable == nullptr;
   shard.strict = type != nullptr && shard.kind.info->placement.strict;
   shard.untracked = false;
-  if (type == nullptr || (shard.gate != nullptr && shard.gate->is_open())) return;
+  if (type != nullptr && (shard.gate == nullptr || !shard.gate->is_open())) open_gate(shard);
+}
+
+void EntityTable::open_gate(EntityShard& shard) {
+  const LocalType& type = *shard.kind.local;
   shard.gate =
       std::make_shared<OutputGate>(node_.lock(), shard.strict ? context_.strict_right : nullptr);
+  const std::shared_ptr<Messenger> via =
+      shard.kind.durable != nullptr ? durable_->messenger(shard) : shard.gate;
   shard.environment = std::make_unique<HandlerEnvironment>(
-      HandlerEnvironment{shard.gate, {shard.gate, type->definition.name, {}, type->node_name}});
+      HandlerEnvironment{via, {via, type.definition.name, {}, type.node_name}});
+}
+
+Backlog& EntityTable::backlog_of(const EntityKind& kind) {
+  if (kind.durable != nullptr) return durable_backlog_;
+  return kind.local != nullptr ? local_backlog_ : remote_backlog_;
+}
+
+const std::shared_ptr<Congestion>& EntityTable::update_durable_congestion() {
+  const Backlog& backlog = durable_backlog_;
+  if (2 * backlog.messages < backlog.message_limit && 2 * backlog.bytes < backlog.byte_limit) {
+    durable_congestion_.reset();
+  } else if (durable_congestion_ == nullptr) {
+    durable_congestion_ = std::make_shared<Congestion>(Congestion{&backlog});
+  }
+  return durable_congestion_;
 }
 
 std::vector<EntityShard*> EntityTable::shards() {
@@ -87,6 +111,7 @@ void EntityTable::tidy(Work& work) {
   const Time forgiven = details.restart_at + shard.kind.options().restart_backoff_max;
   if (cell.failures > 0 && context_.now < forgiven) return;
   release(work);
+  if (shard.durable != nullptr) durable_->on_removed(shard, cell.id());
   (void)shard.cells.take(cell);
 }
 

@@ -15,9 +15,12 @@
 #include "runtime/entity/cell_map.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/output_gate.hpp"
+#include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
 
 namespace shardbus::runtime {
+
+struct DurableShard;
 
 // What a busy entity needs. Reused, so that a steady flow of messages allocates nothing.
 struct Work {
@@ -89,6 +92,10 @@ struct EntityKind {
   const TypeInfo* info = nullptr;
   std::shared_ptr<const LocalType> local;  // null: hosted by workers, if at all
   Behaviour behaviour;
+  DurablePort* durable = nullptr;  // each is set if the behaviour needs it
+  RememberPort* remember = nullptr;
+  bool was_stored = false;      // either has ever been
+  bool starts_in_turn = false;  // a plain inline call cannot activate an entity
   bool passivates = false;
   bool overlaps = false;                             // has methods that are not exclusive
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
@@ -129,6 +136,7 @@ struct EntityShard {
   Time paused_since{};
   Backend* backend = nullptr;  // null while the shard is not on this node
   Backlog* backlog = nullptr;
+  DurableShard* durable = nullptr;  // once it has needed a lease
   EntityShard* next = nullptr;
   LinkedQueue<Work> ready;
   std::shared_ptr<OutputGate> gate;
@@ -149,6 +157,13 @@ class EntityTable {
     local_ = &local;
     remote_ = &remote;
   }
+  // Either may be null.
+  void set_storage(DurablePort* durable, RememberPort* remember) {
+    durable_ = durable;
+    remember_ = remember;
+  }
+  [[nodiscard]] DurablePort* durable() const { return durable_; }
+  [[nodiscard]] RememberPort* remember() const { return remember_; }
   [[nodiscard]] bool pooled() const { return pooled_; }
 
   // --- types and shards ---
@@ -156,7 +171,12 @@ class EntityTable {
   [[nodiscard]] std::deque<EntityKind>& kinds() { return kinds_; }
   // Binds it to a backend if it has none.
   EntityShard& shard(const TypeInfo& type, ShardId id);
+  // By EntityShard::key.
+  EntityShard& shard(std::uint64_t key) { return *kinds_[key >> 32].shards[key & UINT32_MAX]; }
   void bind(EntityShard& shard);
+  // For a shard of this process.
+  void open_gate(EntityShard& shard);
+  [[nodiscard]] Backlog& backlog_of(const EntityKind& kind);
   // Those that are bound.
   [[nodiscard]] std::vector<EntityShard*> shards();
 
@@ -201,7 +221,13 @@ class EntityTable {
   static void note(Work& work, const Letter& letter);
   [[nodiscard]] Backlog& local_backlog() { return local_backlog_; }
   [[nodiscard]] Backlog& remote_backlog() { return remote_backlog_; }
-  [[nodiscard]] bool full() const { return local_backlog_.full() || remote_backlog_.full(); }
+  // Separate, so that a store outage does not affect other types.
+  [[nodiscard]] Backlog& durable_backlog() { return durable_backlog_; }
+  // Null unless that is half full. Any entity may wait for the store, so no mailbox shows it.
+  const std::shared_ptr<Congestion>& update_durable_congestion();
+  [[nodiscard]] bool full() const {
+    return local_backlog_.full() || remote_backlog_.full() || durable_backlog_.full();
+  }
 
   // --- round robin over shards, and over the entities of each ---
   void schedule(Work& work) {
@@ -229,7 +255,10 @@ class EntityTable {
   bool used_ = false;
   Backend* local_ = nullptr;
   Backend* remote_ = nullptr;
-  Backlog local_backlog_, remote_backlog_;
+  DurablePort* durable_ = nullptr;
+  RememberPort* remember_ = nullptr;
+  Backlog local_backlog_, remote_backlog_, durable_backlog_;
+  std::shared_ptr<Congestion> durable_congestion_;
   std::deque<EntityKind> kinds_;  // by TypeInfo::index
   std::vector<std::unique_ptr<Work>> works_;
   Work* free_work_ = nullptr;

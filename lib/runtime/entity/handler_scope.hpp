@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/model/behaviour.hpp"
+#include "base/model/changes.hpp"
 #include "shardbus/entity.hpp"
 
 namespace shardbus::runtime {
@@ -20,11 +20,25 @@ class WaitingCaller {
   virtual Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) = 0;
 };
 
+// The stored side of one turn of a durable entity.
+struct DurableTurn {
+  Recovery before;
+  Changes changes;
+  bool stores_events = false;
+  bool read_only = false;
+  // The rest is for entities of this process.
+  bool replaying = false;    // its stored data is being applied
+  bool applying = false;     // an emitted event; it stays set if that throws
+  bool rejected = false;     // the handler answered its only message with an error
+  Entity* entity = nullptr;  // once it has recovered
+};
+
 struct HandlerEnvironment {
   std::weak_ptr<Messenger> via;  // for reply ports that the handler keeps or decodes
   Context context;
   std::vector<Effect> effects{};  // applied when the entity's code returns or suspends
   WaitingCaller* caller = nullptr;
+  DurableTurn* durable = nullptr;
 };
 
 class HandlerScope {
@@ -36,6 +50,9 @@ class HandlerScope {
   HandlerScope& operator=(const HandlerScope&) = delete;
 
   [[nodiscard]] static HandlerEnvironment* current() { return slot(); }
+  [[nodiscard]] static DurableTurn* durable_turn() {
+    return slot() == nullptr ? nullptr : slot()->durable;
+  }
 
  private:
   static HandlerEnvironment*& slot() {

@@ -13,14 +13,18 @@ core::OperationKey operation_key(const EntityShard& shard, const wire::Message& 
   return {shard.id.value, std::string(message.id), std::string(id)};
 }
 
-// Travels between nodes, so it must never change.
+}  // namespace
+
 std::uint64_t fingerprint_of(const wire::Message& message) {
   const std::uint64_t call = fnv1a64_add(fnv1a64(message.method), static_cast<char>(message.kind));
   return fnv1a64(message.payload.empty() ? pack_nothing() : message.payload, call) &
          kMaxWireInteger;
 }
 
-}  // namespace
+std::string conflict_text(std::string_view operation) {
+  return "operation \"" + std::string(operation) +
+         "\" was used with another method, payload or kind of call; give each operation its own id";
+}
 
 Operations::OfType& Operations::of(const EntityShard& shard) {
   OfType& type = types_[shard.kind.info->index];
@@ -44,9 +48,7 @@ bool Operations::begin(const EntityShard& shard, Letter& letter) {
   if (finished != nullptr || running != type.pending.end()) {
     if (fingerprint !=
         (finished != nullptr ? finished->fingerprint : running->second->fingerprint)) {
-      const std::string text = "operation \"" + std::get<2>(key) +
-                               "\" was used with another method, payload or kind of call; give "
-                               "each operation its own id";
+      const std::string text = conflict_text(std::get<2>(key));
       asks_.answer(caller.address, {Errc::operation_conflict, text, {}});
       return false;
     }
@@ -83,7 +85,6 @@ bool Operations::begin(const EntityShard& shard, Letter& letter) {
 }
 
 void Operations::join(Pending& pending, const Caller& caller) {
-  constexpr std::size_t kCallersMax = 1024;
   std::vector<Caller>& callers = pending.callers;
   const auto gone = [this](const Caller& one) { return one.deadline <= context_.now; };
   callers.erase(std::remove_if(callers.begin() + 1, callers.end(), gone), callers.end());

@@ -11,10 +11,15 @@
 
 namespace shardbus::runtime {
 
+// It is stored, and travels between nodes, so it must never change.
+std::uint64_t fingerprint_of(const wire::Message& message);
+std::string conflict_text(std::string_view operation);
+
 class Operations {
  public:
   // A reply is awaited at least this long, because a retry may follow its caller's timeout.
   static constexpr Duration kReplyWait = std::chrono::minutes(10);
+  static constexpr std::size_t kCallersMax = 1024;  // that wait for one operation
 
   Operations(DataContext& context, AskTable& asks) : context_(context), asks_(asks) {}
 

@@ -22,6 +22,12 @@ class NodeMessenger : public Messenger {
   // The defaults suit a single thread that is always inside a pass.
   virtual void run_in_pass(UniqueFunction<void()> work) { work(); }
   virtual void run_blocking(UniqueFunction<void()> work) { work(); }
+  // One at a time, and never behind the application's blocking work.
+  virtual void run_store_call(UniqueFunction<void()> work) { work(); }
+  // Whether the calling thread may wait for a pass.
+  [[nodiscard]] virtual bool may_block() const { return false; }
+  // The checks of `tell`, without sending.
+  [[nodiscard]] virtual Status validate(const Outgoing& /*message*/) const { return {}; }
 };
 
 // The messenger of a shard's entities, for one stay on this node. Once it is closed, or the lease

@@ -5,6 +5,14 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+DurablePort* durable_port_for(const Work& work, const Letter& letter) {
+  return letter.traits.kind == LetterTraits::Kind::message ? work.shard->kind.durable : nullptr;
+}
+
+}  // namespace
+
 void Scheduler::call(EntityShard& shard, Cell& cell, std::uint64_t sender,
                      const wire::Message& message) {
   if (cell.phase != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
@@ -98,7 +106,7 @@ void Scheduler::step(EntityShard& shard) {
   }
   Letter* const letter = pick(work);
   if (letter != nullptr && !can_start(work, letter)) return;
-  if (letter != nullptr && phase == core::Phase::inactive && is_moot(shard, *letter)) {
+  if (letter != nullptr && phase == core::Phase::inactive && is_moot(work, *letter)) {
     Letters none;
     take(work, *letter, none);
     return table_.schedule(work);
@@ -110,7 +118,8 @@ void Scheduler::step(EntityShard& shard) {
     stop = details.stop_when_idle;
   }
   const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
-  const bool separate = shard.kind.behaviour.hooks || (shard.kind.overlaps && !shard.untracked);
+  const bool separate = shard.kind.behaviour.hooks || shard.kind.durable != nullptr ||
+                        (shard.kind.overlaps && !shard.untracked);
   switch (
       core::next_step({.phase = phase,
                        .busy = !work.turns.empty(),
@@ -158,7 +167,8 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   if (work.details.load.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
   if (shard.kind.overlaps || !shard.backend->may_pipeline(work, letter.bytes)) return false;
-  if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained)
+  if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
+      traits.reminder)
     return false;
   return letter.progress.tick == 0 &&
          !(traits.has_operation && operations_.is_repeat(shard, letter));
@@ -168,9 +178,10 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
 bool Scheduler::can_start(Work& work, const Letter* letter) {
   EntityShard& shard = *work.shard;
   const bool unleased = shard.strict && !context_.strict_right->holds();
-  const Pause why = unleased ? Pause::no_lease
-                             : shard.backend->check(shard, letter == nullptr ? 0 : letter->bytes);
-  if (why == Pause::none) return true;
+  Pause why = unleased ? Pause::no_lease
+                       : shard.backend->check(shard, letter == nullptr ? 0 : letter->bytes);
+  if (why == Pause::none && shard.kind.durable != nullptr) why = shard.kind.durable->check(shard);
+  if (why == Pause::none) return is_prepared(work, letter);
   if (shard.draining()) {
     work.details.may_have_admitted = false;  // until the next probe; a drain must not pause
   } else {
@@ -180,12 +191,34 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
   return false;
 }
 
+// Whether the stores have done their part. If not, they schedule the entity.
+bool Scheduler::is_prepared(Work& work, const Letter* letter) {
+  const EntityKind& kind = work.shard->kind;
+  if (kind.durable != nullptr && !kind.durable->prepare(work, letter)) return false;
+  if (kind.remember == nullptr || work.cell->phase != core::Phase::inactive) return true;
+  const bool stops = letter != nullptr && letter->traits.kind == LetterTraits::Kind::passivate;
+  return stops || kind.remember->may_activate(work);
+}
+
+bool Scheduler::is_repeat(Work& work, const Letter& letter) {
+  if (!letter.traits.has_operation) return false;
+  DurablePort* const durable = durable_port_for(work, letter);
+  return durable != nullptr ? durable->is_settled(work, letter)
+                            : operations_.is_repeat(*work.shard, letter);
+}
+
+// False: it must not run, and has been answered or will be.
+bool Scheduler::begin(Work& work, Letter& letter) {
+  if (DurablePort* const durable = durable_port_for(work, letter))
+    return durable->begin(work, letter);
+  return !letter.traits.has_operation || operations_.begin(*work.shard, letter);
+}
+
 // Whether `take` would end it, so that it is no reason to activate the entity.
-bool Scheduler::is_moot(const EntityShard& shard, const Letter& letter) {
+bool Scheduler::is_moot(Work& work, const Letter& letter) {
   const std::uint64_t tick = letter.progress.tick;
   return letter.expired(context_.recent()) ||
-         (tick != 0 && !activations_.timers().is_fired(tick)) ||
-         (letter.traits.has_operation && operations_.is_repeat(shard, letter));
+         (tick != 0 && !activations_.timers().is_fired(tick)) || is_repeat(work, letter);
 }
 
 // False: the message ended without needing the entity.
@@ -196,8 +229,7 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
     return false;
   }
   const std::uint64_t tick = letter.progress.tick;
-  if ((tick != 0 && !activations_.timers().is_fired(tick)) ||
-      (letter.traits.has_operation && !operations_.begin(*work.shard, letter))) {
+  if ((tick != 0 && !activations_.timers().is_fired(tick)) || !begin(work, letter)) {
     table_.recycle(std::move(taken));
     return false;
   }
@@ -220,12 +252,14 @@ void Scheduler::control(Work& work, Letter& letter) {
     if (active)
       return start(work, Turn::Kind::deactivate, std::move(letters), StopReason::requested);
     activations_.timers().cancel_all(shard.key(), work.cell->id());
+    Activations::note(shard, *work.cell, RememberPort::Step::passivated);
     work.details.load_failed = work.details.has_timers = false;
-    return turns_.answer_control(letters.pop(), std::exchange(work.details.saved, {}) != nullptr);
+    return turns_.answer_control(shard, letters.pop(),
+                                 std::exchange(work.details.saved, {}) != nullptr);
   }
   if (!active) return start(work, Turn::Kind::activate, std::move(letters));
   if (shard.kind.passivates) use(shard, *work.cell);
-  turns_.answer_control(letters.pop(), false);
+  turns_.answer_control(shard, letters.pop(), false);
 }
 
 void Scheduler::invoke(Work& work, Letter& letter) {
@@ -239,7 +273,7 @@ void Scheduler::invoke(Work& work, Letter& letter) {
     Letter& next = *work.mailbox.front();
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
-    if (next.traits.has_operation && operations_.is_repeat(shard, next)) break;
+    if (!is_prepared(work, &next) || is_repeat(work, next)) break;
     if (!shard.local() && bytes > wire::kPayloadBytesMax) break;
     if (shard.backend->check(shard, bytes) != Pause::none) break;
     take(work, next, letters);

@@ -17,7 +17,7 @@ class Scheduler {
 
   // Whether a plain message for this entity, which has no turn in progress, needs none either.
   [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
-    return shard.direct && (cell.phase == core::Phase::active || !shard.kind.behaviour.hooks) &&
+    return shard.direct && (cell.phase == core::Phase::active || !shard.kind.starts_in_turn) &&
            (!shard.strict || context_.strict_right->holds());
   }
   // Runs the handler on the borrowed message. The caller sets `in_user_code`.
@@ -35,7 +35,10 @@ class Scheduler {
   Letter* pick(Work& work);
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);
-  bool is_moot(const EntityShard& shard, const Letter& letter);
+  static bool is_prepared(Work& work, const Letter* letter);
+  bool is_repeat(Work& work, const Letter& letter);
+  bool is_moot(Work& work, const Letter& letter);
+  bool begin(Work& work, Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
   void control(Work& work, Letter& letter);
   void invoke(Work& work, Letter& letter);

@@ -58,7 +58,8 @@ std::optional<StoppedShard> ShardMoves::take_stopped() {
   for (std::size_t i = 0; i < draining_.size();) {
     EntityShard& shard = *draining_[i];
     if (shard.active > 0 || shard.turns > 0 || shard.releasing ||
-        (shard.mode == Mode::rehosting && shard.backend->keeps(shard))) {
+        (shard.mode == Mode::rehosting && shard.backend->keeps(shard)) ||
+        (shard.mode == Mode::moving && !leave_stores(shard))) {
       ++i;
       continue;
     }
@@ -75,6 +76,14 @@ std::optional<StoppedShard> ShardMoves::take_stopped() {
     return vacate(shard);
   }
   return std::nullopt;
+}
+
+// False: the next owner could not start at once, or would miss something.
+bool ShardMoves::leave_stores(EntityShard& shard) {
+  if (!shard.kind.was_stored) return true;
+  const EntityTable& table = parts_.table;
+  const bool released = table.durable() == nullptr || table.durable()->vacate(shard);
+  return (table.remember() == nullptr || table.remember()->vacate(shard)) && released;
 }
 
 void ShardMoves::serve_again(EntityShard& shard) {
@@ -164,8 +173,8 @@ void ShardMoves::force(EntityShard& shard) {
   for (Cell* const cell : cells_of(shard)) {
     if (cell->phase == core::Phase::inactive) continue;
     Work& work = parts_.table.work(shard, *cell);
-    const bool kept =
-        work.details.saved || shard.backend->salvage(shard, *cell, work.details.saved);
+    const bool kept = shard.kind.durable != nullptr || work.details.saved ||
+                      shard.backend->salvage(shard, *cell, work.details.saved);
     const std::string_view method =
         work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
     context_.count(Count::forced_stops);
@@ -203,6 +212,7 @@ void ShardMoves::lose_saved(EntityShard& shard) {
 void ShardMoves::drop(EntityShard& shard, bool fenced) {
   const Raised queue_only(context_.in_user_code);
   if (shard.local()) cancel_unstarted(shard);
+  if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
   // With no other owner to fence against, handlers and hooks may finish.
   const bool graceful = shard.local() ? shard.kind.behaviour.hooks : shard.active > 0;
   if (!fenced && graceful) {
@@ -211,7 +221,8 @@ void ShardMoves::drop(EntityShard& shard, bool fenced) {
   }
   for (Cell* const cell : cells_of(shard)) {
     std::shared_ptr<const std::string> state;
-    if (!fenced && shard.backend->salvage(shard, *cell, state) && state) {
+    if (!fenced && shard.kind.durable == nullptr && shard.backend->salvage(shard, *cell, state) &&
+        state) {
       lost_.add(*shard.kind.info, shard.id, 1);
     }
   }
@@ -228,16 +239,36 @@ void ShardMoves::discard_all(EntityShard& shard, Backend::Ending ending, std::st
   }
   shard.backend->detach(shard, ending);
   refuse_queued(shard, why);
+  discard_entities(shard, kMovedWhileRunning);
+  leave_stores(shard);
+  refuse_queued(shard, why);  // what destructors sent
+  (void)vacate(shard);
+}
+
+void ShardMoves::discard_entities(EntityShard& shard, std::string_view why) {
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work != nullptr) {
-      discard(shard, *cell, kMovedWhileRunning);
+      discard(shard, *cell, why);
     } else {  // most are idle, and need no Work just to be destroyed
       parts_.activations.end(shard, *cell, std::nullopt);
       (void)shard.cells.take(*cell);
     }
   }
-  refuse_queued(shard, why);  // what destructors sent
-  (void)vacate(shard);
+}
+
+void ShardMoves::interrupt(EntityShard& shard, std::string_view why) {
+  const Raised queue_only(context_.in_user_code);
+  if (shard.local()) {
+    cancel_unstarted(shard);
+    shard.gate->close();
+  }
+  if (shard.backend == nullptr) return;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->phase == core::Phase::active)
+      parts_.activations.timers().cancel_all(shard.key(), cell->id());
+  }
+  discard_entities(shard, why);
+  if (shard.local()) parts_.table.open_gate(shard);
 }
 
 void ShardMoves::drop_all(std::string_view why) {

@@ -41,6 +41,8 @@ class ShardMoves {
   void drop(EntityShard& shard, bool fenced);
   // Its worker is gone with the active entities. Queued messages and saved states stay.
   void host_lost(EntityShard& shard);
+  // Discards the active entities of a durable shard, and fences their output. Queued messages stay.
+  void interrupt(EntityShard& shard, std::string_view why);
   // Ends every shard at once.
   void drop_all(std::string_view why);
   // The node has left: counts the states that nobody took, and runs the remaining hooks.
@@ -56,6 +58,8 @@ class ShardMoves {
   void force(EntityShard& shard);
   void discard(EntityShard& shard, Cell& cell, std::string_view why);
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
+  void discard_entities(EntityShard& shard, std::string_view why);
+  bool leave_stores(EntityShard& shard);
   void refuse_queued(EntityShard& shard, std::string_view why);
   void lose_saved(EntityShard& shard);
   void serve_again(EntityShard& shard);

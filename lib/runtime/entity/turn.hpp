@@ -10,11 +10,13 @@
 #include "base/model/behaviour.hpp"
 #include "core/shard/mailbox.hpp"
 #include "runtime/entity/cell.hpp"
+#include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/kept_message.hpp"
 #include "runtime/shared/backlog.hpp"
 
 namespace shardbus::runtime {
 
+struct DurableCall;
 struct EntityShard;
 
 struct LetterTraits {
@@ -25,6 +27,8 @@ struct LetterTraits {
   bool waits = false;
   bool chained = false;  // a handler is waiting for the reply
   bool has_operation = false;
+  bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
+  bool reminder = false;
   std::uint16_t batch = 0;
 };
 
@@ -33,7 +37,7 @@ struct Letter {
   // What happened to it since it was accepted.
   struct Progress {
     std::uint64_t tick = 0;            // serial of the timer that sent it
-    std::uint64_t operation_slot = 0;  // the reply goes here, to be cached
+    std::uint64_t operation_slot = 0;  // the reply goes here, to be cached or held
     Time give_up{};                    // set while its shard is paused
     bool admitted = false;             // runs although its shard is draining
   };
@@ -55,6 +59,7 @@ struct Letter {
   LetterTraits traits;
   Progress progress;
   KeptMessage kept;
+  std::shared_ptr<DurableCall> call;  // during a turn of a durable entity
 };
 using Letters = core::Mailbox<Letter>;
 
@@ -88,11 +93,12 @@ struct Turn {
   Cell* cell = nullptr;
   Letters letters;
   std::shared_ptr<const std::string> state;  // to load, or as saved
+  std::unique_ptr<DurableTurn> durable;
   Time since{};
 };
 
 // Why a shard cannot start a turn.
-enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host };
+enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store };
 
 // Runs turns, and reports each to Turns::complete, during `start` or later.
 class Backend {

@@ -38,6 +38,7 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   work.details.load.add(turn->access);
   work.turns.push_back(turn);
   ++shard.turns;
+  if (shard.kind.durable != nullptr) shard.kind.durable->open(*turn);
   return turn;
 }
 
@@ -54,6 +55,7 @@ void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
   const Raised queue_only(context_.in_user_code);
   Work& work = *turn.cell->work;
   close(work, turn);
+  if (turn.durable) table_.durable()->complete(turn, outcome, error);
   if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
     ran(work, turn, outcome == TurnOutcome::failed, error);
   } else {
@@ -97,13 +99,18 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     activations_.end(shard, cell, turn.reason);
     if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
     work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
-    if (failed && turn.reason == StopReason::moved) {
+    if (failed && turn.durable) {
+      context_.count(Count::handler_failures);
+      context_.listener->log(
+          LogLevel::warn, "entity.handler_failed",
+          describe(shard, cell) + " method=(deactivation) error=" + std::string(error));
+    } else if (failed && turn.reason == StopReason::moved) {
       context_.count(Count::states_lost);
       context_.listener->log(LogLevel::error, "entity.save_failed",
                              describe(shard, cell) + " error=" + std::string(error));
     }
   }
-  if (!turn.letters.empty()) answer_control(turn.letters.pop(), true);
+  if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
 }
 
 void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
@@ -112,6 +119,7 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   if (turn.kind == Turn::Kind::deactivate) {
     work.cell->phase = core::Phase::active;
   } else if (work.turns.empty() && (inactive || turn.activates)) {
+    if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
     activations_.end(shard, *work.cell, std::nullopt);
   }
   for (Letter& letter : turn.letters) {
@@ -123,7 +131,7 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   while (!turn.letters.empty()) {
     std::unique_ptr<Letter> letter = turn.letters.pop();
     if (inactive) {
-      refuse(std::move(letter), Errc::handler_failed, text);
+      refuse(std::move(letter), turn.durable ? Errc::recovery_failed : Errc::handler_failed, text);
     } else if (outcome == TurnOutcome::expired) {
       drop_expired(std::move(letter));
     } else {
@@ -141,6 +149,11 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
     turn.letters.push(work.mailbox.pop());
   }
   activations_.handler_failed(*work.shard, *work.cell, turn.method(), error);
+  if (turn.durable) {
+    context_.count(Count::recovery_failures);
+    context_.listener->log(LogLevel::error, "entity.recovery_failed",
+                           describe(*work.shard, *work.cell) + " error=" + std::string(error));
+  }
   if (!work.details.saved) {
     work.details.has_timers = false;
     activations_.timers().cancel_all(work.shard->key(), work.cell->id());
@@ -161,10 +174,12 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
+    const bool answered = turn->durable && turn->kind == Turn::Kind::invoke;
+    if (answered) table_.durable()->abandon(*turn, why);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
       const ReplyAddress caller = letter.reply_address(context_.self());
-      if (caller.valid() || !work.shard->local()) {
+      if (!answered && (caller.valid() || !work.shard->local())) {
         asks_.answer(caller, {Errc::unknown_outcome, why, {}});
       }
     }
@@ -178,15 +193,30 @@ void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view t
   table_.recycle(std::move(letter));
 }
 
+void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view text) {
+  Letters refused = work.mailbox.take_if([which](const Letter& letter) {
+    return which == Which::all || letter.kept.asker() != kNoNode;
+  });
+  while (!refused.empty()) refuse(refused.pop(), code, text);
+  table_.schedule(work);
+}
+
 // The caller's own node reports the timeout.
 void Turns::drop_expired(std::unique_ptr<Letter> letter) {
   context_.count(Count::expired_unstarted);
   table_.recycle(std::move(letter));
 }
 
-void Turns::answer_control(std::unique_ptr<Letter> letter, bool changed) {
-  asks_.answer(letter->reply_address(context_.self()), {Errc::ok, {}, changed ? "\xc3" : "\xc2"});
+// A durable entity's hook may have changed it.
+void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed) {
+  const ReplyAddress caller = letter->reply_address(context_.self());
   table_.recycle(std::move(letter));
+  if (!caller.valid()) return;
+  const auto answer = [this, caller, changed](bool committed) {
+    asks_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
+                                   : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
+  };
+  shard.kind.durable != nullptr ? shard.kind.durable->after_commit(shard, answer) : answer(true);
 }
 
 }  // namespace shardbus::runtime

@@ -23,8 +23,10 @@ class Turns {
 
   // These end a message that has not run.
   void refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text);
+  enum class Which : std::uint8_t { asks, all };
+  void refuse_queued(Work& work, Which which, Errc code, std::string_view text);
   void drop_expired(std::unique_ptr<Letter> letter);
-  void answer_control(std::unique_ptr<Letter> letter, bool changed);
+  void answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed);
 
  private:
   void close(Work& work, Turn& turn);

@@ -14,6 +14,7 @@ void Watchdog::sweep() {
     ++busy;
     const Pause pause = work.shard->pause;
     if (pause == Pause::no_lease || pause == Pause::no_host) expire_stalled(work, pause);
+    if (pause == Pause::no_store) expire_unleased(work);
     while (!work.mailbox.empty() && work.mailbox.front()->expired(context_.now)) {
       turns_.drop_expired(work.mailbox.pop());
       table_.schedule(work);
@@ -29,6 +30,7 @@ void Watchdog::sweep() {
   if (std::exchange(emptied_, false)) {  // so that the scheduler removes empty cells
     table_.unpause(Pause::no_host);
     table_.unpause(Pause::no_lease);
+    table_.unpause(Pause::no_store);
   }
   table_.shrink(busy);
 }
@@ -58,6 +60,19 @@ Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) cons
   // A caller on another node should hear the reason before its own timeout, which tells nothing.
   const bool remote = letter.kept.asker() != kNoNode && letter.kept.asker() != context_.self();
   return remote && deadline != kNever ? since + (deadline - since) * 3 / 4 : deadline;
+}
+
+// Tells keep waiting. An asker hears the reason before its own timeout.
+void Watchdog::expire_unleased(Work& work) {
+  const DurablePort::Obstacle obstacle = table_.durable()->obstacle(*work.shard);
+  Letters late = work.mailbox.take_if([&](const Letter& letter) {
+    if (letter.kept.asker() == kNoNode) return false;
+    const Duration patience = (letter.kept.deadline() - letter.queued) / 10 * 9;
+    return obstacle.store_failed || context_.now - letter.queued >= patience;
+  });
+  emptied_ = emptied_ || !late.empty();
+  if (!late.empty()) table_.schedule(work);
+  while (!late.empty()) turns_.refuse(late.pop(), Errc::store_unavailable, obstacle.text);
 }
 
 void Watchdog::expire_stalled(Work& work, Pause why) {

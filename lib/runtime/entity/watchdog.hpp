@@ -22,6 +22,7 @@ class Watchdog {
 
  private:
   void check_turns(Work& work);
+  void expire_unleased(Work& work);
   void expire_stalled(Work& work, Pause why);
   [[nodiscard]] Time give_up_time(const Letter& letter, const EntityShard& shard) const;
 

@@ -25,6 +25,7 @@ struct FrontSession {
   bool delimited = false;  // speaks with an empty frame first (REQ)
   bool wants_table = false;
   bool lifecycle = false;
+  bool durable = false;
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};
   core::CreditUse grant;  // what a worker granted us

@@ -116,6 +116,8 @@ void Link::watch(Time now) {
   constexpr Duration kStuck = milliseconds(50);
   pulse_ = now;
   if (pass_began_.load(std::memory_order_relaxed) > now - kStuck) return;
+  // Only the calling thread replaces the plane.
+  if (Storage* const storage = plane_->storage()) storage->keep_leases(now);
   front_.read_ahead(now);
   peer_.read_ahead(now);
   reactor_.wake();

@@ -1,6 +1,7 @@
 #include "runtime/node/node_core.hpp"
 
 #include <algorithm>
+#include <future>
 #include <random>
 #include <stdexcept>
 #include <thread>
@@ -11,6 +12,8 @@
 #include "core/delivery/refusals.hpp"
 #include "core/placement/planners.hpp"
 #include "runtime/driver/shutdown.hpp"
+#include "runtime/shared/user_code.hpp"
+#include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
 #include "transport/endpoint.hpp"
@@ -44,11 +47,9 @@ Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
                              std::to_string(offset) + "; `" + option + "` sets another one"};
 }
 
-// Whether a handler that answers with this code would wrongly tell its caller that the message was
-// not delivered. The three exceptions are how a handler rejects a message on purpose.
-bool denies_delivery(Errc code) {
-  return code != Errc::ok && !error_info(code).may_have_happened && code != Errc::no_such_method &&
-         code != Errc::invalid_argument && code != Errc::not_authorised;
+template <class T>
+std::shared_ptr<T> borrowed(const std::shared_ptr<T>& owner) {
+  return {std::shared_ptr<void>(), owner.get()};
 }
 
 std::uint64_t start_time() {
@@ -103,6 +104,34 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   return {};
 }
 
+Status NodeCore::open_stores() {
+  const LogSink log = [this](LogLevel level, std::string_view event, std::string_view text) {
+    log_.write(level, event, text);
+  };
+  store_ = std::move(options_.store.custom);
+  if (store_ == nullptr && !options_.store.url.empty()) {
+    auto opened = open_store(options_.store, options_.cluster, StoreAccess::read_write, log);
+    if (!opened) return opened.error();
+    store_ = std::move(*opened);
+  }
+  remembered_ = std::move(options_.remember.custom);
+  if (remembered_ == nullptr && !options_.remember.url.empty()) {
+    auto opened = open_remember_store(options_.remember, options_.cluster, log);
+    if (!opened) return opened.error();
+    remembered_ = std::move(*opened);
+  }
+  if (remembered_ == nullptr && store_ != nullptr) remembered_ = store_->remember_store();
+  options_.store.custom = borrowed(store_);
+  options_.remember.custom = borrowed(remembered_);
+  return {};
+}
+
+void NodeCore::close_stores() {
+  store_calls_.stop();
+  remembered_.reset();
+  store_.reset();
+}
+
 Status NodeCore::open() {
   std::optional<transport::GossipSockets> gossip;
   Status bound = bind(info_.front, info_.peer, info_.gossip, gossip);
@@ -111,6 +140,7 @@ Status NodeCore::open() {
   info_.incarnation = start_time();
   info_.key = node_key(info_.name, info_.incarnation);
   log_.rename("node=" + info_.name);
+  if (Status stores = open_stores(); !stores) return stores;
   if (options_.workers > 0)
     pool_ = std::make_unique<Pool>(*link_, options_.workers,
                                    [this] { return control_->awake(transport::now()); });
@@ -128,6 +158,7 @@ Status NodeCore::open() {
   control.control.handoff_timeout = options_.handoff_timeout + std::chrono::seconds(2);
   control.control.failure_timeout = options_.failure_timeout;
   control.control.failure = failure::config_for(options_.failure_timeout, options_.stable_after);
+  control.store = options_.store.custom;
   control.death_proof = options_.death_proof;
   control.may_bootstrap =
       options_.bootstrap || options_.seeds.empty() || options_.seeds.front() == info_.front;
@@ -160,6 +191,8 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   config.self = self;
   config.traits = traits();
   config.partitioners = options_.partitioners;
+  config.store = options_.store;
+  config.remember = options_.remember;
   config.proxy = options_.proxy;
   config.cluster = options_.cluster;
   const auto random = [] {
@@ -215,12 +248,14 @@ Status NodeCore::try_host(EntityType type) {
   }
   Errc outcome = Errc::ok;
   const std::string name = type.name;
-  const HostedType asked = hosted_type(type, options_.partitioners);
+
   std::string differs;
   const auto host_on = [&](DataPlane& plane) {
-    outcome = plane.host(std::move(type));
+    const Result<HostedType> asked = stopped() ? Status(Errc::stopped) : plane.settings_of(type);
+    outcome = asked ? plane.host(std::move(type)) : asked.error().code();
+    if (!asked) differs = asked.error().text();
     if (outcome == Errc::config_mismatch)
-      differs = plane.differs(asked, "node '" + info_.name + "'");
+      differs = plane.differs(*asked, "node '" + info_.name + "'");
   };
   const bool ran = link_->try_run(host_on);
   if (!ran && transport::Reactor::inside_pass())
@@ -231,7 +266,7 @@ Status NodeCore::try_host(EntityType type) {
   const auto refused = std::find_if(hosted_.rbegin(), hosted_.rend(),
                                     [&](const EntityType& hosted) { return hosted.name == name; });
   if (refused != hosted_.rend()) hosted_.erase(std::next(refused).base());
-  if (outcome == Errc::invalid_argument) {
+  if (outcome == Errc::invalid_argument && differs.empty()) {
     return {outcome, "type " + name + " is hosted by this node already"};
   }
   if (outcome == Errc::exhausted)
@@ -246,6 +281,10 @@ bool NodeCore::refuses_calls() const {
   if (stage == Stage::here) return stopped_.load();
   // Handlers go on where nobody could take their shards.
   return stopped_.load() || stage == Stage::parted || !inside_callback();
+}
+
+Status NodeCore::validate(const Outgoing& message) const {
+  return transport::explain(transport::fault_of(message), message);
 }
 
 Status NodeCore::tell(const Outgoing& message) {
@@ -317,6 +356,20 @@ Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyV
 
 // --- life ---
 
+Status NodeCore::flush(milliseconds timeout) {
+  if (!may_block()) return {Errc::would_deadlock, "flush() inside a callback or handler"};
+  if (stopped()) return Status(Errc::stopped);
+  const auto outcome = std::make_shared<std::promise<Status>>();
+  std::future<Status> flushed = outcome->get_future();
+  link_->run([outcome](DataPlane& plane) {
+    if (plane.storage() == nullptr) return outcome->set_value({});
+    plane.storage()->flush([outcome](Status written) { outcome->set_value(std::move(written)); });
+  });
+  if (flushed.wait_for(std::min(timeout, kLongestDelay)) == std::future_status::ready)
+    return flushed.get();
+  return {Errc::timeout, "the remembered ids were not stored in time"};
+}
+
 Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
   if (transport::Reactor::inside_pass()) {
     return {Errc::would_deadlock, "wait_ready() inside a callback or handler"};
@@ -369,6 +422,7 @@ void NodeCore::stop() {
 
 void NodeCore::halt() {
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
+  if (remembered_ != nullptr && control_ != nullptr) (void)flush(milliseconds(500));
   if (stopped_.exchange(true)) return;
   readiness_.close();
   if (control_ != nullptr) control_->stop();
@@ -378,6 +432,7 @@ void NodeCore::halt() {
   if (pool_ != nullptr) pool_->stop();
   blocking_.stop();
   if (link_ != nullptr) link_->stop();
+  close_stores();
 }
 
 }  // namespace shardbus::runtime

@@ -38,7 +38,11 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
     if (!stopped()) link_->post(std::move(work));
   }
   void run_blocking(UniqueFunction<void()> work) override { blocking_.post(std::move(work)); }
+  void run_store_call(UniqueFunction<void()> work) override { store_calls_.post(std::move(work)); }
+  [[nodiscard]] bool may_block() const override { return !transport::Reactor::inside_pass(); }
+  [[nodiscard]] Status validate(const Outgoing& message) const override;
 
+  Status flush(milliseconds timeout);
   Status wait_ready(milliseconds timeout, std::uint32_t members) const;
   [[nodiscard]] const NodeInfo& info() const { return info_; }
   Status leave(milliseconds deadline);
@@ -58,6 +62,8 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   void halt();
   [[nodiscard]] bool refuses_calls() const;
   Status open();
+  Status open_stores();
+  void close_stores();
   Status bind(std::string& front, std::string& peer, std::string& gossip,
               std::optional<transport::GossipSockets>& sockets);
   [[nodiscard]] NodeTraits traits() const;
@@ -68,12 +74,17 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   NodeOptions options_;
   NodeInfo info_;
   observe::Log log_;
+  // The planes only borrow them, so that `stop` closes them although references keep the node
+  // alive.
+  std::shared_ptr<Store> store_;
+  std::shared_ptr<RememberStore> remembered_;
   Readiness readiness_;
   transport::ZmqContext context_;
   std::unique_ptr<Link> link_;
   std::unique_ptr<ControlLoop> control_;
   std::unique_ptr<Pool> pool_;
   BlockingPool blocking_{options_.blocking_threads};
+  BlockingPool store_calls_{1};
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
   std::mutex halting_;

@@ -127,6 +127,24 @@ bool Regions::keep_singletons_alive() {
   return any;
 }
 
+void Regions::claim_stored_shards() {
+  EntityTable& table = entities_.table;
+  for (const EntityKind& kind : table.kinds()) {
+    if (!kind.was_stored) continue;
+    Type& type = shards_.types()[kind.info->index];
+    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+      const core::Region& region = type.shards[i].region;
+      const bool owned = region.owns() && kind.info->hosted();
+      if (region.stopping() || (!owned && type.shards[i].entities == nullptr)) continue;
+      EntityShard& shard = owned ? entities_of(type, ShardId{i}) : *type.shards[i].entities;
+      if (auto* const port = table.durable())
+        port->set_owned(shard, owned && kind.durable != nullptr);
+      if (auto* const port = table.remember())
+        port->set_owned(shard, owned && kind.remember != nullptr);
+    }
+  }
+}
+
 void Regions::on_fence(NodeKey from, const wire::Fence& fence) {
   Type* type = shards_.find_type(fence.shard.type);
   if (type == nullptr || fence.shard.shard.value >= type->shard_count) {

@@ -1,0 +1,77 @@
+// What passes between a durable entity's host and its node.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/model/behaviour.hpp"
+#include "shardbus/message.hpp"
+#include "shardbus/store_records.hpp"
+
+namespace shardbus {
+
+inline constexpr std::size_t kChangeBytesMax = std::size_t{256} << 20;
+
+struct OwnedReply {
+  static OwnedReply of(const ReplyView& reply) {
+    return {reply.error, std::string(reply.ok() ? reply.payload : reply.text)};
+  }
+  [[nodiscard]] ReplyView view() const {
+    return code == Errc::ok ? ReplyView{code, {}, data} : ReplyView{code, data, {}};
+  }
+
+  Errc code = Errc::ok;
+  std::string data{};  // the payload, or the text of an error
+};
+
+inline store::OutboxMessage owned_message(const Outgoing& message) {
+  return {0,
+          std::string(message.type),
+          std::string(message.id),
+          std::string(message.method),
+          std::string(message.headers),
+          std::string(message.payload)};
+}
+inline Outgoing view_of(const store::OutboxMessage& message) {
+  return {message.type, message.id, message.method, message.payload, message.headers, true};
+}
+// With an allowance for the strings themselves, so that empty messages count.
+inline std::size_t bytes_of(const store::OutboxMessage& message) {
+  return sizeof message + message.id.size() + message.headers.size() + message.payload.size();
+}
+
+// An entity before a turn. The events are present only for an activation.
+struct Recovery {
+  std::uint64_t revision = 0;
+  store::State state{};
+  std::vector<store::Event> events{};
+};
+
+// What one turn did. It is committed as a whole, or not at all.
+struct Changes {
+  struct Reply {
+    ReplyAddress to;
+    OwnedReply reply;
+  };
+
+  [[nodiscard]] bool alters_entity() const { return state || !events.empty() || erase; }
+  [[nodiscard]] std::size_t bytes() const {
+    std::size_t total = state && *state ? (*state)->size() : 0;
+    for (const std::string& event : events) total += sizeof(store::Event) + event.size();
+    for (const store::OutboxMessage& tell : tells) total += bytes_of(tell);
+    for (const Effect& one : reminders) total += sizeof one + one.timer.payload.size();
+    return total;
+  }
+
+  std::uint32_t version = 0;
+  std::optional<std::shared_ptr<const std::string>> state{};  // null: it no longer has one
+  std::vector<std::string> events{};
+  bool erase = false;
+  std::vector<store::OutboxMessage> tells{};
+  std::vector<Effect> reminders{};
+  std::vector<Reply> replies{};
+};
+
+}  // namespace shardbus

@@ -1,0 +1,50 @@
+#include "runtime/backends/local_storage.hpp"
+
+#include <stdexcept>
+
+namespace shardbus::runtime {
+
+namespace {
+
+// The result may point into `buffer`.
+std::string_view upgraded(const TypeOptions& options, StoredKind kind, std::uint32_t version,
+                          std::string_view bytes, std::string& buffer) {
+  const std::uint32_t current = options.durability.version;
+  if (version == current) return bytes;
+  if (version < current && options.upgrade) return buffer = options.upgrade(kind, version, bytes);
+  throw std::runtime_error(
+      "the stored data has version " + std::to_string(version) + " and the type has " +
+      std::to_string(current) +
+      (version < current ? "; set TypeOptions::upgrade" : "; run the newer program"));
+}
+
+}  // namespace
+
+void recover_entity(Entity& entity, const TypeOptions& options, const Recovery& stored) {
+  std::string buffer;
+  if (const auto& data = stored.state.data) {
+    entity.load(upgraded(options, StoredKind::state, stored.state.version, *data, buffer)).check();
+  }
+  for (const store::Event& event : stored.events) {
+    const auto bytes = upgraded(options, StoredKind::event, event.version, event.data, buffer);
+    entity.apply_stored_event(bytes).check();
+  }
+}
+
+void capture_state(Entity& entity, const TypeOptions& options, DurableTurn& turn) {
+  Changes& changes = turn.changes;
+  const store::State& last = turn.before.state;
+  const std::uint64_t behind = turn.before.revision + changes.events.size() - last.revision;
+  const std::uint32_t every = options.durability.snapshot_every;
+  if (changes.erase) return;
+  if (turn.stores_events && (changes.events.empty() || every == 0 || behind < every)) return;
+  std::string saved;
+  if (!entity.save(saved)) {
+    if (!turn.stores_events && (last.data || behind > 0)) changes.state = nullptr;
+    return;
+  }
+  if (behind == 0 && last.data && *last.data == saved && last.version == changes.version) return;
+  changes.state = std::make_shared<const std::string>(std::move(saved));
+}
+
+}  // namespace shardbus::runtime

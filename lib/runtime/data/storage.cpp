@@ -1,0 +1,79 @@
+#include "runtime/data/storage.hpp"
+
+#include "runtime/durable/durable_runtime.hpp"
+#include "runtime/remember/remember_runtime.hpp"
+
+namespace shardbus::runtime {
+
+Storage::Storage(const Surroundings& node) : entities_(node.entities) {
+  const DataConfig& config = entities_.context.config;
+  if (config.store.custom != nullptr) {
+    durable_ = std::make_unique<DurableRuntime>(DurableRuntime::Surroundings{
+        entities_, node.catalog, node.links, node.asks, node.node, node.ask});
+  }
+  if (config.remember.custom != nullptr)
+    remember_ = std::make_unique<RememberRuntime>(entities_, node.node, node.tell);
+  entities_.table.set_storage(durable_.get(), remember_.get());
+}
+
+Storage::~Storage() = default;
+
+void Storage::receive() {
+  if (durable_) durable_->receive();
+  if (remember_) remember_->receive();
+}
+
+void Storage::send() {
+  entities_.table.update_durable_congestion();
+  if (durable_) durable_->send();
+  if (remember_) remember_->send();
+}
+
+Time Storage::next_deadline() const {
+  return std::min(durable_ ? durable_->next_deadline() : kNever,
+                  remember_ ? remember_->next_deadline() : kNever);
+}
+
+void Storage::keep_leases(Time now) {
+  if (durable_) durable_->leases().keep_alive(now);
+}
+
+void Storage::flush(UniqueFunction<void(Status)> done) {
+  remember_ ? remember_->flush(std::move(done)) : done(Status());
+}
+
+void Storage::close() {
+  if (durable_) durable_->close();
+  if (remember_) remember_->close();
+}
+
+bool Storage::closed() const {
+  return (!durable_ || durable_->closed()) && (!remember_ || remember_->closed());
+}
+
+void Storage::abandon(std::string_view why) {
+  if (durable_) durable_->abandon(why);
+  if (remember_) remember_->abandon();
+}
+
+// These limits stop new work. What is in progress may take a gauge beyond them.
+void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const {
+  const DataConfig& config = entities_.context.config;
+  const auto gauge = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
+    counters[name] = value;
+    counters[name + "_limit"] = limit;
+  };
+  if (remember_) gauge("remember_queue", remember_->unwritten(), config.remember.queue);
+  if (!durable_) return;
+  const DurableTable& table = durable_->table();
+  const Backlog& backlog = entities_.table.durable_backlog();
+  counters["leases"] = durable_->leases().held();
+  gauge("durable_waiting", backlog.messages, backlog.message_limit);
+  gauge("durable_waiting_bytes", backlog.bytes, backlog.byte_limit);
+  gauge("uncommitted", table.uncommitted().items, config.buffered_messages);
+  gauge("uncommitted_bytes", table.uncommitted().bytes, config.buffered_bytes);
+  gauge("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
+  gauge("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
+}
+
+}  // namespace shardbus::runtime

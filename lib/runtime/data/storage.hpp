@@ -1,0 +1,55 @@
+// The parts of a data plane that exist only on a node with a store.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "runtime/entity/entity_runtime.hpp"
+#include "runtime/net/links.hpp"
+
+namespace shardbus::runtime {
+
+class DurableRuntime;
+class RememberRuntime;
+
+class Storage {
+ public:
+  struct Surroundings {
+    EntityRuntime& entities;
+    const Catalog& catalog;
+    Links& links;
+    AskTable& asks;
+    std::weak_ptr<NodeMessenger> node;
+    std::function<Errc(const Outgoing&)> tell;
+    std::function<void(const Outgoing&, milliseconds, ReplyCallback)> ask;
+  };
+  explicit Storage(const Surroundings& node);
+  ~Storage();
+  Storage(const Storage&) = delete;
+  Storage& operator=(const Storage&) = delete;
+
+  // Before and after the handlers of a pass.
+  void receive();
+  void send();
+  [[nodiscard]] Time next_deadline() const;
+  // See Leases::keep_alive. Threads: any.
+  void keep_leases(Time now);
+  // See RememberRuntime.
+  void flush(UniqueFunction<void(Status)> done);
+
+  // The node has left: what it has accepted is written, and its leases are released.
+  void close();
+  [[nodiscard]] bool closed() const;
+  void abandon(std::string_view why);
+
+  void add_counters(std::map<std::string, std::uint64_t>& counters) const;
+
+ private:
+  EntityRuntime& entities_;
+  std::unique_ptr<DurableRuntime> durable_;  // either may be null
+  std::unique_ptr<RememberRuntime> remember_;
+};
+
+}  // namespace shardbus::runtime

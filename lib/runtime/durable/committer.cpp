@@ -1,0 +1,116 @@
+#include "runtime/durable/committer.hpp"
+
+namespace shardbus::runtime {
+
+void Committer::step() {
+  if (next_deadline() > context_.now) return;
+  if (commit_ == nullptr) gather();
+  if (commit_ != nullptr) send();
+}
+
+void Committer::gather() {
+  store::Commit commit{context_.self().value, ++numbers_};
+  const std::vector<DurableShard*> shards = parts_.table.take_batched();
+  commit.shards.reserve(shards.size());
+  for (DurableShard* const shard : shards) {
+    if (shard->open == nullptr) continue;
+    Batch& batch = *batches_.emplace_back(std::move(shard->open));
+    shard->sent = &batch;
+    for (const auto& record : batch.records) record.lock()->write = Record::kNoWrite;
+    commit.shards.push_back({shard->fence(), std::move(batch.writes), shard->releasing});
+  }
+  if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
+  began_ = context_.now;
+  in_doubt_ = false;
+}
+
+void Committer::send() {
+  retry_at_ = kNever;
+  const auto done = [this](Result<std::vector<store::Outcome>> result) {
+    result ? on_outcomes(*result) : on_failure(result.error());
+    parts_.entities.unpause(Pause::no_credit);
+  };
+  parts_.link.store().commit(commit_, parts_.link.then(done));
+}
+
+// The store recognises a repeated commit, so a retry also finds out an unknown outcome.
+void Committer::on_failure(const Status& error) {
+  in_doubt_ = in_doubt_ || error_info(error.code()).may_have_happened;
+  const Time until = std::min(began_, parts_.link.failing_since()) + context_.config.store.timeout;
+  const bool damaged = error.code() == Errc::store_corrupt;
+  if (!damaged && (in_doubt_ || !failing_) && context_.now + StoreLink::kRetryDelay < until) {
+    context_.count(Count::commit_retries);
+    retry_at_ = context_.now + StoreLink::kRetryDelay;
+    return;
+  }
+  failing_ = true;
+  context_.count(Count::commit_failures);
+  const std::string why = "the commit failed: " + parts_.link.failure();
+  const Errc code = damaged ? Errc::store_corrupt : Errc::store_unavailable;
+  for (const std::unique_ptr<Batch>& batch : batches_) {
+    discard(*batch, in_doubt_ && !batch->records.empty() ? Errc::unknown_outcome : code, why);
+  }
+  batches_.clear();
+  commit_.reset();
+  if (damaged) return;
+  // These have waited as long, and their callers should hear the reason before their own timeouts.
+  for (DurableShard* const shard : parts_.table.take_batched()) {
+    if (shard->open != nullptr) parts_.leases.lose(*shard, code, why);
+  }
+}
+
+void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
+  context_.count(Count::commits);
+  for (std::size_t i = 0; i < batches_.size(); ++i) {
+    Batch& batch = *batches_[i];
+    if (outcomes.at(i) == store::Outcome::committed) {
+      failing_ = failing_ && batch.records.empty();
+      release(batch, commit_->shards[i]);
+      continue;
+    }
+    context_.count(Count::stale_commits);
+    discard(batch, Errc::stale_owner,
+            outcomes[i] == store::Outcome::stale ? "the lease expired or was taken over"
+                                                 : "another writer changed an entity of the shard");
+  }
+  batches_.clear();
+  commit_.reset();
+}
+
+// The lease may have been lost since; the replies are true all the same.
+void Committer::release(Batch& batch, const store::ShardCommit& committed) {
+  const bool current = std::exchange(batch.shard.sent, nullptr) == &batch;
+  context_.count(Count::commit_writes, committed.writes.size());
+  for (std::size_t i = 0; current && i < committed.writes.size(); ++i) {
+    Record& record = *batch.records[i].lock();
+    --record.uncommitted;
+    record.committed_revision = committed.writes[i].revision;
+    parts_.outbox.on_committed(record, committed.writes[i].outbox);
+    const Cell* const cell = batch.shard.entities.cells.find(record.id);
+    if (cell == nullptr) {
+      parts_.table.may_evict(record);
+    } else if (cell->phase == core::Phase::inactive) {  // it may be waiting to read these events
+      parts_.entities.schedule(*cell->work);
+    }
+  }
+  for (const Calls::Call& call : batch.calls) parts_.calls.release(call);
+  for (auto& action : batch.actions) action(true);
+  if (current && committed.release) parts_.leases.on_released(batch.shard);
+}
+
+void Committer::discard(Batch& batch, Errc code, const std::string& why) {
+  if (batch.shard.sent == &batch) {
+    parts_.leases.lose(batch.shard, code == Errc::unknown_outcome ? Errc::store_unavailable : code,
+                       why);
+  }
+  parts_.leases.refuse(batch, code, why);
+}
+
+void Committer::abandon(std::string_view why) {
+  for (const auto& batch : batches_) parts_.leases.refuse(*batch, Errc::unknown_outcome, why);
+  for (const DurableShard& shard : parts_.table.shards()) {
+    if (shard.open != nullptr) parts_.leases.refuse(*shard.open, Errc::not_ready, why);
+  }
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,51 @@
+// Group commit: one commit is in flight, and the next takes everything that accumulated meanwhile.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "runtime/durable/leases.hpp"
+#include "runtime/durable/outbox.hpp"
+
+namespace shardbus::runtime {
+
+class Committer {
+ public:
+  struct Parts {
+    EntityTable& entities;
+    StoreLink& link;
+    DurableTable& table;
+    Calls& calls;
+    Leases& leases;
+    Outbox& outbox;
+  };
+  Committer(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
+
+  void step();
+  [[nodiscard]] Time next_deadline() const {
+    return commit_ == nullptr && parts_.table.has_batches() ? context_.now : retry_at_;
+  }
+  [[nodiscard]] bool idle() const { return commit_ == nullptr; }
+  // The node stops: answers everything that is held.
+  void abandon(std::string_view why);
+
+ private:
+  void gather();
+  void send();
+  void on_failure(const Status& error);
+  void on_outcomes(const std::vector<store::Outcome>& outcomes);
+  void release(Batch& batch, const store::ShardCommit& committed);
+  void discard(Batch& batch, Errc code, const std::string& why);
+
+  DataContext& context_;
+  Parts parts_;
+  std::shared_ptr<store::Commit> commit_;
+  std::vector<std::unique_ptr<Batch>> batches_;  // of its shards
+  std::uint64_t numbers_ = 0;
+  Time began_{};
+  Time retry_at_ = kNever;
+  bool in_doubt_ = false;  // an attempt may have been applied
+  bool failing_ = false;   // the last commit was given up
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,144 @@
+#include "runtime/durable/durable_runtime.hpp"
+
+#include "base/raised.hpp"
+
+namespace shardbus::runtime {
+
+DurableRuntime::DurableRuntime(Surroundings node)
+    : context_(node.entities.context),
+      entities_(node.entities),
+      link_(context_, std::move(node.node)),
+      table_(context_),
+      calls_(context_, node.asks, table_),
+      outbox_(context_, node.catalog, link_, table_, std::move(node.ask)),
+      reminders_(context_, link_, table_, outbox_),
+      leases_(entities_, node.links, link_, table_, calls_),
+      loader_(read_parts()),
+      scan_(read_parts(), loader_),
+      committer_(context_, {entities_.table, link_, table_, calls_, leases_, outbox_}),
+      recorder_(context_, {entities_.activations, node.asks, table_, calls_, outbox_, reminders_}) {
+}
+
+void DurableRuntime::receive() {
+  if (abandoned_) return;
+  const Raised queue_only(context_.in_user_code);
+  link_.completions()->run();
+  if (closing_) return;
+  reminders_.fire();
+  outbox_.send();
+}
+
+void DurableRuntime::send() {
+  if (abandoned_) return;
+  closing_ ? release_when_idle() : scan_.step();
+  leases_.step();
+  loader_.step();
+  committer_.step();
+  table_.evict();
+}
+
+Time DurableRuntime::next_deadline() const {
+  if (abandoned_) return kNever;
+  if (link_.completions()->any()) return context_.now;
+  Time next =
+      std::min({leases_.next_deadline(), loader_.next_deadline(), committer_.next_deadline()});
+  if (!closing_)
+    next = std::min(
+        {next, reminders_.next_deadline(), outbox_.next_deadline(), scan_.next_deadline()});
+  return std::max(next, context_.now);
+}
+
+void DurableRuntime::release_when_idle() {
+  closed_ = entities_.table.durable_backlog().messages == 0 && !entities_.moves.any_draining();
+  if (!closed_) return;
+  for (DurableShard& shard : table_.shards())
+    closed_ &= shard.entities.turns == 0 && vacate(shard.entities);
+  closed_ &= committer_.idle();
+}
+
+void DurableRuntime::abandon(std::string_view why) {
+  const Raised queue_only(context_.in_user_code);
+  abandoned_ = true;
+  link_.completions()->close();
+  committer_.abandon(why);
+}
+
+void DurableRuntime::set_owned(EntityShard& shard, bool owned) {
+  if (shard.draining() || closing_) return;
+  if (owned) return leases_.want(table_.shard(shard));
+  if (shard.active == 0 && shard.ready.empty()) vacate(shard);
+}
+
+bool DurableRuntime::vacate(EntityShard& shard) {
+  if (shard.durable == nullptr) return true;
+  leases_.release(*shard.durable);
+  return shard.durable->epoch == 0 && (!shard.durable->acquiring || !link_.failure().empty());
+}
+
+std::shared_ptr<Messenger> DurableRuntime::messenger(EntityShard& shard) {
+  return std::make_shared<DurableGate>(*this, shard, link_.completions(), waiting_bytes_);
+}
+
+void DurableRuntime::after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) {
+  if (abandoned_) return then(false);
+  DurableShard& durable = table_.shard(shard);
+  durable.calls_out = true;
+  for (Batch* const batch : {durable.open.get(), durable.sent}) {
+    if (batch != nullptr && !batch->records.empty())
+      return batch->actions.push_back(std::move(then));
+  }
+  then(true);
+}
+
+Pause DurableRuntime::check(EntityShard& shard) {
+  DurableShard& durable = table_.shard(shard);
+  if (durable.serves() && !abandoned_) return table_.full() ? Pause::no_credit : Pause::none;
+  if (shard.mode != EntityShard::Mode::moving) leases_.want(durable);
+  return Pause::no_store;
+}
+
+DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
+  if (!link_.failure().empty()) return {link_.failure(), true};
+  const std::string& refusal = table_.shard(shard).refusal;
+  if (!refusal.empty()) return {refusal};
+  return {"the store has not granted the shard's lease yet"};
+}
+
+void DurableRuntime::open(Turn& turn) {
+  Record& record = record_of(*turn.cell->work);
+  const Behaviour& behaviour = turn.shard->kind.behaviour;
+  if (turn.activates) record.spoiled = false;
+  turn.state.reset();
+  turn.durable = std::make_unique<DurableTurn>();
+  turn.durable->before = {record.stored.revision, record.stored.state,
+                          std::exchange(record.stored.events, {})};
+  turn.durable->changes.version = behaviour.durability.version;
+  turn.durable->stores_events = behaviour.persistence == Persistence::events;
+  turn.durable->read_only = turn.access == MethodAccess::read_only;
+}
+
+void DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
+  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed) {
+    for (Letter& letter : turn.letters) {
+      if (const Calls::Call call = std::move(letter.call)) calls_.withdraw(*call);
+    }
+    return;
+  }
+  if (abandoned_ || !turn.shard->durable->serves()) return abandon(turn, "the node stopped");
+  recorder_.record(record_of(*turn.cell->work), turn,
+                   outcome == TurnOutcome::failed ? std::optional(error) : std::nullopt);
+}
+
+void DurableRuntime::abandon(Turn& turn, std::string_view why) {
+  for (Letter& letter : turn.letters) {
+    if (const Calls::Call call = std::move(letter.call))
+      calls_.fail(*call, Errc::unknown_outcome, why);
+  }
+}
+
+void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {
+  const auto found = shard.durable->records.find(id);
+  if (found != shard.durable->records.end()) table_.may_evict(*found->second);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,63 @@
+#include "runtime/durable/durable_table.hpp"
+
+namespace shardbus::runtime {
+
+Work* Record::work() const {
+  const Cell* const cell = shard.entities.cells.find(id);
+  return cell == nullptr ? nullptr : cell->work;
+}
+
+Record& DurableTable::record(DurableShard& shard, std::string_view id) {
+  if (const auto found = shard.records.find(id); found != shard.records.end())
+    return *found->second;
+  const auto record = std::make_shared<Record>(shard, id);
+  return *shard.records.emplace(record->id, record).first->second;
+}
+
+OperationIndex& DurableTable::operations(Record& record, const std::vector<std::string>& loaded) {
+  if (record.operations == nullptr) {
+    record.operations =
+        std::make_unique<OperationIndex>(hashes_, context_.config.id_secret, loaded);
+  }
+  return *record.operations;
+}
+
+Mail& DurableTable::mail(Record& record) {
+  if (record.mail == nullptr) record.mail = std::make_unique<Mail>(outbox_);
+  return *record.mail;
+}
+
+void DurableTable::evict() {
+  for (const std::weak_ptr<Record>& weak : idle_) {
+    const std::shared_ptr<Record> record = weak.lock();
+    if (record == nullptr || record->uncommitted > 0 || record->loading) continue;
+    const Mail* const mail = record->mail.get();
+    if (mail != nullptr && (!mail->lanes.empty() || mail->due_ms != Mail::kNotDue)) continue;
+    if (record->shard.entities.cells.find(record->id) == nullptr)
+      record->shard.records.erase(record->id);
+  }
+  idle_.clear();
+}
+
+Batch& DurableTable::batch(DurableShard& shard) {
+  if (shard.open == nullptr) {
+    shard.open = std::make_unique<Batch>(shard, uncommitted_);
+    batched_.push_back(&shard);
+  }
+  return *shard.open;
+}
+
+store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
+  Batch& open = batch(record.shard);
+  if (record.write == Record::kNoWrite) {
+    record.write = static_cast<std::uint32_t>(open.writes.size());
+    ++record.uncommitted;
+    open.writes.push_back({record.id, record.stored.revision, record.stored.revision});
+    open.records.push_back(record.weak_from_this());
+    bytes += sizeof(store::EntityWrite) + record.id.size();
+  }
+  open.usage.add(0, bytes);
+  return open.writes[record.write];
+}
+
+}  // namespace shardbus::runtime

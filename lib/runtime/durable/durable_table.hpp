@@ -1,0 +1,151 @@
+// The state of the durable runtime: leased shards, the entities read under those leases, and what
+// waits for the next commit. A record ends with its lease; all other references to it are weak.
+#pragma once
+
+#include <limits>
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "runtime/durable/operation_index.hpp"
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+struct DurableShard;
+struct Record;
+
+// The unacknowledged messages of one entity to another.
+struct OutboxLane {
+  Record& sender;
+  std::map<std::uint64_t, store::OutboxMessage> messages{};  // by sequence
+  std::uint32_t in_flight = 0;
+  std::uint32_t failures = 0;  // consecutive, of the first message
+  std::uint32_t timeouts = 0;  // among them
+  bool queued = false;
+};
+
+// The messages that an entity has yet to send, now or later.
+struct Mail {
+  static constexpr std::int64_t kNotDue = std::numeric_limits<std::int64_t>::max();
+
+  explicit Mail(Usage& total) : usage(total) {}
+
+  std::map<std::pair<std::string, std::string>, std::shared_ptr<OutboxLane>> lanes;  // by receiver
+  std::uint64_t last_sequence = 0;
+  std::uint64_t committed_sequence = 0;
+  UsageShare usage;  // of the lanes
+  std::map<std::string, store::Reminder> reminders;
+  std::size_t reminder_bytes = 0;
+  std::map<std::string, std::uint64_t, std::less<>> ticks;  // fired reminders that are in a lane
+  std::int64_t due_ms = kNotDue;                            // set if a reminder is due soon
+};
+
+// An entity's stored data, with the changes of its finished turns.
+struct Record : std::enable_shared_from_this<Record> {
+  static constexpr std::uint32_t kNoWrite = UINT32_MAX;
+
+  Record(DurableShard& of, std::string_view entity) : shard(of), id(entity) {}
+  // Events are not kept after an activation, so the next one reads them again.
+  [[nodiscard]] bool can_recover() const {
+    return stored.state.revision + stored.events.size() == stored.revision;
+  }
+  // Null unless the entity has messages or turns.
+  [[nodiscard]] Work* work() const;
+
+  DurableShard& shard;
+  const std::string id;
+  Recovery stored;
+  std::uint64_t committed_revision = 0;
+  std::uint32_t write = kNoWrite;  // index in the shard's open batch
+  std::uint8_t uncommitted = 0;    // writes
+  bool loaded = false;
+  bool loading = false;
+  bool spoiled = false;  // the active object has changes that must not be stored
+  std::unique_ptr<OperationIndex> operations;
+  std::unique_ptr<Mail> mail;
+};
+
+// One shard's part of a commit, and the output that waits for it.
+struct Batch {
+  Batch(DurableShard& of, Usage& total) : shard(of), usage(total) {}
+
+  DurableShard& shard;
+  std::vector<store::EntityWrite> writes;      // until it is sent
+  std::vector<std::weak_ptr<Record>> records;  // of the writes
+  std::vector<std::shared_ptr<DurableCall>> calls;
+  std::vector<UniqueFunction<void(bool)>> actions;
+  UsageShare usage;
+};
+
+struct DurableShard {
+  struct Hash {
+    std::size_t operator()(std::string_view id) const { return quick_hash(id, secret); }
+    std::uint64_t secret = 0;
+  };
+  using Records = std::unordered_map<std::string_view, std::shared_ptr<Record>, Hash>;
+
+  DurableShard(EntityShard& of, std::uint64_t secret) : entities(of), records(0, Hash{secret}) {}
+  [[nodiscard]] const std::string& type() const { return entities.kind.info->name; }
+  [[nodiscard]] store::Fence fence() const { return {type(), entities.id.value, epoch}; }
+  [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
+
+  EntityShard& entities;
+  std::uint64_t epoch = 0;  // 0: no lease
+  Time valid_until{};       // for reads from memory
+  bool wanted = false;
+  bool acquiring = false;
+  bool releasing = false;
+  bool pinned = false;
+  bool calls_out = false;  // its handlers send messages that no rollback takes back
+  store::Owner holder;     // who had the lease at the last attempt
+  std::string refusal;     // of that attempt
+  Records records;
+  std::unique_ptr<Batch> open;
+  Batch* sent = nullptr;
+};
+
+class DurableTable {
+ public:
+  explicit DurableTable(DataContext& context) : context_(context) {}
+
+  DurableShard& shard(EntityShard& entities) {
+    if (entities.durable == nullptr)
+      entities.durable = &shards_.emplace_back(entities, context_.config.id_secret);
+    return *entities.durable;
+  }
+  [[nodiscard]] std::deque<DurableShard>& shards() { return shards_; }
+
+  // A new one is not loaded.
+  static Record& record(DurableShard& shard, std::string_view id);
+  OperationIndex& operations(Record& record, const std::vector<std::string>& loaded = {});
+  Mail& mail(Record& record);
+  // Has `evict` look at the record.
+  void may_evict(Record& record) { idle_.push_back(record.weak_from_this()); }
+  void evict();
+
+  // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
+  Batch& batch(DurableShard& shard);
+  store::EntityWrite& write(Record& record, std::size_t bytes);
+  [[nodiscard]] bool has_batches() const { return !batched_.empty(); }
+  // May include shards whose batch has ended since.
+  std::vector<DurableShard*> take_batched() { return std::exchange(batched_, {}); }
+
+  [[nodiscard]] const Usage& uncommitted() const { return uncommitted_; }
+  [[nodiscard]] const Usage& outbox() const { return outbox_; }
+  [[nodiscard]] bool full() const {
+    return uncommitted_.items >= context_.config.buffered_messages ||
+           uncommitted_.bytes >= context_.config.buffered_bytes;
+  }
+
+ private:
+  DataContext& context_;
+  Usage uncommitted_, outbox_, hashes_;
+  std::deque<DurableShard> shards_;
+  std::vector<DurableShard*> batched_;
+  std::vector<std::weak_ptr<Record>> idle_;
+};
+
+}  // namespace shardbus::runtime

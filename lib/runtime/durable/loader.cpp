@@ -1,0 +1,192 @@
+#include "runtime/durable/loader.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+// Empty if the state and the events add up to the revision.
+std::string damage_of(const store::StoredEntity& stored) {
+  if (!stored.fault) return stored.fault.message();
+  std::uint64_t reached = stored.state.revision;
+  for (const store::Event& event : stored.events) {
+    if (event.revision == reached + 1) ++reached;
+  }
+  if (reached == stored.revision && reached == stored.state.revision + stored.events.size())
+    return {};
+  return "the entity has revision " + std::to_string(stored.revision) +
+         ", but its state and events reach " + std::to_string(reached) +
+         "; restore them from a backup";
+}
+
+}  // namespace
+
+bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
+  if (!record.loaded || (work.cell->phase == core::Phase::inactive && !record.can_recover())) {
+    if (record.committed_revision == record.stored.revision) load(record);  // or after the commit
+    return false;
+  }
+  return letter == nullptr || !letter->traits.has_operation || knows_operations(record, *letter);
+}
+
+void Loader::load(Record& record) {
+  if (!std::exchange(record.loading, true)) loads_.waiting.push_back({record.weak_from_this()});
+}
+
+// One lookup also covers the messages behind this one.
+bool Loader::knows_operations(Record& record, const Letter& letter) {
+  using State = OperationIndex::State;
+  constexpr int kAhead = 1024;
+  OperationIndex& index = parts_.table.operations(record);
+  const auto state_of = [&](std::string_view id) {
+    return id.empty() ? State::absent : index.find(id).state;
+  };
+  const auto ids_of = [](const Letter& one) {
+    const wire::Headers headers = wire::parse_headers(one.message().headers);
+    return std::array{headers.operation.value_or(""), headers.after};
+  };
+  const auto own = ids_of(letter);
+  const State least = std::min(state_of(own[0]), state_of(own[1]));
+  if (least != State::unknown) return least != State::looking;
+  index.drop_cache();
+  const Letter* next = &letter;
+  for (int i = 0; i < kAhead && next != nullptr; ++i, next = next->next) {
+    for (const std::string_view id : ids_of(*next)) {
+      if (state_of(id) != State::unknown) continue;
+      index.set(id, {State::looking});
+      lookups_.waiting.push_back({record.weak_from_this(), std::string(id)});
+    }
+  }
+  return false;
+}
+
+std::vector<Loader::Request> Loader::Queue::take(std::size_t most) {
+  if (singly > 0) {
+    --singly;
+    most = 1;
+  }
+  std::vector<Request> taken;
+  for (; !waiting.empty() && taken.size() < most; waiting.pop_front()) {
+    if (!waiting.front().record.expired()) taken.push_back(std::move(waiting.front()));
+  }
+  busy = !taken.empty();
+  return taken;
+}
+
+void Loader::step() {
+  if (loads_.due() <= context_.now) send_loads();
+  if (lookups_.due() <= context_.now) send_lookups();
+}
+
+void Loader::send_loads() {
+  constexpr std::size_t kPerCall = 512;
+  std::vector<Request> sent = loads_.take(kPerCall);
+  if (sent.empty()) return;
+  std::vector<store::EntityKey> keys;
+  for (const Request& request : sent) {
+    const std::shared_ptr<Record> record = request.record.lock();
+    keys.push_back({record->shard.type(), record->id});
+  }
+  auto done = [this, sent = std::move(sent)](Result<std::vector<store::StoredEntity>> result) {
+    loads_.busy = false;
+    if (!result) return on_failure(loads_, sent, result.error());
+    for (std::size_t i = 0; i < result->size(); ++i) {
+      if (const auto record = sent.at(i).record.lock()) on_loaded(*record, std::move((*result)[i]));
+    }
+    loads_.waiting.insert(loads_.waiting.begin(), sent.begin() + std::ssize(*result), sent.end());
+  };
+  parts_.link.store().load(std::move(keys), parts_.link.then(std::move(done)));
+}
+
+void Loader::on_loaded(Record& record, store::StoredEntity stored) {
+  record.loading = false;
+  parts_.table.may_evict(record);
+  if (const std::string damage = damage_of(stored); !damage.empty())
+    return refuse_damaged(record, damage);
+  if (record.loaded && stored.revision != record.stored.revision) {
+    return parts_.leases.lose(record.shard, Errc::stale_owner,
+                              "another writer changed entity " + record.id);
+  }
+  record.stored = {stored.revision, std::move(stored.state), std::move(stored.events)};
+  record.committed_revision = stored.revision;
+  wake(record);
+  if (std::exchange(record.loaded, true)) return;  // the rest is newer in memory
+  if (!stored.operations.empty()) parts_.table.operations(record, stored.operations);
+  parts_.outbox.restore(record, std::move(stored.outbox));
+  parts_.reminders.restore(record, std::move(stored.reminders));
+}
+
+void Loader::send_lookups() {
+  constexpr std::size_t kPerCall = 1024;
+  std::vector<Request> sent = lookups_.take(kPerCall);
+  if (sent.empty()) return;
+  std::vector<store::OperationKey> keys;
+  for (const Request& request : sent) {
+    const std::shared_ptr<Record> record = request.record.lock();
+    keys.push_back({{record->shard.type(), record->id}, request.operation});
+  }
+  auto done =
+      [this, sent = std::move(sent)](Result<std::vector<std::optional<store::Operation>>> result) {
+        lookups_.busy = false;
+        if (!result) return on_failure(lookups_, sent, result.error());
+        for (std::size_t i = 0; i < sent.size(); ++i) {
+          const std::shared_ptr<Record> record = sent[i].record.lock();
+          if (record == nullptr) continue;
+          OperationIndex::Entry entry{OperationIndex::State::absent};
+          if (auto& found = result->at(i))
+            entry = {OperationIndex::State::stored, {}, std::move(*found)};
+          record->operations->set(sent[i].operation, std::move(entry));
+          wake(*record);
+        }
+      };
+  parts_.link.store().find_operations(std::move(keys), parts_.link.then(std::move(done)));
+}
+
+// Asks fail at once. Tells stay queued, and have their entity ask again after the delay.
+void Loader::on_failure(Queue& queue, const std::vector<Request>& sent, const Status& error) {
+  const bool damaged = error.code() == Errc::store_corrupt;
+  if (damaged && sent.size() == 1) {
+    const std::shared_ptr<Record> record = sent[0].record.lock();
+    if (record == nullptr) return;
+    cancel(*record, sent[0]);
+    return refuse_damaged(*record, error.message());
+  }
+  queue.waiting.insert(queue.waiting.begin(), sent.begin(), sent.end());
+  queue.singly = damaged ? sent.size() : 0;
+  if (damaged) return;
+  queue.retry_at = context_.now + StoreLink::kRetryDelay;
+  const Record* last = nullptr;
+  for (const Request& request : std::exchange(queue.waiting, {})) {
+    const std::shared_ptr<Record> record = request.record.lock();
+    if (record == nullptr) continue;
+    cancel(*record, request);
+    Work* const work = record->work();
+    if (work == nullptr || std::exchange(last, record.get()) == record.get()) continue;
+    parts_.entities.turns.refuse_queued(*work, Turns::Which::asks, Errc::store_unavailable,
+                                        error.text());
+  }
+}
+
+void Loader::cancel(Record& record, const Request& request) {
+  if (request.operation.empty()) {
+    record.loading = false;
+  } else {
+    record.operations->erase(request.operation);
+  }
+  parts_.table.may_evict(record);
+}
+
+void Loader::refuse_damaged(Record& record, const std::string& why) {
+  context_.count(Count::recovery_failures);
+  context_.listener->log(LogLevel::error, "entity.recovery_failed",
+                         "type=" + record.shard.type() + " id=" + record.id + " error=" + why);
+  Work* const work = record.work();
+  if (work == nullptr) return;
+  work->details.has_timers = false;  // or it would load again without end
+  parts_.entities.turns.refuse_queued(*work, Turns::Which::all, Errc::recovery_failed, why);
+}
+
+void Loader::wake(const Record& record) {
+  if (Work* const work = record.work()) parts_.entities.table.schedule(*work);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,62 @@
+// Reads entities and operation ids from the store, in batches, for the messages that need them.
+#pragma once
+
+#include <deque>
+
+#include "runtime/durable/leases.hpp"
+#include "runtime/durable/reminders.hpp"
+
+namespace shardbus::runtime {
+
+class Loader {
+ public:
+  struct Parts {
+    EntityRuntime& entities;
+    StoreLink& link;
+    DurableTable& table;
+    Leases& leases;
+    Outbox& outbox;
+    Reminders& reminders;
+  };
+  explicit Loader(Parts parts) : context_(parts.entities.context), parts_(parts) {}
+
+  // See DurablePort.
+  bool prepare(Record& record, Work& work, const Letter* letter);
+  void load(Record& record);
+
+  void step();
+  [[nodiscard]] Time next_deadline() const { return std::min(loads_.due(), lookups_.due()); }
+  [[nodiscard]] std::size_t queued() const { return loads_.waiting.size(); }
+
+ private:
+  struct Request {
+    std::weak_ptr<Record> record;
+    std::string operation{};  // empty: the entity itself
+  };
+  // Bounded by the messages that wait for it, and by DueScan's own limit.
+  struct Queue {
+    [[nodiscard]] Time due() const { return busy || waiting.empty() ? kNever : retry_at; }
+    // Leaves out those whose lease has ended.
+    std::vector<Request> take(std::size_t most);
+
+    std::deque<Request> waiting;
+    bool busy = false;
+    Time retry_at{};
+    std::size_t singly = 0;  // so many go one at a time, to find the one that is damaged
+  };
+
+  bool knows_operations(Record& record, const Letter& letter);
+  void send_loads();
+  void on_loaded(Record& record, store::StoredEntity stored);
+  void send_lookups();
+  void on_failure(Queue& queue, const std::vector<Request>& sent, const Status& error);
+  void cancel(Record& record, const Request& request);
+  void refuse_damaged(Record& record, const std::string& why);
+  void wake(const Record& record);
+
+  DataContext& context_;
+  Parts parts_;
+  Queue loads_, lookups_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,52 @@
+#include "runtime/durable/operation_index.hpp"
+
+#include "base/quick_hash.hpp"
+
+namespace shardbus::runtime {
+
+OperationIndex::OperationIndex(Usage& hashes, std::uint64_t secret,
+                               const std::vector<std::string>& loaded)
+    : complete_(loaded.size() < store::kLoadedOperationsMax), secret_(secret), usage_(hashes) {
+  hashes_.max_load_factor(0.8F);
+  for (const std::string& id : loaded) add_hash(id);
+}
+
+std::uint32_t OperationIndex::hash_of(std::string_view id) const {
+  return static_cast<std::uint32_t>(quick_hash(id, secret_));
+}
+
+void OperationIndex::add_hash(std::string_view id) {
+  constexpr std::size_t kHashesPerNode = std::size_t{2} << 20;
+  if (!complete_) return;
+  if (usage_.total().items < kHashesPerNode) {
+    if (hashes_.insert(hash_of(id)).second) usage_.add(1, 0);
+    return;
+  }
+  complete_ = false;
+  usage_.remove(hashes_.size(), 0);
+  hashes_ = tsl::robin_set<std::uint32_t>();
+}
+
+const OperationIndex::Entry& OperationIndex::find(std::string_view id) const {
+  static const Entry kUnknown;
+  static const Entry kAbsent{State::absent};
+  if (const auto found = entries_.find(id); found != entries_.end()) return found->second;
+  return complete_ && !hashes_.contains(hash_of(id)) ? kAbsent : kUnknown;
+}
+
+void OperationIndex::set(std::string_view id, Entry entry) {
+  if (entry.state == State::open) add_hash(id);
+  entries_.insert_or_assign(std::string(id), std::move(entry));
+}
+
+void OperationIndex::erase(std::string_view id) {
+  if (const auto found = entries_.find(id); found != entries_.end()) entries_.erase(found);
+}
+
+void OperationIndex::drop_cache() {
+  std::erase_if(entries_, [](const auto& one) {
+    return one.second.state == State::absent || one.second.state == State::stored;
+  });
+}
+
+}  // namespace shardbus::runtime

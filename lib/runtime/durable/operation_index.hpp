@@ -1,0 +1,47 @@
+// What a node knows about the operation ids of one entity. The store has all of them; hashes of
+// the ids spare a new operation the lookup for as long as they fit in memory.
+#pragma once
+
+#include <tsl/robin_set.h>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/durable/usage.hpp"
+#include "shardbus/store_records.hpp"
+
+namespace shardbus::runtime {
+
+struct DurableCall;
+
+class OperationIndex {
+ public:
+  enum class State : std::uint8_t { unknown, looking, absent, open, stored };
+  // Absent and stored entries are only a cache.
+  struct Entry {
+    State state = State::unknown;
+    std::shared_ptr<DurableCall> call{};  // while open: until it is committed and answered
+    store::Operation stored{};
+  };
+
+  // `loaded`: see StoredEntity::operations.
+  OperationIndex(Usage& hashes, std::uint64_t secret, const std::vector<std::string>& loaded);
+
+  [[nodiscard]] const Entry& find(std::string_view id) const;
+  void set(std::string_view id, Entry entry);
+  void erase(std::string_view id);
+  void drop_cache();
+
+ private:
+  [[nodiscard]] std::uint32_t hash_of(std::string_view id) const;
+  void add_hash(std::string_view id);
+
+  std::map<std::string, Entry, std::less<>> entries_;
+  tsl::robin_set<std::uint32_t> hashes_;
+  bool complete_;  // every id of the entity has its hash there
+  std::uint64_t secret_;
+  UsageShare usage_;
+};
+
+}  // namespace shardbus::runtime

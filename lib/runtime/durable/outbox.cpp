@@ -1,0 +1,182 @@
+#include "runtime/durable/outbox.hpp"
+
+#include "wire/headers.hpp"
+
+namespace shardbus::runtime {
+
+bool Outbox::has_room(const Record& sender, bool drains) const {
+  const auto within = [share = drains ? 1U : 2U](const Usage& used, const Usage& limit) {
+    return used.items < limit.items / share && used.bytes < limit.bytes / share;
+  };
+  return within(table_.outbox(), kNodeLimit) &&
+         (sender.mail == nullptr || within(sender.mail->usage.own(), kEntityLimit));
+}
+
+void Outbox::add(Record& sender, store::OutboxMessage message) {
+  message.sequence = ++table_.mail(sender).last_sequence;
+  message.created_ms = link_.store_time(context_.now);
+  const std::string operation =
+      "$" + std::to_string(context_.self().value) + "." + std::to_string(++operations_);
+  message.headers = wire::with_operation(message.headers, operation);
+  table_.write(sender, bytes_of(message)).outbox.push_back(message);
+  insert(sender, std::move(message));
+}
+
+const Outbox::Lane& Outbox::insert(Record& sender, store::OutboxMessage message) {
+  Mail& mail = *sender.mail;
+  Lane& lane = mail.lanes[{message.type, message.id}];
+  if (lane == nullptr) lane = std::make_shared<OutboxLane>(OutboxLane{sender});
+  const auto reminder = wire::parse_headers(message.headers).reminder;
+  if (reminder && message.id == sender.id && message.type == sender.shard.type()) {
+    mail.ticks[std::string(*reminder)] = message.sequence;
+  }
+  mail.usage.add(1, bytes_of(message));
+  const std::uint64_t sequence = message.sequence;
+  lane->messages.emplace_hint(lane->messages.end(), sequence, std::move(message));
+  return lane;
+}
+
+void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages) {
+  if (messages.empty()) return;
+  Mail& mail = table_.mail(sender);
+  mail.last_sequence = mail.committed_sequence = messages.back().sequence;
+  for (store::OutboxMessage& message : messages) queue(insert(sender, std::move(message)));
+}
+
+void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages) {
+  for (const store::OutboxMessage& message : messages) {
+    sender.mail->committed_sequence = message.sequence;
+    const auto lane = sender.mail->lanes.find({message.type, message.id});
+    if (lane != sender.mail->lanes.end()) queue(lane->second);
+  }
+}
+
+void Outbox::withdraw_tick(Record& sender, std::string_view name) {
+  const auto tick = sender.mail->ticks.find(name);
+  if (tick == sender.mail->ticks.end()) return;
+  const std::uint64_t sequence = tick->second;
+  if (sequence > sender.mail->committed_sequence) {
+    std::erase_if(table_.write(sender, 0).outbox,
+                  [&](const auto& one) { return one.sequence == sequence; });
+  }
+  remove(Lane(sender.mail->lanes.at({sender.shard.type(), sender.id})), sequence);
+}
+
+void Outbox::queue(const Lane& lane) {
+  constexpr std::uint32_t kDoublingsMax = 7;
+  if (lane->in_flight > 0 || lane->messages.empty() || std::exchange(lane->queued, true)) return;
+  if (lane->failures == 0) return ready_.push_back(lane);
+  backing_off_.emplace(context_.now + milliseconds(10 << std::min(lane->failures, kDoublingsMax)),
+                       lane);
+}
+
+bool Outbox::has_window() const {
+  const DataConfig& config = context_.config;
+  return in_flight_.items <= std::min(config.buffered_messages, config.pending_asks) / 8 &&
+         in_flight_.bytes <= config.buffered_bytes / 4;
+}
+
+// First attempts go first, so that receivers which fail do not hold up the others.
+void Outbox::send() {
+  for (std::size_t left = ready_.size(); left > 0 && has_window(); --left) {
+    const Lane lane = ready_.front().lock();
+    ready_.pop_front();
+    if (lane != nullptr) send_round(lane);
+  }
+  while (!backing_off_.empty() && backing_off_.begin()->first <= context_.now && has_window()) {
+    if (const Lane lane = backing_off_.extract(backing_off_.begin()).mapped().lock())
+      send_round(lane);
+  }
+}
+
+Time Outbox::next_deadline() const {
+  if (!has_window()) return kNever;
+  if (!ready_.empty()) return context_.now;
+  return backing_off_.empty() ? kNever : backing_off_.begin()->first;
+}
+
+// Only a durable receiver can check that the message before was applied, so only that gets several.
+void Outbox::send_round(const Lane& lane) {
+  constexpr std::uint32_t kRoundMax = 256;
+  constexpr std::uint32_t kDoublingsMax = 6;
+  lane->queued = false;
+  if (!lane->sender.shard.serves()) return;
+  // The last tenth leaves time for a delivery to arrive while its first attempt is still on record.
+  const milliseconds retention = context_.config.store.operation_retention;
+  const std::int64_t oldest = link_.store_time(context_.now - retention * 9 / 10);
+  const milliseconds timeout =
+      std::min(kDefaultAskTimeout * (1 << std::min(lane->timeouts, kDoublingsMax)), retention / 10);
+  std::string previous;
+  ++lane->in_flight;  // a reply may come during the call
+  for (auto at = lane->messages.begin(); at != lane->messages.end();) {
+    if (at->first > lane->sender.mail->committed_sequence) break;
+    const store::OutboxMessage message = (at++)->second;
+    if (message.created_ms < oldest) {
+      give_up(lane, message.sequence, Errc::timeout,
+              "not acknowledged within operation_retention; it may or may not have been applied");
+      continue;
+    }
+    const bool alone = message.method.starts_with('$') || !catalog_.is_durable(message.type);
+    if (alone && !previous.empty()) break;
+    const std::string headers = wire::with_outbox(message.headers, previous);
+    previous = wire::parse_headers(headers).operation.value_or("");
+    const std::size_t bytes = bytes_of(message);
+    in_flight_ = {in_flight_.items + 1, in_flight_.bytes + bytes};
+    ++lane->in_flight;
+    ask_({message.type, message.id, message.method, message.payload, headers}, timeout,
+         [this, weak = std::weak_ptr(lane), sequence = message.sequence,
+          bytes](const ReplyView& reply) {
+           in_flight_ = {in_flight_.items - 1, in_flight_.bytes - bytes};
+           if (const Lane alive = weak.lock()) on_reply(alive, sequence, reply);
+         });
+    if (alone || lane->failures > 0 || lane->in_flight > kRoundMax || !has_window()) break;
+  }
+  --lane->in_flight;
+  if (!previous.empty()) queue(lane);
+}
+
+void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply) {
+  --lane->in_flight;
+  if (!lane->sender.shard.serves()) return;
+  if (!lane->messages.contains(sequence)) return queue(lane);
+  const Errc code = reply.error;
+  // These end when a node restarts or an operator repairs the receiver.
+  const bool passing =
+      code == Errc::stopped || code == Errc::recovery_failed || code == Errc::store_corrupt;
+  if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
+    remove(lane, sequence);
+  } else if (error_info(code).retry == Retry::no && !passing) {
+    give_up(lane, sequence, code, reply.text);
+  } else if (sequence == lane->messages.begin()->first) {
+    ++lane->failures;
+    if (code == Errc::timeout) ++lane->timeouts;
+  }
+  queue(lane);
+}
+
+void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text) {
+  const store::OutboxMessage& message = lane->messages.at(sequence);
+  Record& sender = lane->sender;
+  context_.count(Count::dead_letters);
+  context_.listener->log(LogLevel::warn, "outbox.dead_letter",
+                         "type=" + sender.shard.type() + " id=" + sender.id + " to_type=" +
+                             message.type + " to_id=" + message.id + " method=" + message.method +
+                             " error=" + Status(code, std::string(text)).message());
+  table_.write(sender, bytes_of(message))
+      .dead_letters.push_back({message, code, std::string(text)});
+  remove(lane, sequence);
+}
+
+// `lane` must not refer to the sender's own pointer, which this may erase.
+void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
+  Mail& mail = *lane->sender.mail;
+  const store::OutboxMessage message = std::move(lane->messages.extract(sequence).mapped());
+  table_.write(lane->sender, sizeof sequence).remove_outbox.push_back(sequence);
+  mail.usage.remove(1, bytes_of(message));
+  if (const auto reminder = wire::parse_headers(message.headers).reminder)
+    mail.ticks.erase(std::string(*reminder));
+  lane->failures = lane->timeouts = 0;
+  if (lane->messages.empty()) mail.lanes.erase({message.type, message.id});
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,59 @@
+// Delivers the committed tells of durable entities, in order for each sender and receiver, until
+// they are acknowledged or become dead letters.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/store_link.hpp"
+
+namespace shardbus::runtime {
+
+class Outbox {
+ public:
+  using Ask = std::function<void(const Outgoing&, milliseconds, ReplyCallback)>;
+
+  static constexpr Usage kNodeLimit{std::size_t{1} << 20, std::size_t{512} << 20};
+  static constexpr Usage kEntityLimit{std::size_t{1} << 18, std::size_t{128} << 20};
+
+  Outbox(DataContext& context, const Catalog& catalog, StoreLink& link, DurableTable& table,
+         Ask ask)
+      : context_(context), catalog_(catalog), link_(link), table_(table), ask_(std::move(ask)) {}
+
+  // Whether a turn may add messages. Half of each limit is kept for turns that handle an outbox
+  // message, so that entities which tell each other can always drain.
+  [[nodiscard]] bool has_room(const Record& sender, bool drains) const;
+  void add(Record& sender, store::OutboxMessage message);
+  void restore(Record& sender, std::vector<store::OutboxMessage> messages);
+  void on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages);
+  // Removes the pending message of a reminder, if any.
+  void withdraw_tick(Record& sender, std::string_view name);
+
+  void send();
+  [[nodiscard]] Time next_deadline() const;
+
+ private:
+  using Lane = std::shared_ptr<OutboxLane>;
+
+  [[nodiscard]] bool has_window() const;
+  const Lane& insert(Record& sender, store::OutboxMessage message);
+  void queue(const Lane& lane);
+  void send_round(const Lane& lane);
+  void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
+  void give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text);
+  void remove(const Lane& lane, std::uint64_t sequence);
+
+  DataContext& context_;
+  const Catalog& catalog_;
+  StoreLink& link_;
+  DurableTable& table_;
+  Ask ask_;
+  std::deque<std::weak_ptr<OutboxLane>> ready_;
+  std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
+  Usage in_flight_;
+  std::uint64_t operations_ = 0;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,145 @@
+#include "runtime/durable/turn_recorder.hpp"
+
+namespace shardbus::runtime {
+
+void TurnRecorder::record(Record& record, Turn& turn, std::optional<std::string_view> failure) {
+  take_own_replies(turn);
+  if (record.spoiled) {  // a worker ran it before it could know
+    roll_back(record, turn, {Errc::overloaded, "the message before it was rolled back"}, false);
+  } else if (failure) {
+    roll_back(record, turn, {Errc::handler_failed, std::string(*failure)}, true);
+  } else if (const std::optional<OwnedReply> error = objection(record, turn)) {
+    roll_back(record, turn, *error, false);
+  } else {
+    apply(record, turn);
+  }
+  hold_replies(record, turn);
+}
+
+// They nearly always come in the order of their messages.
+void TurnRecorder::take_own_replies(Turn& turn) {
+  const Letter* next = turn.letters.front();
+  std::erase_if(turn.durable->changes.replies, [&](Changes::Reply& one) {
+    if (!one.to.valid()) {  // a tell was refused
+      parts_.asks.answer(one.to, one.reply.view());
+      return true;
+    }
+    const auto is_for = [&](const Letter& letter) {
+      return letter.call != nullptr && letter.reply_address(context_.self()) == one.to;
+    };
+    const Letter* const own = next != nullptr && is_for(*next) ? next : turn.letters.find(is_for);
+    if (own == nullptr) return false;
+    next = own->next;
+    parts_.calls.set_reply(*own->call, std::move(one.reply));
+    return true;
+  });
+}
+
+std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Turn& turn) const {
+  const Changes& changes = turn.durable->changes;
+  if (turn.durable->rejected ||
+      (turn.kind == Turn::Kind::deactivate && turn.reason == StopReason::failed)) {
+    return OwnedReply{Errc::handler_failed, "the handler failed, and its changes were discarded"};
+  }
+  if (changes.bytes() > kChangeBytesMax) {
+    return OwnedReply{Errc::too_large,
+                      "the handler's changes have " + std::to_string(changes.bytes()) +
+                          " bytes and were discarded; the limit is 256 MiB, so split the entity"};
+  }
+  if (!changes.reminders.empty() && !Reminders::fit(record, changes.reminders)) {
+    return OwnedReply{Errc::too_large,
+                      "an entity may have 10000 reminders with 64 MiB; cancel some first"};
+  }
+  const bool drains = turn.kind != Turn::Kind::invoke || turn.letters.front()->traits.outbox;
+  if (!changes.tells.empty() && !parts_.outbox.has_room(record, drains)) {
+    return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
+  }
+  return std::nullopt;
+}
+
+void TurnRecorder::roll_back(Record& record, Turn& turn, const OwnedReply& error, bool threw) {
+  Changes& changes = turn.durable->changes;
+  for (const Letter& letter : turn.letters) {
+    if (letter.call == nullptr) continue;
+    DurableCall& call = *letter.call;
+    if (call.is_tell && error.code != Errc::handler_failed) parts_.asks.answer({}, error.view());
+    const Errc own = call.reply ? call.reply->code : Errc::ok;
+    const bool explains = own != Errc::ok && own != Errc::no_reply && own != Errc::reply_evicted;
+    if (!explains || record.spoiled) parts_.calls.set_reply(call, error);
+    // A refusal may be tried again, unless the outbox is about to report it as final.
+    const ErrorInfo& info = error_info(call.reply->code);
+    const bool final = info.retry == Retry::no && (info.may_have_happened || call.from_outbox);
+    if (!final) Calls::forget_operation(call);
+  }
+  for (Changes::Reply& other : changes.replies) {
+    if (other.reply.code == Errc::ok) other.reply = {Errc::handler_failed, error.data};
+  }
+  if (turn.access == MethodAccess::read_only || turn.kind == Turn::Kind::deactivate) return;
+  if (!threw && !changes.alters_entity() && turn.durable->rejected) return;
+  if (!std::exchange(record.spoiled, true)) context_.count(Count::rollbacks);
+  parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::failed);
+}
+
+void TurnRecorder::apply(Record& record, Turn& turn) {
+  Changes& changes = turn.durable->changes;
+  if (changes.alters_entity()) write_entity(record, changes);
+  for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
+  for (Effect& change : changes.reminders) parts_.reminders.apply(record, std::move(change));
+  if (!changes.erase) return;
+  parts_.reminders.cancel_all(record);
+  record.spoiled = true;
+  parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::requested);
+}
+
+void TurnRecorder::write_entity(Record& record, Changes& changes) {
+  const Behaviour& behaviour = record.shard.entities.kind.behaviour;
+  store::EntityWrite& write = parts_.table.write(record, 0);
+  UsageShare& usage = record.shard.open->usage;
+  for (std::string& event : changes.events) {
+    usage.add(0, sizeof(store::Event) + event.size());
+    write.events.push_back({++write.revision, changes.version, std::move(event)});
+  }
+  if (changes.erase) changes.state = nullptr;
+  if (changes.erase || (changes.state && behaviour.persistence == Persistence::state))
+    ++write.revision;
+  record.stored.revision = write.revision;
+  if (!changes.state) return;
+  if (write.state && write.state->data) usage.remove(0, write.state->data->size());
+  if (*changes.state) usage.add(0, (*changes.state)->size());
+  write.state = record.stored.state = {write.revision, changes.version, std::move(*changes.state)};
+  const bool trims =
+      behaviour.persistence == Persistence::events && behaviour.durability.keep_events >= 0;
+  if (!changes.erase && !trims) return;
+  const auto kept =
+      static_cast<std::uint64_t>(changes.erase ? 0 : behaviour.durability.keep_events);
+  write.remove_events_to =
+      std::max(write.remove_events_to, write.revision - std::min(write.revision, kept));
+  std::erase_if(write.events,
+                [&](const auto& event) { return event.revision <= write.remove_events_to; });
+}
+
+void TurnRecorder::hold_replies(Record& record, Turn& turn) {
+  const Time until = record.shard.valid_until;
+  const bool unchanged = record.uncommitted == 0;
+  const bool leased = unchanged && until > context_.now && until > context_.config.clock();
+  for (Letter& letter : turn.letters) {
+    Calls::Call call = std::move(letter.call);
+    if (call == nullptr) continue;
+    // A worker leaves late calls out of a batch.
+    if (call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);
+    if ((leased || (unchanged && call->is_tell)) && call->operation.empty()) {
+      parts_.calls.release(call);
+    } else {
+      parts_.calls.hold(record, std::move(call));
+    }
+  }
+  for (Changes::Reply& other : turn.durable->changes.replies) {
+    const Calls::Call call = std::make_shared<DurableCall>();
+    call->caller = other.to;
+    call->reply = std::move(other.reply);
+    call->ran_before = true;
+    parts_.calls.hold(record, call);
+  }
+}
+
+}  // namespace shardbus::runtime

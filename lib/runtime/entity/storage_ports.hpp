@@ -1,0 +1,67 @@
+// What the entity runtime needs for durable and remembered types. The implementations are in
+// runtime/durable and runtime/remember. Threads: within a pass.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "runtime/entity/output_gate.hpp"
+#include "runtime/entity/turn.hpp"
+
+namespace shardbus::runtime {
+
+inline constexpr const char* kNotCommitted = "the sending entity's changes were not committed";
+inline constexpr const char* kCommitBacklog =
+    "too many messages wait for a commit; send more slowly";
+
+class DurablePort {
+ public:
+  virtual ~DurablePort() = default;
+
+  virtual void set_owned(EntityShard& shard, bool owned) = 0;
+  // The shard leaves this node. False: its writes or its lease are still open; ask again.
+  virtual bool vacate(EntityShard& shard) = 0;
+  // Wraps the gate of a shard that runs in this process.
+  virtual std::shared_ptr<Messenger> messenger(EntityShard& shard) = 0;
+  // Calls `then` once the shard's finished turns are committed, or with false if they were not.
+  virtual void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) = 0;
+
+  virtual Pause check(EntityShard& shard) = 0;
+  // The error text for Pause::no_store.
+  struct Obstacle {
+    std::string_view text;
+    bool store_failed = false;
+  };
+  virtual Obstacle obstacle(EntityShard& shard) = 0;
+  // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
+  // not, the entity is scheduled when it is. Only after `check`.
+  virtual bool prepare(Work& work, const Letter* letter) = 0;
+  // For a prepared letter: whether `begin` would end it.
+  virtual bool is_settled(Work& work, const Letter& letter) = 0;
+  // False: it must not run, and has been answered or will be.
+  virtual bool begin(Work& work, Letter& letter) = 0;
+
+  virtual void open(Turn& turn) = 0;
+  virtual void complete(Turn& turn, TurnOutcome outcome, std::string_view error) = 0;
+  // Answers the turn's messages.
+  virtual void abandon(Turn& turn, std::string_view why) = 0;
+  // The entity is inactive and has no messages.
+  virtual void on_removed(EntityShard& shard, std::string_view id) = 0;
+};
+
+class RememberPort {
+ public:
+  virtual ~RememberPort() = default;
+
+  virtual void set_owned(EntityShard& shard, bool owned) = 0;
+  // The shard leaves this node. False: ids are still being written; ask again.
+  virtual bool vacate(EntityShard& shard) = 0;
+  // If not, the inactive entity is scheduled later, and its messages may have been refused.
+  virtual bool may_activate(Work& work) = 0;
+
+  enum class Step : std::uint8_t { activated, passivated, interrupted, failed_to_start };
+  virtual void on_step(EntityShard& shard, std::string_view id, Step step) = 0;
+};
+
+}  // namespace shardbus::runtime
