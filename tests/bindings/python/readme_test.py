@@ -7,6 +7,7 @@ from conftest import ROOT
 from fake_broker import FakeBroker
 
 BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "bindings/python/README.md").read_text(), re.S)
+del BLOCKS[0]  # needs a store; durable_broker_test.py runs it
 ADDRESS = "tcp://127.0.0.1:7400"
 
 
