@@ -28,6 +28,7 @@ std::vector<Output> Downing::step(Time now, const View& view) {
   const Duration stable_after = config_.stable_after.count() != 0
                                     ? config_.stable_after
                                     : default_stable_after(view.set.members.size());
+  if (config_.rules.policy == DowningPolicy::lease_majority) defer_to_arbiter(view, stable_after);
   std::string reason;
   if (goes_now(now, stable_after, reason)) {
     downed_ = true;
@@ -49,6 +50,27 @@ std::vector<Output> Downing::step(Time now, const View& view) {
   }
   if (!removed.empty()) out.emplace_back(RemoveUnreachable{std::move(removed)});
   return out;
+}
+
+// The majority verdict only says who claims first.
+void Downing::defer_to_arbiter(const View& view, Duration stable_after) {
+  // The others may have dropped a joining or leaving node without listing it, so it must not win.
+  const auto may_write = [&view](NodeKey key) {
+    const Member* member = find_member(view.set, key);
+    return member != nullptr && member->state == MemberState::up && !contains(view.leaving, key);
+  };
+  side_ = {picture_.ours, picture_.gone, may_write(config_.self), kNever,
+           stable_after + config_.store_patience};
+  if (side_.gone.empty()) return;
+  side_.claim_at = stable_since_ + side_.patience;
+  if (judgement_.verdict == Verdict::goes) {
+    // Of several minorities, the largest is first.
+    const std::int64_t all = std::ssize(picture_.living);
+    side_.claim_at += config_.head_start * std::max(all, 2 * std::ssize(side_.gone)) / all;
+  }
+  judgement_ = std::ranges::any_of(side_.ours, may_write)
+                   ? Judgement{Verdict::stays, {}}
+                   : Judgement{Verdict::goes, "cut off while joining or leaving"};
 }
 
 bool Downing::due(Time now, Time when) {

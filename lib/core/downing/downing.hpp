@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "core/downing/arbiter.hpp"
 #include "core/downing/policy.hpp"
 
 namespace shardbus::downing {
@@ -25,6 +26,10 @@ struct Config {
   // A link that is bad between two nodes only, while others reach both, may recover: it is given so
   // many times stable_after.
   int indirect_patience = 3;
+  // lease-majority: the store has this much longer than stable_after to answer in a split. The side
+  // that keep-majority would keep claims then, and any other at least `head_start` later.
+  Duration store_patience = std::chrono::seconds(1);
+  Duration head_start = std::chrono::seconds(2);
 };
 
 // --- outputs ---
@@ -49,8 +54,11 @@ class Downing {
   std::vector<Output> step(Time now, const View& view);
   [[nodiscard]] Time next_deadline() const { return deadline_; }
   [[nodiscard]] std::string state_text() const;
+  // For the Arbiter; only kept under lease-majority.
+  [[nodiscard]] const Side& side() const { return side_; }
 
  private:
+  void defer_to_arbiter(const View& view, Duration stable_after);
   void note_view(Time now, const View& view, Picture picture);
   [[nodiscard]] bool only_removals(const View& view, const Picture& picture) const;
   // Whether `when` has come; else it wakes up then.
@@ -62,6 +70,7 @@ class Downing {
   Picture picture_;
   KeySet dead_;
   Judgement judgement_;
+  Side side_;
   Time stable_since_{};
   Time outcasts_since_{};
   Time deadline_ = kNever;

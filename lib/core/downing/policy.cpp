@@ -169,12 +169,12 @@ bool survives_own_pause(const Rules& rules, const MemberSet& set, const KeySet& 
   if ((oldest == set.members.end() ? set.members.front() : *oldest).node.key != self) return false;
   switch (rules.policy) {
     case DowningPolicy::keep_majority:
-    case DowningPolicy::lease_majority:
       return members == 2;
     case DowningPolicy::keep_oldest:
       return members == 2 || !rules.down_if_alone;
     case DowningPolicy::static_quorum:
     case DowningPolicy::down_all:
+    case DowningPolicy::lease_majority:
       break;
   }
   return false;

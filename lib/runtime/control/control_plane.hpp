@@ -64,6 +64,7 @@ class ControlPlane {
   void on_traffic(Time now, NodeKey from);
   void on_link_lost(Time now, NodeKey node);
   void on_proof_of_death(Time now, NodeKey node);
+  void on_exclusion(Time now, const downing::Exclusion& exclusion);
   void on_hosted_types(Time now, std::vector<HostedType> hosts);
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
@@ -88,6 +89,7 @@ class ControlPlane {
   [[nodiscard]] const std::vector<HostedType>& known_types() const { return known_types_; }
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
+  [[nodiscard]] const downing::Side& side() const { return downing_.side(); }
   [[nodiscard]] const Vote& vote() const { return election_.vote(); }
   [[nodiscard]] Authority authority() const { return election_.authority(); }
   [[nodiscard]] std::uint64_t cluster_id() const { return cluster_id_; }

@@ -60,6 +60,13 @@ void ControlPlane::on_proof_of_death(Time now, NodeKey node) {
   if (enter(now)) learn_dead(node, "connection refused");
 }
 
+// Final even if the split has healed since, as an operator's `down` is.
+void ControlPlane::on_exclusion(Time now, const downing::Exclusion& exclusion) {
+  if (!enter(now)) return;
+  if (exclusion.node != self_) return learn_dead(exclusion.node, exclusion.reason);
+  apply({downing::DownSelf{exclusion.reason}});
+}
+
 void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
   if (!enter(now)) return;
   offered_ = std::move(hosts);

@@ -11,11 +11,12 @@
 
 namespace shardbus::runtime {
 
-Driver::Driver(control::ControlConfig config, DriverPort& port)
-    : config_(std::move(config)), port_(port) {}
+Driver::Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<Store> store)
+    : config_(std::move(config)), port_(port), store_(std::move(store)) {}
 
 void Driver::start(Time now, bool bootstrap) {
   config_.bootstrap = bootstrap;
+  downing_lease_.reset();
   control_ = std::make_unique<control::ControlPlane>(now, config_);
   table_ = std::make_shared<AllocationTable>();
 }
@@ -60,14 +61,39 @@ void Driver::leave(Time now) {
 void Driver::step(Time now) {
   if (!started()) return;
   control_->on_tick(now);
-  for (control::ControlOutput& output : control_->take_outputs()) {
-    port_.observe(output);
-    apply(output);
-  }
+  apply_outputs();
+  if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
   sync_members();
   sync_lease();
   send_workers_away();
+}
+
+Time Driver::next_deadline() const {
+  if (!started()) return kNever;
+  const Time next = control_->next_deadline();
+  return downing_lease_ == nullptr ? next : std::min(next, downing_lease_->next_deadline());
+}
+
+void Driver::apply_outputs() {
+  for (control::ControlOutput& output : control_->take_outputs()) {
+    port_.observe(output);
+    apply(output);
+  }
+}
+
+void Driver::arbitrate(Time now) {
+  if (store_ == nullptr || removed_ || !in_cluster()) return downing_lease_.reset();
+  if (downing_lease_ == nullptr) {
+    downing_lease_ = std::make_unique<DowningLease>(*store_, config_.self, control_->cluster_id());
+  }
+  const auto outcome = downing_lease_->step(now, control_->members(), control_->side());
+  if (!outcome.failure.ok()) {
+    port_.observe(control::Event{control::Severity::warn, "downing.store_failed",
+                                 "this node cannot win a split now: " + outcome.failure.message()});
+  }
+  for (const auto& exclusion : outcome.exclusions) control_->on_exclusion(now, exclusion);
+  if (!outcome.exclusions.empty()) apply_outputs();
 }
 
 void Driver::apply(control::ControlOutput& output) {

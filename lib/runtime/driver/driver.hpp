@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "runtime/control/control_plane.hpp"
+#include "runtime/driver/downing_lease.hpp"
 #include "runtime/driver/driver_port.hpp"
 #include "runtime/driver/incarnations.hpp"
 
@@ -19,8 +20,8 @@ namespace shardbus::runtime {
 
 class Driver {
  public:
-  // `config.self` is the first incarnation.
-  Driver(control::ControlConfig config, DriverPort& port);
+  // `config.self` is the first incarnation. lease-majority needs `store`.
+  Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<Store> store = nullptr);
 
   // Creates the control plane, or replaces one that is in no cluster.
   void start(Time now, bool bootstrap);
@@ -42,6 +43,7 @@ class Driver {
 
   // Lets the control plane decide, and applies the result.
   void step(Time now);
+  [[nodiscard]] Time next_deadline() const;
   // True once this incarnation is out of the cluster: call `rejoin`.
   [[nodiscard]] bool removed() const { return removed_; }
   [[nodiscard]] const std::string& removal_reason() const { return removal_reason_; }
@@ -66,6 +68,8 @@ class Driver {
     std::vector<std::string> only_here;
   };
 
+  void apply_outputs();
+  void arbitrate(Time now);
   void apply(control::ControlOutput& output);
   void publish(const ControlMessage& message);
   void connect(const NodeInfo& node);
@@ -77,7 +81,9 @@ class Driver {
 
   control::ControlConfig config_;
   DriverPort& port_;
+  std::shared_ptr<Store> store_;
   std::unique_ptr<control::ControlPlane> control_;
+  std::unique_ptr<DowningLease> downing_lease_;  // under lease-majority, while in a cluster
   std::shared_ptr<const AllocationTable> table_ = std::make_shared<AllocationTable>();
   std::map<NodeKey, NodeInfo> connected_;
   Synced synced_;

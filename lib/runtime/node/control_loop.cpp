@@ -50,7 +50,7 @@ ControlLoop::ControlLoop(transport::ZmqContext& context, transport::GossipSocket
       readiness_(readiness),
       options_(std::move(options)),
       renew_(std::move(renew)),
-      driver_(options_.control, *this),
+      driver_(options_.control, *this, options_.store),
       seeds_(context, options_.seeds,
              [this](LogLevel level, std::string_view event, const std::string& text) {
                tell(level, event, text);
@@ -170,7 +170,7 @@ void ControlLoop::wait() {
   for (const int descriptor : seeds_.descriptors()) items.push_back({descriptor, POLLIN, 0});
   death_probe_.add_waits(items);
   Time wake = std::min(transport::now() + kNet, death_probe_.next_deadline());
-  if (driver_.started()) wake = std::min(wake, driver_.control().next_deadline());
+  wake = std::min(wake, driver_.next_deadline());
   // Their descriptors speak only on a change: look at the sockets themselves before sleeping.
   const bool ready = gossip_.readable() || seeds_.readable();
   const auto left = std::max<Duration>(wake - transport::now(), Duration::zero());
@@ -443,7 +443,8 @@ void ControlLoop::rejoin() {
     seeds_.add(member.member.node.front, transport::now());
     others.push_back(member.member.node.name);
   }
-  if (!others.empty()) refounding_.lost(std::move(others));
+  const bool minority_may_win = options_.control.downing.policy == DowningPolicy::lease_majority;
+  if (!others.empty()) refounding_.lost(std::move(others), minority_may_win);
   founder_ = false;
   driver_.rejoin(transport::now(), options_.control.seed);
 }

@@ -19,7 +19,9 @@ namespace shardbus::runtime {
 class Refounding {
  public:
   // This node lost its place; `others` are the names of the other last members.
-  void lost(std::vector<std::string> others) {
+  // `needs_all`: any one of them may have gone on alone, so a majority proves nothing.
+  void lost(std::vector<std::string> others, bool needs_all = false) {
+    needed_ = needs_all ? others.size() + 1 : (others.size() + 1) / 2 + 1;
     others_ = std::move(others);
     free_.clear();
     since_ = kNever;
@@ -43,7 +45,7 @@ class Refounding {
       return now - entry.second < kFresh;
     });
     const auto counted = static_cast<std::size_t>(fresh) + 1;
-    if (others_.empty() || 2 * counted <= others_.size() + 1) {
+    if (others_.empty() || counted < needed_) {
       since_ = kNever;
       return false;
     }
@@ -56,6 +58,7 @@ class Refounding {
 
  private:
   std::vector<std::string> others_;
+  std::size_t needed_ = 0;            // members in no cluster, this node counted
   std::map<std::string, Time> free_;  // when each last said that it is in no cluster
   Time since_ = kNever;               // when a majority of them began to say so
 };
