@@ -36,6 +36,12 @@ TEST_F(RefoundingTest, AMajorityThatIsFreeForAWhile) {
   EXPECT_FALSE(hear({"b", "c"}, 10s));
 }
 
+TEST_F(RefoundingTest, WaitsForAllIfAMinorityMayHaveWon) {
+  refounding_.lost({"b", "c"}, true);
+  EXPECT_FALSE(hear({"b"}, 10s));
+  EXPECT_TRUE(hear({"b", "c"}, 3s));
+}
+
 TEST_F(RefoundingTest, AMinorityOrStrangersAreNotEnough) {
   refounding_.lost({"b", "c", "d"});
   EXPECT_FALSE(hear({"b"}, 10s)) << "two of four";
