@@ -1,6 +1,7 @@
 # The simulator: a library that other tests use too, the program shardbus-sim, and seeds as tests.
 
-add_library(shardbus_sim STATIC breaks.cpp checker.cpp client.cpp counter.cpp faults.cpp
+add_library(shardbus_sim STATIC account.cpp bank.cpp books.cpp database.cpp
+            breaks.cpp checker.cpp client.cpp counter.cpp faults.cpp
             features.cpp frame_text.cpp front_wires.cpp growth.cpp increments.cpp ledger.cpp
             lifecycle_ledger.cpp local_counter.cpp minimise.cpp network.cpp process.cpp runner.cpp
             scenario.cpp shard_worker.cpp turn_worker.cpp wires.cpp worker_calls.cpp
@@ -19,4 +20,7 @@ target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CL
 shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600 OPTIMISED
               NEEDS shardbus-sim)
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
-              waiting_test.cpp LIBS shardbus_sim)
+              waiting_test.cpp lease_majority_test.cpp LIBS shardbus_sim)
+shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim)
+shardbus_command_test(sim durable_3000 COMMAND shardbus-sim --durable --seeds 3000 --jobs 2
+                      TIMEOUT 900 SLOTS 4 FULL)

@@ -11,6 +11,7 @@ struct Breaks {
   bool answer_unchecked = false;
   bool ask_forgotten = false;
   bool command_forged = false;
+  bool epoch_unchecked = false;
   bool handled_twice = false;
   bool lease_ignored = false;
   bool limit_lowered = false;
@@ -19,6 +20,7 @@ struct Breaks {
   bool order_swapped = false;
   bool outcome_denied = false;
   bool place_kept = false;
+  bool reply_before_commit = false;
   bool reply_mixed_up = false;
   bool reply_repeated = false;
   bool state_lost = false;

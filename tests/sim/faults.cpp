@@ -12,11 +12,11 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kKinds = static_cast<std::size_t>(Fault::count_of_faults);
 constexpr std::array<const char*, kKinds> kNames = {
-    "crash",      "restart",     "pause",        "slow",         "late_control",
-    "clock_jump", "drift",       "split",        "one_way",      "isolate",
-    "lossy",      "bad_link",    "clog",         "reset",        "garble",
-    "leave",      "hosts",       "down",         "stuck",        "moves",
-    "drain",      "front_reset", "client_reset", "worker_crash", "worker_leave"};
+    "crash",        "restart",      "pause",      "slow",        "late_control", "clock_jump",
+    "drift",        "split",        "one_way",    "isolate",     "lossy",        "bad_link",
+    "clog",         "reset",        "garble",     "leave",       "hosts",        "down",
+    "stuck",        "moves",        "drain",      "front_reset", "client_reset", "worker_crash",
+    "worker_leave", "store_outage", "store_slow", "store_flaky"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -27,10 +27,10 @@ constexpr std::array<Range, kKinds> kLasts = {
     {{5, 4000},   {0, 0},      {100, 5000}, {200, 6000}, {200, 6000},  {10, 2000},   {0, 0},
      {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},  {100, 12000}, {0, 0},
      {0, 0},      {0, 0},      {5, 4000},   {0, 0},      {2500, 7000}, {0, 60},      {5, 4000},
-     {0, 0},      {0, 0},      {0, 0},      {0, 0}}};
+     {0, 0},      {0, 0},      {0, 0},      {0, 0},      {20, 8000},   {100, 6000},  {100, 8000}}};
 
-// Drawn apart, see add_orders and add_peer_faults.
-constexpr std::size_t kSeparateKinds = 6;
+// Drawn apart, see add_orders, add_peer_faults and add_store_faults.
+constexpr std::size_t kSeparateKinds = 9;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -167,6 +167,19 @@ void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Dura
   }
 }
 
+void add_store_faults(std::uint64_t seed, int machines, Duration until,
+                      std::vector<PlannedFault>& plan) {
+  Random random(seed);
+  FaultMix own;
+  for (const Fault kind : {Fault::store_outage, Fault::store_slow, Fault::store_flaky}) {
+    if (random.chance(0.55)) own.kinds.push_back(kind);
+  }
+  for (PlannedFault fault : draw_faults(random.next(), own, machines, until)) {
+    fault.index = static_cast<int>(plan.size());
+    plan.push_back(fault);
+  }
+}
+
 void FaultDriver::schedule(const std::vector<PlannedFault>& plan, const std::set<int>& without) {
   for (const PlannedFault& fault : plan) {
     if (without.contains(fault.index)) continue;
@@ -219,7 +232,26 @@ void FaultDriver::begin(const PlannedFault& fault) {
       return world_.crash_worker(fault.seed);
     case Fault::worker_leave:
       return world_.restart_worker(fault.seed);
+    case Fault::store_outage:
+    case Fault::store_slow:
+    case Fault::store_flaky:
+      return of_store(fault);
   }
+}
+
+void FaultDriver::of_store(const PlannedFault& fault) {
+  Random random(fault.seed);
+  const int machine = random.chance(0.4) ? Database::kAllMachines : fault.machine;
+  StoreWeather weather;
+  if (fault.kind == Fault::store_outage) {
+    weather.outage = static_cast<StoreWeather::Outage>(random.between(1, 2));
+  } else if (fault.kind == Fault::store_slow) {
+    weather.delay = lateness(random);
+  } else {
+    weather.failures = static_cast<double>(random.between(1, 10)) / 10;
+  }
+  world_.database().set_weather(machine, weather);
+  world_.after(fault.lasts, [this, machine] { world_.database().set_weather(machine, {}); });
 }
 
 void FaultDriver::of_process(const PlannedFault& fault) {

@@ -38,6 +38,9 @@ enum class Fault : std::uint8_t {
   client_reset,
   worker_crash,
   worker_leave,
+  store_outage,  // these three strike one machine or all
+  store_slow,
+  store_flaky,
   count_of_faults,
 };
 
@@ -78,6 +81,8 @@ void add_orders(std::uint64_t seed, const FaultMix& mix, int machines, Duration 
 // Faults of clients and workers.
 void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Duration until,
                      std::vector<PlannedFault>& plan);
+void add_store_faults(std::uint64_t seed, int machines, Duration until,
+                      std::vector<PlannedFault>& plan);
 
 class FaultDriver {
  public:
@@ -97,6 +102,7 @@ class FaultDriver {
   void of_link(const PlannedFault& fault);
   void of_cluster(const PlannedFault& fault);
   void of_operator(const PlannedFault& fault);
+  void of_store(const PlannedFault& fault);
   void cut(std::uint64_t side, Duration lasts);
 
   World& world_;

@@ -112,6 +112,7 @@ class Ledger {
   void note(std::uint32_t entity, const std::string& what) const {
     if (config_.trace) config_.trace(kNoNode, name(entity) + " " + what);
   }
+  [[nodiscard]] bool tracing() const { return config_.trace != nullptr; }
   void count(const char* what) { ++activity_[what]; }
   [[nodiscard]] const Activity& activity() const { return activity_; }
   [[nodiscard]] const std::string& name(std::uint32_t entity) const {

@@ -52,6 +52,7 @@ const std::map<std::string, shardbus::downing::Rules>& policies() {
       {"static-quorum", {DowningPolicy::static_quorum}},
       {"keep-oldest", {DowningPolicy::keep_oldest}},
       {"keep-oldest-alone", {DowningPolicy::keep_oldest, 0, false}},
+      {"lease-majority", {DowningPolicy::lease_majority}},
       {"down-all", {DowningPolicy::down_all}}};
   return kPolicies;
 }
@@ -67,6 +68,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   std::string command = "shardbus-sim --seeds 1 --seed " + std::to_string(seed);
   if (options.machines != 0) command += " --nodes " + std::to_string(options.machines);
   if (options.entities != 0) command += " --entities " + std::to_string(options.entities);
+  if (options.durable) command += " --durable";
   if (options.calm) command += " --calm";
   if (!options.break_name.empty()) command += " --break " + options.break_name;
   if (const std::string policy = name_of(options.downing); policy != "keep-majority") {
@@ -248,6 +250,7 @@ void add_options(CLI::App& app, Options& options) {
          "a majority of the nodes")
       ->check(CLI::IsMember(downing))
       ->capture_default_str();
+  app.add_flag("--durable", run.scenario.durable, "a bank of durable entities, with store faults");
   app.add_flag("--calm", run.scenario.calm, "a network that does nothing but what faults do to it");
   app.add_option("--without", options.without, "numbers of faults to leave out")->delimiter(',');
   app.add_flag("--minimise", options.minimise,

@@ -114,11 +114,16 @@ class SimMessenger final : public runtime::NodeMessenger, public Caller {
     plane->answer_by_right(to, reply);
     return {};
   }
+  void run_in_pass(UniqueFunction<void()> work) override {
+    if (plane == nullptr || !post) return work();
+    post(std::move(work));
+  }
   // Whoever calls now: the incarnation whose plane it is; 0: none any more.
   [[nodiscard]] NodeKey caller() const override {
     return plane == nullptr ? kNoNode : plane->config().self.key;
   }
   runtime::DataPlane* plane = nullptr;
+  std::function<void(UniqueFunction<void()>)> post;  // empty: every caller is in a pass
 };
 
 // Threads for handlers, as many as there are handlers: each one begins at once, and is done after a

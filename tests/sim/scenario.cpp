@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/model/features.hpp"
 #include "base/model/text.hpp"
+#include "sim/bank.hpp"
 #include "sim/faults.hpp"
 #include "sim/world.hpp"
 
@@ -21,18 +23,22 @@ constexpr std::uint64_t kOrdersSalt = 0x08de85;
 constexpr std::uint64_t kPeersSalt = 0x9ee25;
 constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
+constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
+constexpr std::uint64_t kStoreFaultsSalt = 0x5707e;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
 constexpr Duration kCalmingDown = 2500ms;
 // And handlers that were begun before come to their end.
 constexpr Duration kLastHandlers = 6s;
 constexpr Duration kLastPhase = 12s;
+constexpr Duration kBankDrains = 45s;
 
 class Scenario {
  public:
   explicit Scenario(const ScenarioOptions& options)
       : options_(options), random_(options.seed * 2 + 1), world_(make_config()) {
     world_.network().configure(make_network());
+    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_);
   }
 
   ScenarioResult run() {
@@ -41,6 +47,9 @@ class Scenario {
     add_orders(options_.seed ^ kOrdersSalt, mix_, world_.machines(), kSafetyPhase, plan_);
     world_.start(0, true);
     add_peers();
+    if (!mix_.lossless && (bank_ || options_.downing.policy == DowningPolicy::lease_majority)) {
+      add_store_faults(options_.seed ^ kStoreFaultsSalt, world_.machines(), kSafetyPhase, plan_);
+    }
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
     }
@@ -55,27 +64,32 @@ class Scenario {
   WorldConfig make_config() {
     WorldConfig config;
     config.seed = options_.seed;
-    const auto drawn = static_cast<int>(random_.between(3, 7));
+    config.breaks = breaks_named(options_.break_name);
+    config.durable =
+        options_.durable || config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
+    const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
-    const auto shards = static_cast<std::uint32_t>(random_.between(1, 24));
+    const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));
     types_ = {HostedType{"cart", shards}, HostedType{"user", 1 + shards / 3}};
     // Drawn apart, so that it changes nothing else of a seed.
     types_.front().placement.strict = Random(options_.seed ^ kStrictSalt).chance(0.4);
     config.lossless = random_.chance(0.25);
     mix_ = draw_mix(random_, config.lossless);
     config.overlap_allowed = mix_.overlap_allowed();
-    config.workload.entities = static_cast<std::uint32_t>(random_.between(4, 30));
+    config.workload.entities =
+        static_cast<std::uint32_t>(random_.between(4, config.durable ? 16 : 30));
     config.workload.pace = milliseconds(20, 120);
     config.workload.patient = config.lossless;
     config.workload.threaded = random_.chance(0.3);
     if (!config.lossless && random_.chance(0.3)) narrow(config.data);
     if (options_.entities != 0) config.workload.entities = options_.entities;
-    if (!options_.plain) {
+    if (config.durable) {
+      draw_durability(config);
+    } else if (!options_.plain) {
       draw_lifecycle(config);
       draw_peers(config);
     }
     config.types = types_;
-    config.breaks = breaks_named(options_.break_name);
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
     if (by_size && config.downing.quorum_size == 0) {
@@ -84,6 +98,24 @@ class Scenario {
     config.hash_trace = options_.hash_trace;
     config.trace = options_.trace;
     return config;
+  }
+
+  void draw_durability(WorldConfig& config) {
+    Random random(options_.seed ^ kDurableSalt);
+    clients_ = static_cast<int>(random.below(3));
+    for (HostedType& type : types_) {
+      type.placement.strict = type.placement.strict && !config.lossless && random.chance(0.4);
+      type.placement.persistence = random.chance(0.5) ? Persistence::state : Persistence::events;
+      type.placement.store = Database::kIdentity;
+    }
+    runtime::DataConfig& data = config.data;
+    data.traits.features = features_of({}, {});
+    if (random.chance(0.5)) data.remember.mode = RememberMode::strict;
+    if (random.chance(0.5)) data.remember.on_failure = RememberFailure::fail_closed;
+    if (config.lossless) return;
+    // Mostly short, so that pauses and outages outlast them.
+    data.store.lease_time = 500ms * (1 << random.below(4));
+    data.store.timeout = 200ms * (1 << random.below(5));
   }
 
   void draw_lifecycle(WorldConfig& config) {
@@ -159,7 +191,7 @@ class Scenario {
     while (world_.now() < begin + kLivenessPhase && world_.run_for(100ms)) {
       if (world_.unsettled().empty()) {
         settled_after_ = world_.now() - begin;
-        return finish_work();
+        return bank_ ? close_bank() : finish_work();
       }
       const bool late = world_.now() - begin > kOperatorAfter;
       world_.confirm();
@@ -199,6 +231,28 @@ class Scenario {
     if (!world_.broken()) unsettled_ = unfinished;
   }
 
+  // Outboxes and reminders have to drain first, because the audit wakes every account.
+  void close_bank() {
+    world_.quiet();
+    bank_->quiet();
+    if (!drain_bank()) return;
+    bank_->audit();
+    drain_bank();
+  }
+
+  bool drain_bank() {
+    const Time end = world_.now() + kBankDrains;
+    while (world_.run_for(200ms)) {
+      std::string unfinished = bank_->unfinished();
+      if (unfinished.empty()) unfinished = world_.unsettled();
+      if (unfinished.empty()) return true;
+      if (world_.now() < end) continue;
+      unsettled_ = unfinished;
+      break;
+    }
+    return false;
+  }
+
   ScenarioResult finish(std::uint64_t faults) {
     ScenarioResult result;
     result.broken = world_.broken();
@@ -234,6 +288,7 @@ class Scenario {
   int clients_ = 0;
   int workers_ = 0;
   int old_workers_ = 0;  // how many of them speak protocol 1.0
+  std::unique_ptr<Bank> bank_;
   World world_;
   std::vector<PlannedFault> plan_;
   Time healed_at_{};

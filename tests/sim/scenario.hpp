@@ -22,6 +22,7 @@ struct ScenarioOptions {
   std::uint32_t entities = 0;  // 0: 4 to 30, from the seed
   bool calm = false;           // a network that loses and delays nothing but by faults
   bool plain = false;          // only nodes with plain handlers: no clients or workers
+  bool durable = false;        // the bank instead of the counters
   std::string break_name;      // empty, or one of breaks.hpp
   // Of static_quorum the size is a majority of the machines where it is 0.
   downing::Rules downing{};

@@ -53,7 +53,8 @@ INSTANTIATE_TEST_SUITE_P(Beside, Policies,
                          testing::Values(downing::Rules{DowningPolicy::static_quorum},
                                          downing::Rules{DowningPolicy::keep_oldest},
                                          downing::Rules{DowningPolicy::keep_oldest, 0, false},
-                                         downing::Rules{DowningPolicy::down_all}));
+                                         downing::Rules{DowningPolicy::down_all},
+                                         downing::Rules{DowningPolicy::lease_majority}));
 
 // The side of the oldest gave the term again by evidence; its tables and those of the other side
 // are not of one reign.

@@ -50,6 +50,8 @@ class Workload {
   [[nodiscard]] Duration handler_length();
   // From now on only ask_all() sends.
   void quiet() { quiet_ = true; }
+  // Nothing is sent at all, but handlers still take their time.
+  void disable() { config_.entities = 0; }
   [[nodiscard]] bool idle() const { return quiet_ || config_.entities == 0; }
 
   static std::vector<std::string> names(const WorkloadConfig& config,

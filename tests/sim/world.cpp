@@ -5,7 +5,6 @@
 #include "base/hash.hpp"
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
-#include "sim/local_counter.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -38,6 +37,7 @@ World::World(WorldConfig config)
       ledger_(ledger_config()),
       workload_(config_.workload, config_.types, config_.seed + 1, ledger_, events_,
                 config_.breaks),
+      database_(database_config(), events_, ledger_),
       nodes_(static_cast<std::size_t>(config_.machines)),
       trace_hash_(fnv1a64("")) {
   if (config_.lossless) front_.wires().limit_delay(kLosslessFrontDelay);
@@ -67,6 +67,13 @@ LedgerConfig World::ledger_config() {
     };
   }
   return ledger;
+}
+
+Database::Config World::database_config() {
+  Database::Config database{config_.machines, ~config_.seed, config_.data.store.timeout,
+                            config_.breaks};
+  if (config_.trace) database.trace = [this](const std::string& line) { trace("store", line); };
+  return database;
 }
 
 // --- callers ---
@@ -111,7 +118,7 @@ void World::start(int machine, bool bootstrap) {
   if (incarnation < node.info.incarnation) ledger_.clock_went_back();
   launch(node, incarnation, bootstrap);
   trace(node, bootstrap ? "start bootstrap" : "start");
-  run(node, Side::data, [&] { host_counters(workload_, *node.process); });
+  run(node, Side::data, [&] { host_entities(node); });
   look_for_seeds(machine, node.starts);
 }
 
@@ -279,6 +286,7 @@ void World::reset_front(int machine) {
 
 void World::heal() {
   wires_.ungarble();
+  database_.set_weather(Database::kAllMachines, {});
   network_.clear_weather();
   for (Node& node : nodes_) {
     slow(node.machine, {});

@@ -9,6 +9,7 @@
 #include "sim/breaks.hpp"
 #include "sim/checker.hpp"
 #include "sim/client.hpp"
+#include "sim/database.hpp"
 #include "sim/ledger.hpp"
 #include "sim/network.hpp"
 #include "sim/node.hpp"
@@ -25,6 +26,7 @@ struct WorldConfig {
   bool overlap_allowed = false;
   bool lossless = false;     // nothing will be done to it that may lose a message
   bool resets_only = false;  // nothing but planned moves and connection resets
+  bool durable = false;      // the data planes have a store
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;
@@ -40,6 +42,10 @@ class World : private WireEvents {
 
   void add_client(bool smart);
   void add_worker(const HostedType& type, bool lifecycle);
+  // Nodes host these instead of the counters, and only `call_from` sends.
+  void replace_workload(std::vector<EntityType> types);
+  // In a pass of one node or client, unless that cannot send now.
+  void call_from(std::uint64_t pick, const std::function<void(Caller&)>& what);
 
   // --- faults and commands ---
   void start(int machine, bool bootstrap);  // a new incarnation; joins through the others
@@ -103,6 +109,10 @@ class World : private WireEvents {
   [[nodiscard]] Network& network() { return network_; }
   [[nodiscard]] Random& random() { return random_; }
   [[nodiscard]] Checker& checker() { return checker_; }
+  [[nodiscard]] Database& database() { return database_; }
+  [[nodiscard]] const WorldConfig& config() const { return config_; }
+  [[nodiscard]] const Events& clock() const { return events_; }
+  [[nodiscard]] Ledger& ledger() { return ledger_; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
   [[nodiscard]] std::uint64_t events() const { return events_.count(); }
   [[nodiscard]] std::uint64_t trace_hash() const { return trace_hash_; }
@@ -123,6 +133,7 @@ class World : private WireEvents {
   void launch(Node& node, std::uint64_t incarnation, bool bootstrap);
   void begin_life(Node& node, const NodeInfo& self);
   ProcessOptions process_options(Node& node);
+  void host_entities(Node& node);
   void renew(Node& node, const NodeInfo& self);
   void stop(Node& node, const char* why);
   void act(Node& node, Side side, const std::function<void()>& what);
@@ -163,6 +174,7 @@ class World : private WireEvents {
 
   [[nodiscard]] std::string unsettled_owners(const AllocationTable& table) const;
   LedgerConfig ledger_config();
+  Database::Config database_config();
   [[nodiscard]] bool is_up(const Node& node) const;
   [[nodiscard]] bool somebody_beside(const MemberSet& set) const;  // who lives in a cluster
   void order(Node& node, const coordinator::Order& order);
@@ -184,6 +196,8 @@ class World : private WireEvents {
   Checker checker_;
   Ledger ledger_;
   Workload workload_;
+  std::vector<EntityType> entity_types_;  // empty: the counters of the workload
+  Database database_;
   std::vector<std::shared_ptr<SimMessenger>> messengers_;  // of all incarnations
   std::vector<Node> nodes_;
   std::vector<std::unique_ptr<SimClient>> clients_;

@@ -54,6 +54,20 @@ void World::call_later(SimClient& client) {
   });
 }
 
+void World::call_from(std::uint64_t pick, const std::function<void(Caller&)>& what) {
+  pick %= clients_.size() + nodes_.size();
+  if (pick < clients_.size()) {
+    SimClient& client = *clients_[pick];
+    if (client.connected()) client.pass([&] { what(client); });
+    return;
+  }
+  Node& node = nodes_[pick - clients_.size()];
+  if (!node.awake() || node.shutdown) return;
+  act(node, Side::data, [&node, what] {
+    if (node.process->messenger->calling) what(*node.process->messenger);
+  });
+}
+
 void World::add_worker(const HostedType& type, bool lifecycle) {
   PeerContext context = peer_context("worker" + std::to_string(workers_.size()));
   if (lifecycle) return workers_.push_back(std::make_unique<TurnWorker>(context, type));

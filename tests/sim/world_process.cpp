@@ -42,12 +42,14 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.seed = random_.next();
   control.downing = config_.downing;
   control.min_members = config_.min_members;
+  control.traits = config_.data.traits;
   node.attached.clear();
   control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
   node.port = std::make_unique<NodePort>(*this, node);
-  node.driver = std::make_unique<runtime::Driver>(std::move(control), *node.port);
+  node.driver = std::make_unique<runtime::Driver>(std::move(control), *node.port,
+                                                  database_.store_of(node.machine));
   node.driver->start(here(node), bootstrap);
   begin_life(node, node.driver->self());
 }
@@ -62,7 +64,16 @@ void World::begin_life(Node& node, const NodeInfo& self) {
   data.cluster = "sim";
   data.seed = random_.next();
   data.clock = [this, &node] { return here(node); };
-  node.process = std::make_unique<Process>(std::move(data), *node.wire, process_options(node));
+  if (config_.durable) {
+    data.store.custom = database_.store_of(node.machine);
+    data.remember.custom = data.store.custom->remember_store();
+  }
+  const ProcessOptions options = process_options(node);
+  node.process = std::make_unique<Process>(std::move(data), *node.wire, options);
+  node.process->messenger->post = [this, later = options.later](UniqueFunction<void()> work) {
+    if (!database_.answering()) return work();
+    later({}, [kept = std::make_shared<decltype(work)>(std::move(work))] { (*kept)(); });
+  };
   node.process->messenger->now = [this, &node] { return here(node); };
   node.process->lease_end = [&node] { return node.driver->strict_until(); };
   node.process->generation = [this, &node](const ShardName& shard) {
@@ -95,6 +106,18 @@ ProcessOptions World::process_options(Node& node) {
   return options;
 }
 
+void World::replace_workload(std::vector<EntityType> types) {
+  entity_types_ = std::move(types);
+  workload_.disable();
+}
+
+void World::host_entities(Node& node) {
+  if (entity_types_.empty()) return host_counters(workload_, *node.process);
+  for (const EntityType& type : entity_types_) {
+    if (node.data().host(type) != Errc::ok) fail("a node refused to host " + type.name);
+  }
+}
+
 // What a process does that lost its place in the cluster: its sockets stay, all else is new.
 void World::renew(Node& node, const NodeInfo& self) {
   checker_.gone(now(), node);
@@ -104,7 +127,7 @@ void World::renew(Node& node, const NodeInfo& self) {
   trace(node, "goes on as a new incarnation");
   node.process->pass(here(node), [&] {
     old->messenger->plane = &node.data();
-    host_counters(workload_, *node.process);
+    host_entities(node);
     old->data.begin(here(node));
     node.retiring = key;
     old->data.retire("the node lost its place in the cluster");
@@ -233,7 +256,7 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     node.process->pass(here(node), what);
     fire_restored_timers(node);
   }
-  const bool due = node.control().next_deadline() <= here(node);
+  const bool due = node.driver->next_deadline() <= here(node);
   if (side == Side::control || due || node.process->notes.wake()) {
     if (late) {
       look_later(node);
@@ -321,7 +344,7 @@ void World::check(Node& node) {
 }
 
 void World::schedule_wake(Node& node) {
-  Time when = node.look_due ? kNever : node.control().next_deadline();
+  Time when = node.look_due ? kNever : node.driver->next_deadline();
   if (!config_.breaks.wake_lost) when = std::min(when, node.data().next_deadline());
   if (node.shutdown) when = std::min(when, here(node) + runtime::Shutdown::kStepInterval);
   if (when <= here(node)) fail(node.name + " asks to be woken at once, for ever");

@@ -1,0 +1,194 @@
+#include "sim/bank.hpp"
+
+#include "wire/headers.hpp"
+
+namespace shardbus::sim {
+
+Bank::Bank(World& world)
+    : world_(world),
+      accounts_(world.config().workload.entities),
+      lossless_(world.config().lossless),
+      branch_{Books(accounts_, world.ledger(), world.clock(), lossless_), world.ledger(),
+              Random(world.random().next())} {
+  branch_.activations.resize(accounts_);
+  for (const HostedType& type : world.config().types) {
+    branch_.types.push_back(draw_account_type(type, branch_));
+  }
+  world.replace_workload(branch_.types);
+  world.database().observe([this](const store::Fence& fence, const store::EntityWrite& write) {
+    if (!fence.type.starts_with('$')) branch_.books.landed(write);
+  });
+  call_later();
+}
+
+void Bank::call_later() {
+  const auto pace = static_cast<std::uint64_t>(world_.config().workload.pace.count());
+  world_.after(Duration(branch_.random.below(pace)), [this] {
+    // The asks of a killed process never end.
+    std::erase_if(open_, [this](const auto& entry) {
+      const Attempt& attempt = entry.second;
+      if (attempt.via->caller() != kNoNode) return false;
+      if (branch_.books.request(attempt.request).retried) retries_.push_back(attempt);
+      return true;
+    });
+    // Needless passes would hide a node that forgets to wake up.
+    if (!branch_.quiet || !retries_.empty()) {
+      world_.call_from(branch_.random.next(), [this](Caller& via) { call(via); });
+    }
+    call_later();
+  });
+}
+
+void Bank::call(Caller& via) {
+  Random& random = branch_.random;
+  // A few at a time, or an outage would cost a flood of them.
+  const auto end = retries_.begin() + std::min<std::ptrdiff_t>(std::ssize(retries_), 6);
+  const std::vector<Attempt> due(retries_.begin(), end);
+  retries_.erase(retries_.begin(), end);
+  for (const Attempt& attempt : due) send(via, attempt);
+  if (branch_.quiet) return;
+  const std::size_t account = any_account();
+  for (auto left = random.between(1, random.chance(0.05) ? 10 : 2); left > 0; --left) {
+    send(via, {branch_.books.add(draw_request(account))});
+  }
+}
+
+std::size_t Bank::any_account() {
+  return branch_.random.below(branch_.random.chance(0.4) ? (accounts_ + 3) / 4 : accounts_);
+}
+
+BankRequest Bank::draw_request(std::size_t account) {
+  Random& random = branch_.random;
+  BankRequest request{.account = account, .peer = any_account(), .waits = random.chance(0.2)};
+  if (random.chance(0.08)) request.ending = static_cast<BankRequest::Ending>(random.between(1, 2));
+  if (random.chance(0.35)) return request;
+  request.retried = random.chance(0.4);
+  if (random.chance(0.8)) {
+    request.kind = BankRequest::Kind::transfer;
+    request.amount = static_cast<std::int64_t>(random.between(1, 1000));
+    request.credits = random.chance(0.15) ? 3 : 1;
+    request.poison = random.chance(0.03);
+    return request;
+  }
+  request.kind = random.chance(0.8) ? BankRequest::Kind::remind : BankRequest::Kind::cancel;
+  request.reminder = random.chance(0.5) ? "rent" : "interest";
+  request.delay = milliseconds(random.between(1, 4U << random.below(12)));
+  request.periodic = random.chance(0.25);
+  return request;
+}
+
+void Bank::send(Caller& via, Attempt attempt) {
+  const BankRequest& request = branch_.books.request(attempt.request);
+  const std::string id = Books::id_of(request.account);
+  const std::string payload(pack(PostingValue{attempt.request, 0}));
+  const bool identified = request.retried && request.kind != BankRequest::Kind::read;
+  const std::string headers =
+      identified ? wire::with_operation({}, std::to_string(attempt.request)) : "";
+  const Outgoing message{branch_.type_of(request.account).name, id, method_of(request), payload,
+                         headers};
+  branch_.books.attempted(attempt.request);
+  if (!request.retried && branch_.random.chance(0.1)) {
+    const Status told = via.tell(message);
+    if (!told) branch_.books.denied(attempt.request, told.message());
+    return;
+  }
+  if (++attempt.tries == 2) branch_.ledger.count("operations_retried");
+  attempt.via = &via;
+  attempt.floor = branch_.books.revision(request.account);
+  // Short timeouts strike between the handler and its commit.
+  milliseconds timeout(attempt.tries > 2 ? 3000 : 2 << (2 * branch_.random.below(7)));
+  if (lossless_ && !request.retried) timeout = std::chrono::seconds(20);
+  const std::uint64_t key = ++attempts_;
+  open_.emplace(key, std::move(attempt));
+  via.ask(message, timeout, [this, key](const ReplyView& reply) { ended(key, reply); });
+}
+
+void Bank::ended(std::uint64_t key, const ReplyView& reply) {
+  auto entry = open_.extract(key);
+  if (entry.empty()) return branch_.ledger.fail("an ask of the bank ended twice");
+  const Attempt& attempt = entry.mapped();
+  const BankRequest& request = branch_.books.request(attempt.request);
+  if (!reply.ok()) return failed(attempt, reply);
+  const Result<std::size_t> posting = unpack<std::size_t>(reply.payload);
+  if (!posting || request.ending != BankRequest::Ending::replies) {
+    return branch_.ledger.fail("request " + std::to_string(attempt.request) + " has a wrong reply");
+  }
+  if (request.kind == BankRequest::Kind::read) {
+    const Reads reads = branch_.type_of(request.account).options.durability.reads;
+    branch_.ledger.count(reads == Reads::leased ? "leased_reads" : "checked_reads");
+    return branch_.books.was_read(request.account, attempt.floor, *posting);
+  }
+  branch_.books.acknowledged(attempt.request, *posting);
+  // As if the reply had been lost, and the caller had noticed much later.
+  if (!request.retried || branch_.quiet || !branch_.random.chance(0.2)) return;
+  world_.after(milliseconds(1 << branch_.random.below(13)),
+               [this, attempt] { retries_.push_back(attempt); });
+}
+
+void Bank::failed(Attempt attempt, const ReplyView& reply) {
+  const BankRequest& request = branch_.books.request(attempt.request);
+  attempt.last_error = Status(reply.error, std::string(reply.text)).message();
+  const auto account = static_cast<std::uint32_t>(request.account);
+  const std::string what = "request " + std::to_string(attempt.request) + ": " + attempt.last_error;
+  branch_.ledger.note(account, what);
+  const ErrorInfo& info = error_info(reply.error);
+  if (!info.may_have_happened) branch_.books.denied(attempt.request, attempt.last_error);
+  if (reply.error == Errc::store_unavailable) branch_.ledger.count("store_errors");
+  const bool by_handler =
+      reply.error == Errc::handler_failed || reply.error == Errc::invalid_argument;
+  if (by_handler && request.ending != BankRequest::Ending::replies) return;
+  if (info.retry == Retry::no && reply.error != Errc::stopped) {
+    branch_.ledger.fail(account, "gave a final error to " + what);
+  } else if (request.retried) {
+    retries_.push_back(std::move(attempt));
+  } else if (lossless_ && attempt.via->calling && !is_full(reply.error)) {
+    branch_.ledger.fail(account, "failed without a fault, " + what);
+  }
+}
+
+std::string Bank::unfinished() const {
+  if (!retries_.empty() || !open_.empty()) {
+    const Attempt& attempt = retries_.empty() ? open_.begin()->second : retries_.front();
+    return "request " + std::to_string(attempt.request) + " to " +
+           Books::id_of(branch_.books.request(attempt.request).account) +
+           " is not answered: " + attempt.last_error;
+  }
+  if (std::string why = branch_.books.unfinished(); !why.empty()) return why;
+  if (std::string why = undrained_store(); !why.empty()) return why;
+  for (int i = 0; i < world_.machines(); ++i) {
+    const Node& node = world_.node(i);
+    if (!node.running()) return node.name + " is not running";
+    const auto counters = node.data().status().counters;
+    for (const char* name :
+         {"uncommitted", "uncommitted_bytes", "outbox_messages", "outbox_bytes"}) {
+      if (counters.at(name) != 0) return node.name + " still has " + name;
+    }
+  }
+  return {};
+}
+
+std::string Bank::undrained_store() const {
+  for (const auto& [name, type] : world_.database().data().types()) {
+    if (!type.scheduled.empty()) {
+      return *type.scheduled.begin() + " still has a stored outbox message or reminder";
+    }
+    for (const auto& [shard, ids] : type.remembered) {
+      for (const std::string& id : ids) {
+        if (branch_.activations[Books::account_of(id)] == 0) return id + " is not restarted";
+      }
+    }
+  }
+  return {};
+}
+
+void Bank::audit() {
+  std::int64_t total = 0;
+  for (std::size_t account = 0; account < accounts_; ++account) {
+    const store::EntityKey key{branch_.type_of(account).name, Books::id_of(account)};
+    total += branch_.books.stored_balance(account, world_.database().data().load({key}).front());
+    retries_.push_back({branch_.books.add({.account = account, .retried = true}), nullptr, 2});
+  }
+  if (total != 0) branch_.ledger.fail("the total has changed by " + std::to_string(total));
+}
+
+}  // namespace shardbus::sim

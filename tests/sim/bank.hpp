@@ -1,0 +1,52 @@
+// The workload of durable seeds: callers that transfer money, read balances and set reminders.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/account.hpp"
+#include "sim/world.hpp"
+
+namespace shardbus::sim {
+
+// Create it before any node starts, and destroy it after the world.
+class Bank {
+ public:
+  explicit Bank(World& world);
+
+  // No new requests; retries go on.
+  void quiet() { branch_.quiet = true; }
+  // What has not drained yet; empty if nothing.
+  [[nodiscard]] std::string unfinished() const;
+  // Once drained: checks the stored total, and reads every account until it answers.
+  void audit();
+
+ private:
+  struct Attempt {
+    std::size_t request = 0;
+    Caller* via = nullptr;
+    int tries = 0;
+    std::uint64_t floor = 0;  // see Books::was_read
+    std::string last_error{};
+  };
+
+  void call_later();
+  void call(Caller& via);
+  BankRequest draw_request(std::size_t account);
+  std::size_t any_account();
+  void send(Caller& via, Attempt attempt);
+  void ended(std::uint64_t key, const ReplyView& reply);
+  void failed(Attempt attempt, const ReplyView& reply);
+  [[nodiscard]] std::string undrained_store() const;
+
+  World& world_;
+  std::size_t accounts_;
+  bool lossless_;
+  Branch branch_;
+  std::map<std::uint64_t, Attempt> open_;
+  std::vector<Attempt> retries_;
+  std::uint64_t attempts_ = 0;
+};
+
+}  // namespace shardbus::sim

@@ -1,0 +1,211 @@
+#include "sim/books.hpp"
+
+#include <array>
+
+#include "base/model/text.hpp"
+#include "shardbus/codec.hpp"
+
+namespace shardbus::sim {
+
+std::size_t Books::account_of(std::string_view id) {
+  return std::stoul(std::string(id.substr(1)));
+}
+
+// --- callers ---
+
+std::size_t Books::add(BankRequest request) {
+  requests_.push_back(std::move(request));
+  return requests_.size() - 1;
+}
+
+void Books::denied(std::size_t request, std::string error) {
+  --requests_[request].undenied;
+  requests_[request].last_denial = std::move(error);
+  check_denial(requests_[request]);
+}
+
+void Books::check_denial(const BankRequest& request) {
+  if (request.posting == 0 || request.undenied > 0) return;
+  fail(request.posting, "is committed, but its error claimed no effect: " + request.last_denial);
+}
+
+void Books::acknowledged(std::size_t request, std::size_t posting) {
+  escaped("a reply", posting);
+  if (posting == 0 || posting != requests_[request].posting) {
+    fail(posting, "is the reply to request " + std::to_string(request));
+  }
+}
+
+void Books::was_read(std::size_t account, std::uint64_t floor, std::size_t posting) {
+  escaped("a reply", posting);
+  if (posting != 0 && postings_[posting].account != account) {
+    fail(posting, "was read from " + id_of(account));
+  }
+  if (postings_[posting].revision >= floor) return;
+  fail(posting, "is a stale read: " + id_of(account) + " had revision " + std::to_string(floor));
+}
+
+// --- handlers ---
+
+void Books::check_state(std::size_t account, PostingValue state, std::uint64_t revision) {
+  const Posting& head = postings_[state.first];
+  if (head.balance != state.second || head.revision != revision) {
+    fail(state.first, "is the state of " + id_of(account) + " with the wrong balance or revision " +
+                          std::to_string(revision));
+  }
+  if (state.first != 0 && head.kind == Posting::Kind::request &&
+      requests_[head.cause].ending != BankRequest::Ending::replies) {
+    fail(state.first, "failed, but was not rolled back");
+  }
+}
+
+std::size_t Books::post(Posting posting) {
+  posting.balance = postings_[posting.parent].balance + posting.change;
+  posting.revision = postings_[posting.parent].revision + 1;
+  posting.ran_at = clock_.now();
+  postings_.push_back(posting);
+  note(postings_.size() - 1, "runs");
+  return postings_.size() - 1;
+}
+
+void Books::escaped(const char* what, std::size_t posting) {
+  if (postings_[posting].committed) return;
+  fail(posting, std::string("released ") + what + " before its commit");
+}
+
+// --- the database ---
+
+void Books::landed(const store::EntityWrite& write) {
+  const std::size_t account = account_of(write.id);
+  for (const store::Event& event : write.events) {
+    commit_to(account, unpack<PostingValue>(event.data).value().first);
+  }
+  if (write.state && write.state->data != nullptr) {
+    const std::size_t head = unpack<PostingValue>(*write.state->data).value().first;
+    if (!postings_[head].committed) commit_to(account, head);
+    if (postings_[head].revision != write.state->revision) {
+      fail(head, "is stored as revision " + std::to_string(write.state->revision));
+    }
+  }
+  if (write.revision != revision(account)) {
+    fail(accounts_[account].head, "is the last of revision " + std::to_string(write.revision));
+  }
+  for (const store::DeadLetter& letter : write.dead_letters) {
+    const std::size_t sender = unpack<PostingValue>(letter.message.payload).value().first;
+    ledger_.count("dead_letters");
+    if (letter.message.method == "poison" && accounts_[account].poison.erase(sender) == 1) continue;
+    fail(sender, "has an unexpected dead letter, " + letter.message.method + ": " +
+                     Status(letter.code, letter.text).message());
+  }
+}
+
+// A state may cover several postings.
+void Books::commit_to(std::size_t account, std::size_t head) {
+  std::vector<std::size_t> path;
+  std::size_t at = head;
+  for (; !postings_[at].committed; at = postings_[at].parent) path.push_back(at);
+  if (path.empty()) return fail(head, "is stored twice");
+  if (at != accounts_[account].head) {
+    return fail(head, "overwrites " + text(accounts_[account].head));
+  }
+  accounts_[account].head = head;
+  for (; !path.empty(); path.pop_back()) {
+    Posting& posting = postings_[path.back()];
+    posting.committed = true;
+    note(path.back(), "is committed");
+    if (posting.kind == Posting::Kind::request) {
+      commit_request(path.back());
+    } else if (posting.kind == Posting::Kind::credit) {
+      commit_credit(path.back());
+    } else {
+      commit_reminder(path.back());
+    }
+  }
+}
+
+void Books::commit_request(std::size_t number) {
+  BankRequest& request = requests_[postings_[number].cause];
+  Committed& account = accounts_[request.account];
+  if (request.posting != 0) fail(number, "repeats " + text(request.posting));
+  if (request.ending != BankRequest::Ending::replies) fail(number, "failed, but is committed");
+  request.posting = number;
+  check_denial(request);
+  for (std::size_t part = 0; part < request.credits; ++part) {
+    accounts_[request.peer].owed[request.account].emplace_back(number, part);
+  }
+  if (request.poison) account.poison.insert(number);
+  if (request.kind == BankRequest::Kind::transfer) ledger_.count("transfers");
+  if (request.kind == BankRequest::Kind::remind) account.reminders[request.reminder] = {number};
+  if (request.kind == BankRequest::Kind::cancel) account.reminders.erase(request.reminder);
+}
+
+void Books::commit_credit(std::size_t number) {
+  const Posting& credit = postings_[number];
+  auto& owed = accounts_[credit.account].owed[postings_[credit.cause].account];
+  const auto found = std::ranges::find(owed, std::pair(credit.cause, credit.part));
+  if (found == owed.end()) return fail(number, "applies a credit twice");
+  if (found != owed.begin()) return fail(number, "overtook a credit of " + text(owed[0].first));
+  owed.pop_front();
+  ledger_.count("credits");
+}
+
+void Books::commit_reminder(std::size_t number) {
+  const Posting& firing = postings_[number];
+  const Posting& setting = postings_[firing.cause];
+  const BankRequest& request = requests_[setting.cause];
+  auto& reminders = accounts_[firing.account].reminders;
+  const auto set = reminders.find(request.reminder);
+  if (set == reminders.end() || set->second.posting != firing.cause) {
+    return fail(number, "is a reminder that had fired, or was cancelled or replaced");
+  }
+  // The margin covers the latency of the store, and drift between two renewals.
+  const Duration early = setting.ran_at + request.delay * ++set->second.fired - firing.ran_at;
+  if (punctual_ && early > milliseconds(200)) fail(number, "fired early by " + to_text(early));
+  if (firing.kind == Posting::Kind::last_reminder) reminders.erase(set);
+  ledger_.count("reminders");
+}
+
+std::int64_t Books::stored_balance(std::size_t account, const store::StoredEntity& stored) {
+  PostingValue state;
+  if (stored.state.data != nullptr) state = unpack<PostingValue>(*stored.state.data).value();
+  for (const store::Event& event : stored.events) {
+    const auto [number, change] = unpack<PostingValue>(event.data).value();
+    if (postings_[number].parent != state.first) fail(number, "is stored after a gap");
+    state = {number, state.second + change};
+  }
+  if (state.first != accounts_[account].head) fail(accounts_[account].head, "is no longer stored");
+  check_state(account, state, stored.revision);
+  return state.second;
+}
+
+std::string Books::unfinished() const {
+  for (const Committed& account : accounts_) {
+    for (const auto& [sender, owed] : account.owed) {
+      if (!owed.empty()) return "a credit is not applied: " + text(owed.front().first);
+    }
+    if (!account.poison.empty()) return "no dead letter: " + text(*account.poison.begin());
+    if (account.reminders.empty()) continue;
+    return "a reminder does not fire: " + text(account.reminders.begin()->second.posting);
+  }
+  return {};
+}
+
+std::string Books::text(std::size_t number) const {
+  static constexpr std::array kCauses{"request ", "credit of p", "reminder of p", "reminder of p"};
+  if (number == 0) return "the empty account";
+  const Posting& posting = postings_[number];
+  return "p" + std::to_string(number) + " (" + id_of(posting.account) + " revision " +
+         std::to_string(posting.revision) + ", " +
+         kCauses.at(static_cast<std::size_t>(posting.kind)) + std::to_string(posting.cause) + ")";
+}
+
+void Books::fail(std::size_t number, const std::string& what) {
+  ledger_.fail(text(number) + " " + what);
+}
+
+void Books::note(std::size_t number, const char* what) {
+  if (!ledger_.tracing()) return;
+  ledger_.note(static_cast<std::uint32_t>(postings_[number].account), text(number) + " " + what);
+}
+
+}  // namespace shardbus::sim

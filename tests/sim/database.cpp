@@ -1,0 +1,166 @@
+#include "sim/database.hpp"
+
+#include "base/model/text.hpp"
+
+namespace shardbus::sim {
+
+class Database::Audited final : public store::MemoryDatabase {
+ public:
+  explicit Audited(Database& owner)
+      : MemoryDatabase([&owner] { return owner.now_ms(); }, std::chrono::hours(24), kIdentity),
+        owner_(owner) {}
+
+  Store::Timed<store::Lease> acquire(const store::Owner& who, milliseconds duration,
+                                     const std::vector<store::LeaseRequest>& requests) override {
+    auto leases = MemoryDatabase::acquire(who, duration, requests);
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      const store::LeaseRequest& request = requests[i];
+      const bool granted = leases.results[i].granted;
+      Grant& grant = grants_[{request.type, request.shard}];
+      if (granted) grant = {grant.epoch + 1, who.key};
+      owner_.ledger_.count(granted ? "leases_granted" : "leases_refused");
+      trace(who.key, granted ? "acquires" : "waits for",
+            {request.type, request.shard, grant.epoch});
+    }
+    return leases;
+  }
+
+  std::vector<store::Outcome> commit(const store::Commit& commit) override {
+    writer_ = commit.writer;
+    auto outcomes = MemoryDatabase::commit(commit);
+    for (std::size_t i = 0; i < std::min(outcomes.size(), commit.shards.size()); ++i) {
+      const store::ShardCommit& shard = commit.shards[i];
+      const char* done = shard.writes.empty() ? "checks" : "commits";
+      if (shard.release) done = "releases";
+      trace(writer_, outcomes[i] == store::Outcome::committed ? done : "is refused", shard.fence);
+      if (outcomes[i] == store::Outcome::stale) owner_.ledger_.count("stale_commits");
+      if (outcomes[i] == store::Outcome::conflict) owner_.ledger_.count("conflicting_commits");
+    }
+    return outcomes;
+  }
+
+ private:
+  struct Grant {
+    std::uint64_t epoch = 0;
+    std::uint64_t holder = 0;
+  };
+
+  [[nodiscard]] bool holds(const store::Fence& fence) const override {
+    if (!owner_.config_.breaks.epoch_unchecked) return MemoryDatabase::holds(fence);
+    const std::uint64_t current = grants_.at({fence.type, fence.shard}).epoch;
+    return MemoryDatabase::holds({fence.type, fence.shard, current});
+  }
+
+  void apply(const store::Fence& fence, const store::EntityWrite& write) override {
+    const Grant& grant = grants_[{fence.type, fence.shard}];
+    if (fence.epoch != grant.epoch || writer_ != grant.holder) {
+      owner_.ledger_.fail(to_text(NodeKey{writer_}) +
+                          " committed under a stale epoch: " + text_of(fence) + ", but " +
+                          to_text(NodeKey{grant.holder}) + " has " + std::to_string(grant.epoch));
+    }
+    MemoryDatabase::apply(fence, write);
+    if (owner_.observer_) owner_.observer_(fence, write);
+  }
+
+  static std::string text_of(const store::Fence& fence) {
+    return fence.type + ":" + std::to_string(fence.shard) + " epoch " + std::to_string(fence.epoch);
+  }
+  void trace(std::uint64_t who, const char* what, const store::Fence& fence) const {
+    if (!owner_.config_.trace) return;
+    owner_.config_.trace(to_text(NodeKey{who}) + " " + what + " " + text_of(fence));
+  }
+
+  Database& owner_;
+  std::map<std::pair<std::string, std::uint32_t>, Grant> grants_;
+  std::uint64_t writer_ = 0;
+};
+
+// Acknowledges a commit before it lands, so the node releases its replies too early.
+class Database::HastyStore final : public store::MemoryStore {
+ public:
+  HastyStore(Database& owner, store::MemoryFaults faults)
+      : MemoryStore(owner.data_, std::move(faults)), owner_(owner) {}
+
+  void commit(std::shared_ptr<const store::Commit> commit,
+              Done<std::vector<store::Outcome>> done) override {
+    auto shared = std::make_shared<decltype(done)>(std::move(done));
+    owner_.schedule({}, [shared, count = commit->shards.size()] {
+      (*shared)(std::vector(count, store::Outcome::committed));
+    });
+    MemoryStore::commit(std::move(commit), [](const Result<std::vector<store::Outcome>>&) {});
+  }
+
+ private:
+  Database& owner_;
+};
+
+Database::Database(Config config, Events& events, Ledger& ledger)
+    : config_(std::move(config)),
+      events_(events),
+      ledger_(ledger),
+      random_(config_.seed),
+      latency_(std::chrono::microseconds(200 << random_.below(8))),
+      weather_(static_cast<std::size_t>(config_.machines)),
+      data_(std::make_shared<Audited>(*this)) {
+  for (const StoreWeather& weather : weather_) {
+    store::MemoryFaults faults{
+        [this, &weather](store::CallKind kind) { return fate(weather, kind); },
+        [this](Duration delay, std::function<void()> step) { schedule(delay, std::move(step)); }};
+    if (config_.breaks.reply_before_commit) {
+      stores_.push_back(std::make_shared<HastyStore>(*this, std::move(faults)));
+    } else {
+      stores_.push_back(std::make_shared<store::MemoryStore>(data_, std::move(faults)));
+    }
+  }
+}
+
+void Database::set_weather(int machine, const StoreWeather& weather) {
+  if (config_.trace) {
+    config_.trace("weather of machine " + std::to_string(machine) + ": outage " +
+                  std::to_string(static_cast<int>(weather.outage)) + ", delay " +
+                  to_text(weather.delay) + ", failures " + std::to_string(weather.failures));
+  }
+  if (machine == kAllMachines) {
+    std::ranges::fill(weather_, weather);
+  } else {
+    weather_[static_cast<std::size_t>(machine)] = weather;
+  }
+}
+
+store::Fate Database::fate(const StoreWeather& weather, store::CallKind kind) {
+  using std::chrono::microseconds;
+  using store::Failure;
+  const auto up_to = [this](Duration most) {
+    return microseconds(1 + random_.below(static_cast<std::uint64_t>(most / microseconds(1))));
+  };
+  store::Fate fate{up_to(latency_ + weather.delay), up_to(latency_ + weather.delay)};
+  if (random_.chance(weather.failures)) fate.failure = static_cast<Failure>(random_.between(1, 4));
+  if (weather.outage == StoreWeather::Outage::refuses) fate.failure = Failure::refused;
+  if (weather.outage == StoreWeather::Outage::silent) {
+    fate.failure = random_.chance(0.3) ? Failure::late_request : Failure::lost_request;
+    fate.response_delay = std::chrono::duration_cast<microseconds>(config_.timeout);
+  }
+  if (fate.failure == Failure::late_request) {
+    fate.request_delay = fate.response_delay + up_to(milliseconds(1 << random_.below(13)));
+  }
+  if (kind == store::CallKind::commit) {
+    if (fate.failure == Failure::late_request) ledger_.count("late_commits");
+    if (fate.failure == Failure::lost_response) ledger_.count("unacknowledged_commits");
+  }
+  return fate;
+}
+
+void Database::schedule(Duration delay, std::function<void()> step) {
+  events_.after(delay, [this, step = std::move(step)] {
+    answering_ = true;
+    step();
+    answering_ = false;
+  });
+}
+
+// Far from every clock of the nodes, so that mixing them up shows.
+std::int64_t Database::now_ms() const {
+  return 1'700'000'000'000 + events_.now().time_since_epoch() / milliseconds(1);
+}
+
+}  // namespace shardbus::sim
