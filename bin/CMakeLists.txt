@@ -16,7 +16,7 @@ shardbus_tool_library(shardbus_tools common/duration.cpp common/nearest.cpp comm
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
-                      ctl/bench/paced_sender.cpp ctl/bench/sender.cpp
+                      ctl/bench/paced_sender.cpp ctl/bench/sender.cpp ctl/bench/durable/load.cpp
                       demo/ledger.cpp demo/readings.cpp demo/workload.cpp)
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp)
@@ -40,8 +40,19 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/bench/gossip.cpp ctl/bench/handoff.cpp ctl/bench/latency.cpp
                ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
                ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
+               ctl/bench/durable/audit.cpp ctl/bench/durable/command.cpp
                ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/render.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
+
+# The baselines of `bench durable` use the databases' own libraries.
+foreach(driver IN ITEMS postgresql sqlite)
+  string(TOUPPER ${driver} name)
+  if(SHARDBUS_${name}_TARGET)
+    target_sources(shardbusctl PRIVATE ctl/bench/durable/${driver}.cpp)
+    target_link_libraries(shardbusctl PRIVATE ${SHARDBUS_${name}_TARGET})
+    target_compile_definitions(shardbusctl PRIVATE SHARDBUS_WITH_${name})
+  endif()
+endforeach()
 
 # The Python side of `bench io` is compiled in, so that an installed shardbusctl needs no data file.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ctl/bench/io_script.py)

@@ -18,6 +18,7 @@ void add_bench(CLI::App& app, const Globals& globals) {
   add_throughput(*bench, globals);
   add_latency(*bench, globals);
   add_io(*bench, globals);
+  add_durable(*bench, globals);
   add_memory(*bench, globals);
   add_gossip(*bench, globals);
   add_handoff(*bench, globals);

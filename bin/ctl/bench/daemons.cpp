@@ -38,14 +38,16 @@ std::string listen_address(const std::string& ready_line) {
 
 }  // namespace
 
-Daemons::Daemons(std::uint32_t nodes, const std::vector<std::string>& more) {
+Daemons::Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster)
+    : cluster_(std::move(cluster)) {
   for (std::uint32_t i = 0; i < nodes; ++i) start_node(i, more);
   wait_for_all();
 }
 
 void Daemons::start_node(std::uint32_t index, const std::vector<std::string>& more) {
-  std::vector<std::string> words = {daemon_program(), "--cluster=bench", "--name=" + name(index),
-                                    "--listen=tcp://127.0.0.1:0", "--log-level=error"};
+  std::vector<std::string> words = {daemon_program(), "--cluster=" + cluster_,
+                                    "--name=" + name(index), "--listen=tcp://127.0.0.1:0",
+                                    "--log-level=error"};
   words.insert(words.end(), more.begin(), more.end());
   if (!addresses_.empty()) words.push_back("--seeds=" + addresses_.front());
   if (::access(words.front().c_str(), X_OK) != 0)

@@ -14,7 +14,7 @@ class Daemons {
  public:
   // Starts one after the other, each with `more` arguments, and waits until all agree on all.
   // Errors end the command.
-  Daemons(std::uint32_t nodes, const std::vector<std::string>& more);
+  Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster = "bench");
 
   [[nodiscard]] const std::vector<std::string>& addresses() const { return addresses_; }
   [[nodiscard]] std::vector<shardbus_tools::Process>& processes() { return processes_; }
@@ -30,6 +30,7 @@ class Daemons {
   void start_node(std::uint32_t index, const std::vector<std::string>& more);
   void wait_for_all();
 
+  std::string cluster_;
   std::vector<shardbus_tools::Process> processes_;
   std::vector<std::string> addresses_;
 };
