@@ -94,6 +94,7 @@ class Peer:
     start: Callable[[Cluster, int], str]  # for so many in flight; tells the settings
     layout: str = "processes"
     warm_up_s: int = 0  # with one, all windows are measured in the same processes
+    warm_up_asks: int = WARM_UP_ASKS
 
     def missing(self, _programs):
         missing = [name for name in self.needs if not is_there(name)]
@@ -104,9 +105,9 @@ class Peer:
             with Cluster(self.make()) as cluster:
                 settings = self.start(cluster, together[0])
                 warm = time.monotonic() + self.warm_up_s
-                cluster.ask(max(together), WARM_UP_ASKS)
+                cluster.ask(max(together), self.warm_up_asks)
                 while time.monotonic() < warm:
-                    cluster.ask(max(together), WARM_UP_ASKS)
+                    cluster.ask(max(together), self.warm_up_asks)
                 for window in together:
                     yield {"version": self.version(), "window": window, "settings": settings,
                            "asks": asks, **cluster.ask(window, asks)}
