@@ -78,6 +78,10 @@ enum class StoreAccess : std::uint8_t {
 SHARDBUS_EXPORT Result<std::shared_ptr<Store>> open_store(
     const StoreOptions& options, const std::string& cluster,
     StoreAccess access = StoreAccess::read_write, LogSink log = {});
+// Runs a `store_*` administrative method (PROTOCOL.md) without a node, and gives its whole result.
+// Errors: the store's, decode_failed, invalid_argument, no_such_method.
+SHARDBUS_EXPORT void query_store(Store& store, std::string_view method, std::string_view payload,
+                                 Store::Done<std::string> done);
 // Checks the form of a URL without opening it. Errors: invalid_argument.
 SHARDBUS_EXPORT Status check_store_url(std::string_view url);
 // The URL for logs: any password is replaced, even if the URL is malformed.

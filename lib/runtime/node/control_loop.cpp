@@ -258,6 +258,7 @@ void ControlLoop::answer_history(const AdminCall& call) {
 
 void ControlLoop::take(AdminCall& input) {
   if (AdminHistory::answers(input.method)) return answer_history(input);
+  if (AdminStore::answers(input.method)) return admin_store_.answer(std::move(input));
   if (refuse_outside(input)) return;
   if (input.method == "down") return down(input);
   if (driver_.started()) {

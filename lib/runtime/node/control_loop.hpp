@@ -19,6 +19,7 @@
 #include "observe/log.hpp"
 #include "runtime/driver/driver.hpp"
 #include "runtime/node/admin_history.hpp"
+#include "runtime/node/admin_store.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
 #include "runtime/node/refounding.hpp"
@@ -137,6 +138,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   Time next_seed_report_{};
   Time next_seed_look_{};
   AdminHistory history_;
+  AdminStore admin_store_{link_};
   bool refused_ = false;  // since the last report on the seeds
   std::string refusal_;   // by the cluster that it last asked; empty: none
   Time founded_anew_ = kNever;
