@@ -11,6 +11,9 @@ product libzmq3-dev         header:zmq.h
 product cppzmq-dev          header:zmq.hpp
 product libmsgpack-cxx-dev  header:msgpack.hpp
 product robin-map-dev       header:tsl/robin_set.h
+product libsqlite3-dev      header:sqlite3.h
+product libpq-dev           program:pg_config
+product zlib1g-dev          header:zlib.h
 product libcli11-dev        header:CLI/CLI.hpp
 product libtomlplusplus-dev header:toml++/toml.h
 product nlohmann-json3-dev  header:nlohmann/json.hpp
@@ -23,6 +26,7 @@ tests   libgmock-dev        header:gmock/gmock.h
 tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
 tests   python3-pytest      python:pytest
+postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
 tidy    clang-format        program:clang-format
@@ -30,6 +34,8 @@ tidy    clang-tidy          program:clang-tidy
 tidy    python3-venv        python:ensurepip
 tidy    ca-certificates     optional
 full    clang               program:clang++
+full    golang-go           program:go
+full    ca-certificates     optional
 full    libclang-rt-dev     optional
 '
 
@@ -65,6 +71,7 @@ shardbus_is_present() {
   fi
   case $2 in
     program:c++) command -v "${CXX:-c++}" ;;
+    program:initdb) command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
     program:*) command -v "${2#*:}" ;;
     header:*) shardbus_has_header "${2#*:}" ;;
     python:*) "$shardbus_python" -c "import ${2#*:}" ;;

@@ -16,6 +16,8 @@ install(EXPORT shardbusStaticTargets NAMESPACE shardbus:: DESTINATION ${package_
 get_property(SHARDBUS_FIND_CODE GLOBAL PROPERTY SHARDBUS_FIND_CODE)
 get_property(pc_requires GLOBAL PROPERTY SHARDBUS_PC_REQUIRES)
 list(JOIN pc_requires ", " SHARDBUS_PC_REQUIRES)
+get_property(pc_libs GLOBAL PROPERTY SHARDBUS_PC_LIBS)
+list(JOIN pc_libs " " SHARDBUS_PC_LIBS)
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/shardbusConfig.cmake.in
                               ${CMAKE_CURRENT_BINARY_DIR}/shardbusConfig.cmake
                               INSTALL_DESTINATION ${package_dir})

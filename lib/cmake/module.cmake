@@ -4,9 +4,10 @@
 # shardbus_dependency(PkgConfig::<module> PC <module>)         found by pkg-config
 #
 # Finds a third-party library and remembers it, so that the installed shardbusConfig.cmake and
-# shardbus.pc look for it too when somebody links the static library.
+# shardbus.pc look for it too when somebody links the static library. SHARED: shardbus.pc names
+# only the library itself. Debian's libpq.pc lists static dependencies that its package lacks.
 function(shardbus_dependency target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "PACKAGE;PC" "")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SHARED" "PACKAGE;PC" "")
   if(arg_PACKAGE)
     find_package(${arg_PACKAGE} REQUIRED GLOBAL)
     set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_FIND_CODE
@@ -18,7 +19,9 @@ function(shardbus_dependency target)
            "pkg_check_modules(${arg_PC} REQUIRED IMPORTED_TARGET ${arg_PC})\n")
     set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_FIND_CODE "${find_code}")
   endif()
-  if(arg_PC)
+  if(arg_SHARED)
+    set_property(GLOBAL APPEND PROPERTY SHARDBUS_PC_LIBS ${${arg_PC}_LDFLAGS})
+  elseif(arg_PC)
     set_property(GLOBAL APPEND PROPERTY SHARDBUS_PC_REQUIRES ${arg_PC})
   endif()
   if(NOT TARGET ${target})

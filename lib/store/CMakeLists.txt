@@ -1,6 +1,38 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
 shardbus_module(store SOURCES checksum.cpp memory_database.cpp memory_store.cpp open.cpp
-                session_store.cpp url.cpp ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
-if(SHARDBUS_ZLIB_TARGET)
-  target_compile_definitions(shardbus_store PRIVATE SHARDBUS_WITH_ZLIB)
+                pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
+                ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
+foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
+  if(SHARDBUS_${library}_TARGET)
+    target_compile_definitions(shardbus_store PRIVATE SHARDBUS_WITH_${library})
+  endif()
+endforeach()
+
+# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ...)
+#
+# The SQL files become one string literal in <folder>/schema.sql.inc.
+function(shardbus_store_driver folder library)
+  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL")
+  set(schema "")
+  foreach(name IN LISTS driver_SQL)
+    file(READ ${folder}/${name} text)
+    string(APPEND schema "${text}")
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
+  endforeach()
+  file(CONFIGURE OUTPUT ${folder}/schema.sql.inc CONTENT "R\"sql(@schema@)sql\"\n" @ONLY)
+  list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
+  shardbus_module(store_${folder} SOURCES ${driver_SOURCES} DEPS ${library})
+  target_include_directories(shardbus_store_${folder} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+endfunction()
+
+if(SHARDBUS_SQLITE_TARGET)
+  shardbus_store_driver(sqlite ${SHARDBUS_SQLITE_TARGET}
+    SOURCES connection.cpp driver.cpp file_lock.cpp schema.cpp tables.cpp
+    SQL schema.sql)
+endif()
+if(SHARDBUS_POSTGRESQL_TARGET)
+  shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
+    SOURCES commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp schema.cpp
+            server_session.cpp
+    SQL tables.sql common.sql leases.sql commit.sql reads.sql remembered.sql cleanup.sql plans.sql)
 endif()

@@ -5,7 +5,7 @@
 namespace shardbus::store {
 namespace {
 
-constexpr std::size_t kRequestRowBytes = 128;
+constexpr std::size_t kRequestRowBytes = 256;
 
 template <class T, class Work>
 class TypedCall final : public Call {

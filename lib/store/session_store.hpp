@@ -17,6 +17,7 @@ enum class CallKind : std::uint8_t {
   remove_dead_letters,
   load_remembered,
   remember,
+  prune,
 };
 
 class Call {

@@ -1,0 +1,119 @@
+#include "store/pooled_store.hpp"
+
+#include <future>
+
+#include "store/call_queue.hpp"
+#include "store/session_pool.hpp"
+#include "transport/threads.hpp"
+
+namespace shardbus::store {
+namespace {
+
+constexpr milliseconds kPruneInterval{1000};
+
+class PruneCall final : public Call {
+ public:
+  PruneCall() : Call(CallKind::prune, 0) {}
+  std::future<bool> more_left() { return finished_.get_future(); }
+  void finish(Status status) override { finished_.set_value(status.ok() && more_); }
+
+ private:
+  void execute(Session& session) override { more_ = session.prune(); }
+
+  std::promise<bool> finished_;
+  bool more_ = false;
+};
+
+// Apart from the store, because its RememberStore may outlive it.
+class LaneQueues {
+ public:
+  explicit LaneQueues(const PoolOptions& options)
+      : lanes_(options.lanes), queues_(lanes_.size()), read_only_(options.read_only) {}
+
+  std::vector<CallQueue>& all() { return queues_; }
+
+  void push(std::shared_ptr<Call> call) {
+    if (read_only_ && call->writes()) {
+      return call->finish({Errc::store_unavailable, "the store was opened read-only"});
+    }
+    std::size_t lane = lanes_.size() - 1;
+    while (lane > 0 && std::ranges::count(lanes_[lane].kinds, call->kind()) == 0) --lane;
+    queues_[lane].push(std::move(call));
+  }
+
+ private:
+  std::vector<Lane> lanes_;
+  std::vector<CallQueue> queues_;
+  bool read_only_;
+};
+
+class PooledStore final : public SessionStore {
+ public:
+  PooledStore(std::unique_ptr<SessionSource> source, const PoolOptions& options)
+      : pool_(std::move(source), options.timeout, options.log),
+        queues_(std::make_shared<LaneQueues>(options)) {}
+
+  ~PooledStore() override {
+    closing_.set_value();
+    pool_.close();
+    for (CallQueue& queue : queues_->all()) queue.close();
+    for (std::thread& thread : threads_) thread.join();
+  }
+
+  // Not in the constructor: if a thread cannot start, the destructor must end the others.
+  void start(const PoolOptions& options) {
+    for (std::size_t lane = 0; lane < options.lanes.size(); ++lane) {
+      for (std::uint32_t i = 0; i < options.lanes[lane].threads; ++i) {
+        threads_.push_back(transport::start_thread("sb-store", [this, lane] {
+          while (const auto call = queues_->all()[lane].pop()) call->finish(pool_.run(*call));
+        }));
+      }
+    }
+    if (options.read_only) return;
+    threads_.push_back(transport::start_thread("sb-store-prune", [this] { keep_pruning(); }));
+  }
+
+  [[nodiscard]] Description describe() const override { return pool_.describe(); }
+
+  [[nodiscard]] Health health() const override {
+    Health health = pool_.health();
+    for (const CallQueue& queue : queues_->all()) health.queued += queue.size();
+    return health;
+  }
+
+  std::shared_ptr<RememberStore> remember_store() override {
+    return remember_through(
+        [queues = queues_](std::shared_ptr<Call> call) { queues->push(std::move(call)); });
+  }
+
+ private:
+  void submit(std::shared_ptr<Call> call) override { queues_->push(std::move(call)); }
+
+  // This also keeps the health of an idle store current.
+  void keep_pruning() {
+    milliseconds pause = kPruneInterval;
+    while (closed_.wait_for(pause) == std::future_status::timeout) {
+      auto call = std::make_shared<PruneCall>();
+      auto more_left = call->more_left();
+      queues_->push(std::move(call));
+      pause = more_left.get() ? milliseconds(1) : kPruneInterval;
+    }
+  }
+
+  SessionPool pool_;
+  std::shared_ptr<LaneQueues> queues_;
+  std::promise<void> closing_;
+  std::future<void> closed_ = closing_.get_future();
+  std::vector<std::thread> threads_;
+};
+
+}  // namespace
+
+std::shared_ptr<Store> open_pooled(std::unique_ptr<SessionSource> source,
+                                   const PoolOptions& options) {
+  auto store = std::make_shared<PooledStore>(std::move(source), options);
+  store->start(options);
+  return store;
+}
+
+}  // namespace shardbus::store

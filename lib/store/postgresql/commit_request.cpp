@@ -1,0 +1,87 @@
+#include "store/postgresql/commit_request.hpp"
+
+namespace shardbus::store::postgresql {
+
+void CommitRequest::add(std::int64_t type, const ShardCommit& shard) {
+  const Fence& fence = shard.fence;
+  fences_.add({part_, type, fence.shard, fence.epoch});
+  if (shard.release) releases_.add({part_, type, fence.shard, fence.epoch});
+  for (const EntityWrite& write : shard.writes) {
+    add_entity(type, fence, write);
+    add_messages(type, fence, write);
+  }
+  ++part_;
+}
+
+void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const EntityWrite& write) {
+  const bool revised = write.revision != write.expected_revision;
+  const SqlValue epoch = revised ? SqlValue(fence.epoch) : SqlValue();
+  RowArray& rows = write.expected_revision == 0 ? created_ : changed_;
+  if (const auto& state = write.state) {
+    rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch,
+              state->revision, state->version, checksum_of(*state), sql_data(*state)});
+  } else if (revised) {
+    rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch});
+  } else {
+    unchanged_.add({part_, type, write.id, write.expected_revision});
+  }
+  if (write.remove_events_to > 0) {
+    old_events_.add({part_, type, write.id, sql_bound(write.remove_events_to)});
+  }
+  for (const Event& event : write.events) {
+    events_.add({part_, type, write.id, event.revision, fence.epoch, event.version,
+                 checksum_of(event), event.data});
+  }
+  for (const Operation& operation : write.operations) {
+    operations_.add({part_, type, write.id, operation.id, operation.fingerprint, operation.code,
+                     operation.reply});
+  }
+}
+
+void CommitRequest::add_messages(std::int64_t type, const Fence& fence, const EntityWrite& write) {
+  const auto add_to = [&](RowArray& rows, const OutboxMessage& message, SqlValue code,
+                          SqlValue error) {
+    rows.add({part_, type, write.id, message.sequence, fence.shard, message.created_ms,
+              message.type, message.id, message.method, message.headers, message.payload, code,
+              error});
+  };
+  for (const std::uint64_t sequence : write.remove_outbox) {
+    old_outbox_.add({part_, type, write.id, sequence});
+  }
+  for (const OutboxMessage& message : write.outbox) add_to(outbox_, message, {}, {});
+  for (const std::string& name : write.remove_reminders) {
+    old_reminders_.add({part_, type, write.id, name});
+  }
+  for (const Reminder& reminder : write.reminders) {
+    reminders_.add({part_, type, write.id, reminder.name, fence.shard, reminder.due_ms,
+                    reminder.period_ms, reminder.method, reminder.payload});
+  }
+  for (const DeadLetter& letter : write.dead_letters) {
+    add_to(dead_letters_, letter.message, letter.code, letter.text);
+  }
+}
+
+std::vector<Outcome> CommitRequest::send(Connection& connection, const DriverOptions& options,
+                                         const Commit& commit) const {
+  if (has_changes(commit)) {
+    const Rows result = connection.call(
+        "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
+        "$16, $17, $18, NULL)",
+        {options.cluster, commit.writer, commit.number, options.operation_retention.count(),
+         fences_.value(), created_.value(), changed_.value(), unchanged_.value(),
+         old_events_.value(), events_.value(), operations_.value(), old_outbox_.value(),
+         outbox_.value(), old_reminders_.value(), reminders_.value(), dead_letters_.value(),
+         releases_.value()});
+    if (!result.is_null(0)) return read_outcomes(result.view(0), part_);
+  }
+  // There are no changes, or a later commit of the writer has overtaken them.
+  Rows result = connection.query("SELECT shardbus.check_fences($1)", {fences_.value()});
+  result.next();
+  std::vector<Outcome> outcomes = read_outcomes(result.view(0), part_);
+  for (std::size_t i = 0; i < part_; ++i) {
+    if (has_changes(commit.shards[i])) outcomes[i] = Outcome::stale;
+  }
+  return outcomes;
+}
+
+}  // namespace shardbus::store::postgresql

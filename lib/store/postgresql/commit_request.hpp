@@ -1,0 +1,39 @@
+// A Commit as the arguments of the procedure in commit.sql.
+#pragma once
+
+#include "store/postgresql/connection.hpp"
+#include "store/postgresql/row_array.hpp"
+
+namespace shardbus::store::postgresql {
+
+class CommitRequest {
+ public:
+  explicit CommitRequest(const RowTypes& types) : types_(types) {}
+
+  void add(std::int64_t type, const ShardCommit& shard);
+  // `commit` is the one whose shards were added.
+  std::vector<Outcome> send(Connection& connection, const DriverOptions& options,
+                            const Commit& commit) const;
+
+ private:
+  void add_entity(std::int64_t type, const Fence& fence, const EntityWrite& write);
+  void add_messages(std::int64_t type, const Fence& fence, const EntityWrite& write);
+
+  const RowTypes& types_;
+  std::size_t part_ = 0;
+  RowArray fences_{types_, "fence"};
+  RowArray created_{types_, "entity_write"};
+  RowArray changed_{types_, "entity_write"};
+  RowArray unchanged_{types_, "entity_write"};
+  RowArray old_events_{types_, "numbered"};
+  RowArray events_{types_, "event_write"};
+  RowArray operations_{types_, "operation_write"};
+  RowArray old_outbox_{types_, "numbered"};
+  RowArray outbox_{types_, "message_write"};
+  RowArray old_reminders_{types_, "named"};
+  RowArray reminders_{types_, "reminder_write"};
+  RowArray dead_letters_{types_, "message_write"};
+  RowArray releases_{types_, "fence"};
+};
+
+}  // namespace shardbus::store::postgresql

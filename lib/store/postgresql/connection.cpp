@@ -1,0 +1,225 @@
+#include "store/postgresql/connection.hpp"
+
+#include <poll.h>
+
+#include <array>
+#include <cstring>
+
+#include "base/hash.hpp"
+#include "wire/big_endian.hpp"
+#include "wire/text.hpp"
+
+namespace shardbus::store::postgresql {
+namespace {
+
+constexpr std::size_t kRequestBytesMax = 1000U << 20;  // The protocol ends at 1 GiB.
+// libpq never shrinks its buffers, so a connection is replaced after a larger message.
+constexpr std::size_t kKeptBufferBytes = 64U << 20;
+
+// How long a busy server may work on this much data in silence. Small rows cost the most per byte,
+// and only large values make a request large.
+milliseconds work_time(std::size_t bytes) {
+  constexpr std::size_t kSmallRowBytes = 8U << 20;
+  return milliseconds(std::min(bytes, kSmallRowBytes) / 512 + bytes / 4096);
+}
+
+milliseconds work_time(SqlValues values) {
+  std::size_t bytes = 0;
+  for (const SqlValue& value : values) bytes += value.bytes.size();
+  return work_time(bytes);
+}
+
+std::string error_field(const PGresult* result, int field) {
+  return one_line(PQresultErrorField(result, field));
+}
+
+// Also keeps libpq from printing notices.
+void receive_notice(void* announced, const PGresult* notice) {
+  if (error_field(notice, PG_DIAG_SQLSTATE) != "SB001") return;
+  const std::string bytes = error_field(notice, PG_DIAG_MESSAGE_PRIMARY);
+  auto& time = *static_cast<milliseconds*>(announced);
+  time = std::max(time, work_time(std::strtoull(bytes.c_str(), nullptr, 10)));
+}
+
+bool in_classes(std::string_view state, std::initializer_list<std::string_view> classes) {
+  return std::ranges::any_of(classes, [=](std::string_view one) { return state.starts_with(one); });
+}
+
+}  // namespace
+
+std::string one_line(const char* message) {
+  std::string line;
+  for (const char one : std::string_view(message == nullptr ? "" : message)) {
+    if (static_cast<unsigned char>(one) > ' ') {
+      line += one;
+    } else if (!line.ends_with(' ')) {
+      line += ' ';
+    }
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  std::string scratch;
+  return std::string(wire::clean_text(line, scratch));
+}
+
+bool Rows::is_null(int column) const {
+  return PQgetisnull(result_.get(), row_, column) != 0;
+}
+
+std::int64_t Rows::i64(int column) const {
+  const std::string_view value = view(column);
+  const auto width = static_cast<unsigned>(value.size());
+  if (width != 1 && width != 4 && width != 8) return 0;
+  return static_cast<std::int64_t>(wire::load_big_endian(value.data(), width));
+}
+
+std::string_view Rows::view(int column) const {
+  return {PQgetvalue(result_.get(), row_, column),
+          static_cast<std::size_t>(PQgetlength(result_.get(), row_, column))};
+}
+
+Connection::Connection(Handle handle, const DriverOptions& options, int stop_descriptor)
+    : handle_(std::move(handle)), options_(options), stop_descriptor_(stop_descriptor) {
+  PQsetnonblocking(handle_.get(), 1);
+  PQsetNoticeReceiver(handle_.get(), receive_notice, &announced_);
+}
+
+bool Connection::connected() {
+  if (!handle_ || oversized_) return false;
+  // An idle connection has something to read when the server is closing it.
+  pollfd socket{PQsocket(handle_.get()), POLLIN, 0};
+  return PQstatus(handle_.get()) == CONNECTION_OK && ::poll(&socket, 1, 0) <= 0;
+}
+
+Rows Connection::query(const char* sql, SqlValues values) {
+  return execute(sql, values, work_time(values));
+}
+
+Rows Connection::call(const char* sql, SqlValues values) {
+  const milliseconds work = work_time(values);
+  std::vector<SqlValue> all(values.size() + 1, (options_.timeout + work).count() * 3 / 4);
+  std::copy(values.begin(), values.end(), all.begin() + 1);
+  Rows result = execute(sql, all, work);
+  result.next();
+  return result;
+}
+
+void Connection::script(const char* sql) {
+  check(exchange(PQsendQuery(handle_.get(), sql), work_time(kPageBytes)).get());
+}
+
+Rows Connection::execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work) {
+  std::vector<std::array<char, 8>> numbers(values.size());
+  std::vector<const char*> data(values.size());
+  std::vector<int> sizes(values.size());
+  const std::vector<int> binary(values.size(), 1);
+  std::size_t total = 0;
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    std::string_view bytes = values[i].bytes;
+    if (values[i].kind == SqlValue::Kind::number) {
+      wire::store_big_endian(numbers[i].data(), static_cast<std::uint64_t>(values[i].number), 8);
+      bytes = {numbers[i].data(), numbers[i].size()};
+    }
+    data[i] = bytes.data();
+    sizes[i] = static_cast<int>(bytes.size());
+    total += bytes.size();
+  }
+  if (total > kRequestBytesMax) {
+    fail(Errc::store_unavailable, "a request of " + std::to_string(total >> 20U) +
+                                      " MiB exceeds PostgreSQL's limit; stay below 1000 MiB");
+  }
+  const int count = static_cast<int>(values.size());
+  ResultHandle result;
+  if (const char* name = prepared_name(sql)) {
+    result = exchange(PQsendQueryPrepared(handle_.get(), name, count, data.data(), sizes.data(),
+                                          binary.data(), 1),
+                      work);
+    // A transaction pooler has given us another server connection, without the statement.
+    if (state_ == "26000") may_prepare_ = false;
+  }
+  if (!may_prepare_) {
+    result = exchange(PQsendQueryParams(handle_.get(), sql, count, nullptr, data.data(),
+                                        sizes.data(), binary.data(), 1),
+                      work);
+  }
+  check(result.get());
+  oversized_ |= total + PQresultMemorySize(result.get()) > kKeptBufferBytes;
+  return Rows(std::move(result));
+}
+
+const char* Connection::prepared_name(const char* sql) {
+  if (!may_prepare_) return nullptr;
+  std::string& known = prepared_[sql];
+  if (!known.empty()) return known.c_str();
+  // Named after its text, because behind a pooler other clients share the names.
+  const std::string name = "shardbus_" + std::to_string(fnv1a64(sql));
+  try {
+    const auto result = exchange(PQsendPrepare(handle_.get(), name.c_str(), sql, 0, nullptr), {});
+    if (state_ != "42P05") check(result.get());
+  } catch (const ResultError& error) {
+    fail(Errc::store_unavailable, error.status().text());  // Nothing has run yet.
+  }
+  known = name;
+  return known.c_str();
+}
+
+// Returns the first error, or else the last result.
+ResultHandle Connection::exchange(int queued, milliseconds work) {
+  state_.clear();
+  announced_ = {};
+  PGconn* connection = handle_.get();
+  int unsent = queued == 0 ? -1 : PQflush(connection);
+  for (; unsent > 0; unsent = PQflush(connection)) wait(POLLIN | POLLOUT, {});
+  if (unsent < 0) lose(one_line(PQerrorMessage(connection)));
+  ResultHandle kept;
+  while (true) {
+    while (PQisBusy(connection) != 0) wait(POLLIN, work + announced_);
+    ResultHandle result(PQgetResult(connection));
+    if (!result) return kept;
+    if (!state_.empty()) continue;
+    kept = std::move(result);
+    if (PQresultStatus(kept.get()) != PGRES_FATAL_ERROR) continue;
+    if (error_field(kept.get(), PG_DIAG_SEVERITY_NONLOCALIZED) != "ERROR") {
+      const std::string primary = error_field(kept.get(), PG_DIAG_MESSAGE_PRIMARY);
+      lose(primary.empty() ? one_line(PQresultErrorMessage(kept.get())) : primary);
+    }
+    state_ = error_field(kept.get(), PG_DIAG_SQLSTATE);
+  }
+}
+
+void Connection::wait(short events, milliseconds work) {
+  using Clock = std::chrono::steady_clock;
+  const milliseconds limit = options_.timeout + grace_ + work;
+  const auto deadline = Clock::now() + limit;
+  std::array<pollfd, 2> polled{
+      {{PQsocket(handle_.get()), events, 0}, {stop_descriptor_, POLLIN, 0}}};
+  int ready = 0;
+  do {
+    const auto left = std::chrono::ceil<milliseconds>(deadline - Clock::now()).count();
+    ready = ::poll(polled.data(), polled.size(),
+                   static_cast<int>(std::clamp<std::int64_t>(left, 0, INT32_MAX)));
+  } while (ready < 0 && errno == EINTR);
+  if (polled[1].revents != 0) lose("the store is closed");
+  if (ready <= 0) lose("no answer for " + std::to_string(limit.count()) + " ms");
+  if (PQconsumeInput(handle_.get()) == 0) lose(one_line(PQerrorMessage(handle_.get())));
+}
+
+void Connection::check(const PGresult* result) {
+  const ExecStatusType status = PQresultStatus(result);
+  if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) return;
+  const std::string text = options_.location + ": " + error_field(result, PG_DIAG_MESSAGE_PRIMARY) +
+                           " (SQLSTATE " + state_ + ")";
+  if (in_classes(state_, {"XX001", "XX002"})) fail(Errc::store_corrupt, text);
+  // The server has turned read-only, or lost the schema. Connecting again finds the primary, or
+  // says what is wrong.
+  if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX"})) close();
+  // These can strike after a procedure has committed.
+  const bool unknown = state_.empty() || in_classes(state_, {"08", "40003", "53200", "57", "XX"});
+  fail(unknown ? Errc::unknown_outcome : Errc::store_unavailable, text);
+}
+
+void Connection::lose(const std::string& reason) {
+  close();
+  fail(Errc::unknown_outcome, options_.location + ": " + reason);
+}
+
+}  // namespace shardbus::store::postgresql

@@ -1,0 +1,79 @@
+// A libpq connection on which every wait is limited. Errors are thrown as ResultError.
+#pragma once
+
+#include <libpq-fe.h>
+
+#include <map>
+
+#include "store/drivers.hpp"
+#include "store/sql_rows.hpp"
+
+namespace shardbus::store::postgresql {
+
+struct Release {
+  void operator()(PGconn* connection) const { PQfinish(connection); }
+  void operator()(PGresult* result) const { PQclear(result); }
+  void operator()(PQconninfoOption* options) const { PQconninfoFree(options); }
+};
+using Handle = std::unique_ptr<PGconn, Release>;
+using ResultHandle = std::unique_ptr<PGresult, Release>;
+
+// A message of libpq or the server, as one line of valid text.
+std::string one_line(const char* message);
+
+// A binary result, positioned before its first row.
+class Rows final : public SqlRow {
+ public:
+  explicit Rows(ResultHandle result) : result_(std::move(result)) {}
+
+  bool next() { return ++row_ < PQntuples(result_.get()); }
+  [[nodiscard]] bool is_null(int column) const override;
+  [[nodiscard]] std::int64_t i64(int column) const override;
+  [[nodiscard]] std::string_view view(int column) const override;
+
+ private:
+  ResultHandle result_;
+  int row_ = -1;
+};
+
+// Threads: one at a time.
+class Connection {
+ public:
+  // Every wait fails once `stop_descriptor` is readable.
+  Connection(Handle handle, const DriverOptions& options, int stop_descriptor);
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  // `sql` is a literal: its address names the statement. Numbers are sent as bigint.
+  Rows query(const char* sql, SqlValues values = {});
+  // Calls a procedure, and moves to its result. $1 is how long it may wait for a lock.
+  Rows call(const char* sql, SqlValues values);
+  void script(const char* sql);
+
+  // Allows each wait to take this much longer than the timeout.
+  void set_grace(milliseconds grace) { grace_ = grace; }
+  [[nodiscard]] bool connected();
+  void close() { handle_.reset(); }
+  // The SQLSTATE of the last statement; empty unless the server refused it.
+  [[nodiscard]] const std::string& error_state() const { return state_; }
+
+ private:
+  Rows execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work);
+  const char* prepared_name(const char* sql);
+  ResultHandle exchange(int queued, milliseconds work);
+  void wait(short events, milliseconds work);
+  void check(const PGresult* result);
+  [[noreturn]] void lose(const std::string& reason);
+
+  Handle handle_;
+  const DriverOptions& options_;
+  int stop_descriptor_;
+  std::map<const char*, std::string> prepared_;
+  bool may_prepare_ = true;
+  bool oversized_ = false;
+  milliseconds grace_{0};
+  milliseconds announced_{0};
+  std::string state_;
+};
+
+}  // namespace shardbus::store::postgresql

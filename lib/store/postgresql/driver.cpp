@@ -1,0 +1,76 @@
+#include "store/pooled_store.hpp"
+#include "store/postgresql/dialer.hpp"
+#include "store/postgresql/schema.hpp"
+#include "store/postgresql/server_session.hpp"
+#include "transport/wakeup.hpp"
+
+namespace shardbus::store::postgresql {
+namespace {
+
+class ServerSource final : public SessionSource {
+ public:
+  ServerSource(DriverOptions options, LogSink log)
+      : options_(std::move(options)), log_(std::move(log)) {}
+
+  // The first call comes before the store has threads. It is not retried, so it waits longer.
+  std::shared_ptr<Session> connect() override {
+    const bool first = identity_.empty();
+    const milliseconds limit = first ? dialer_.time_for_all_hosts() : options_.timeout;
+    auto connection =
+        std::make_unique<Connection>(dialer_.dial(limit), options_, stop_.descriptor());
+    if (first) {
+      connection->set_grace(limit);
+      identity_ = prepare_database(*connection, options_, log_);
+    } else {
+      verify_database(*connection, options_, identity_);
+    }
+    RowTypes row_types = read_row_types(*connection);
+    connection->set_grace({});
+    return make_session(std::move(connection), std::move(row_types), options_, identity_);
+  }
+
+  void interrupt() override {
+    stop_.signal();
+    dialer_.interrupt();
+  }
+
+  [[nodiscard]] Description describe() const override {
+    return {"postgresql", options_.location, identity_, kSchemaVersion, true};
+  }
+
+ private:
+  DriverOptions options_;
+  LogSink log_;
+  Dialer dialer_{options_};
+  transport::Wakeup stop_;
+  std::string identity_;
+};
+
+}  // namespace
+}  // namespace shardbus::store::postgresql
+
+namespace shardbus::store {
+
+void check_postgresql_url(const std::string& url) {
+  char* message = nullptr;
+  const std::unique_ptr<PQconninfoOption, postgresql::Release> parsed(
+      PQconninfoParse(url.c_str(), &message));
+  if (parsed) return;
+  std::string reason = postgresql::one_line(message);
+  PQfreemem(message);
+  const std::string shown = redact_store_url(url);
+  // libpq ends its message with the piece that it could not read, which may be the password.
+  if (shown != url) reason.resize(std::min(reason.size(), reason.find_first_of(":\"")));
+  fail(Errc::invalid_argument,
+       "the store URL '" + shown + "' is malformed (" + reason +
+           "); check its parameters, and percent-encode special characters");
+}
+
+std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log) {
+  const PoolOptions pool{
+      {{options.connections - 1}, {1, {CallKind::renew}}}, options.timeout, options.read_only, log};
+  return open_pooled(std::make_unique<postgresql::ServerSource>(std::move(options), std::move(log)),
+                     pool);
+}
+
+}  // namespace shardbus::store

@@ -1,0 +1,214 @@
+#include "store/postgresql/server_session.hpp"
+
+#include "store/postgresql/commit_request.hpp"
+#include "store/postgresql/schema.hpp"
+#include "wire/big_endian.hpp"
+
+namespace shardbus::store::postgresql {
+namespace {
+
+constexpr const char* kDeadLettersSql = R"(
+  SELECT sequence, created_ms, number, code, time_ms, payload, to_type, to_id, method, headers,
+    error, name, id
+  FROM (SELECT *, sum(length(payload)) OVER (ORDER BY number) - length(payload) AS before
+        FROM shardbus.dead_letters JOIN shardbus.types USING (type)
+        WHERE cluster = $1 AND number > $2 ORDER BY number LIMIT least($3::bigint, 10000)) page
+  WHERE before < $4 ORDER BY number)";
+
+class ServerSession final : public Session {
+ public:
+  ServerSession(std::unique_ptr<Connection> connection, RowTypes row_types,
+                const DriverOptions& options, std::string identity)
+      : db_(std::move(connection)),
+        row_types_(std::move(row_types)),
+        options_(options),
+        identity_(std::move(identity)) {}
+
+  bool connected() override { return db_->connected(); }
+
+  Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
+                              const std::vector<LeaseRequest>& requests) override {
+    verify_database(*db_, options_, identity_);
+    RowArray rows(row_types_, "request");
+    for (const LeaseRequest& one : requests) {
+      rows.add({ensure_type(one.type), one.shard, one.displace, one.pinned, one.layout});
+    }
+    const Rows result =
+        db_->call("CALL shardbus.acquire($1, $2, $3, $4, $5, $6, NULL, NULL)",
+                  {owner.key, owner.name, owner.incarnation, duration.count(), rows.value()});
+    const std::string_view epochs = result.view(1);
+    if (epochs.size() != requests.size() * 8) {
+      fail(Errc::store_corrupt, "shardbus.acquire gave a malformed result; restore the schema");
+    }
+    Store::Timed<Lease> leases{{}, result.i64(0)};
+    RowArray refused(row_types_, "fence");
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      const std::uint64_t epoch = wire::load_big_endian(&epochs[i * 8], 8);
+      leases.results.push_back({epoch != 0, epoch, owner, requests[i].layout});
+      if (epoch == 0) refused.add({i, type(requests[i].type), requests[i].shard});
+    }
+    if (!refused.empty()) find_holders(refused, leases.results);
+    return leases;
+  }
+
+  Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override {
+    RowArray rows(row_types_, "fence");
+    std::size_t part = 0;
+    for (const Fence& one : fences) rows.add({part++, type(one.type), one.shard, one.epoch});
+    const Rows result =
+        db_->call("CALL shardbus.renew($1, $2, $3, NULL, NULL)", {duration.count(), rows.value()});
+    return {read_outcomes(result.view(1), fences.size()), result.i64(0)};
+  }
+
+  std::vector<Outcome> commit(const Commit& commit) override {
+    CommitRequest request(row_types_);
+    for (const ShardCommit& shard : commit.shards) request.add(type(shard.fence.type), shard);
+    return request.send(*db_, options_, commit);
+  }
+
+  std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
+    try {
+      return load_together(keys);
+    } catch (const ResultError& error) {
+      // A damaged page must not fail the other entities of the batch.
+      if (error.status().code() != Errc::store_corrupt || keys.empty()) throw;
+      if (keys.size() == 1) return {StoredEntity{.fault = error.status()}};
+      return load({keys.begin(), keys.begin() + std::ssize(keys) / 2});
+    }
+  }
+
+  std::vector<std::optional<Operation>> find_operations(
+      const std::vector<OperationKey>& keys) override {
+    RowArray wanted(row_types_, "named");
+    std::size_t part = 0;
+    for (const auto& key : keys) wanted.add({part++, type(key.entity.type), key.entity.id, key.id});
+    Rows rows = db_->query("SELECT * FROM shardbus.find_operations($1)", {wanted.value()});
+    std::vector<std::optional<Operation>> operations(keys.size());
+    while (rows.next()) operations.at(rows.u64(4)) = read_operation(rows);
+    return operations;
+  }
+
+  std::vector<std::string> find_due(const DueQuery& query) override {
+    RowArray shards(row_types_, "shard");
+    for (const std::uint32_t shard : query.shards) shards.add({shard});
+    Rows rows = db_->query(
+        "SELECT * FROM shardbus.find_due($1, $2, $3, $4, $5)",
+        {type(query.type), shards.value(), query.until_ms, first_id(query), query.limit});
+    std::vector<std::string> ids;
+    while (rows.next()) ids.push_back(rows.bytes(0));
+    return ids;
+  }
+
+  std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
+                            std::uint32_t limit) override {
+    Rows rows = db_->query(
+        "SELECT revision, version, checksum, epoch, time_ms, data "
+        "FROM shardbus.list_events($1, $2, $3, $4, $5)",
+        {type(key.type), key.id, sql_bound(after_revision), limit, kPageBytes});
+    std::vector<Event> page;
+    while (rows.next()) page.push_back(read_event(rows));
+    return page;
+  }
+
+  std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override {
+    Rows rows =
+        db_->query(kDeadLettersSql, {options_.cluster, sql_bound(after_number), limit, kPageBytes});
+    std::vector<DeadLetter> page;
+    while (rows.next()) page.push_back(read_dead_letter(rows));
+    return page;
+  }
+
+  std::uint64_t remove_dead_letters(std::uint64_t to_number) override {
+    const Rows removed = db_->call("CALL shardbus.remove_dead_letters($1, $2, $3, NULL)",
+                                   {options_.cluster, sql_bound(to_number)});
+    return removed.u64(0);
+  }
+
+  std::vector<TypeSummary> summarize() override {
+    Rows rows = db_->query("SELECT * FROM shardbus.summarize($1)", {options_.cluster});
+    std::vector<TypeSummary> types;
+    while (rows.next()) types.push_back(read_summary(rows));
+    return types;
+  }
+
+  std::vector<RememberedId> remembered(const std::string& name, std::uint32_t shard,
+                                       std::uint32_t shard_count) override {
+    Rows rows = db_->query("SELECT * FROM shardbus.list_remembered($1, $2, $3)",
+                           {type(name), shard, shard_count});
+    std::vector<RememberedId> ids;
+    while (rows.next()) ids.push_back({rows.u32(0), rows.bytes(1)});
+    return ids;
+  }
+
+  void remember(const std::vector<RememberChange>& changes) override {
+    RowArray rows(row_types_, "remember_change");
+    for (const RememberChange& change : changes) {
+      rows.add({ensure_type(change.type), change.shard, change.id, change.remembered});
+    }
+    db_->call("CALL shardbus.remember($1, $2)", {rows.value()});
+  }
+
+  bool prune() override {
+    // The schema can change under an open connection too.
+    verify_database(*db_, options_, identity_);
+    const Rows removed =
+        db_->call("CALL shardbus.prune($1, $2, $3, NULL)", {kPruneRows, kWriterRetention.count()});
+    return removed.i64(0) == kPruneRows;
+  }
+
+ private:
+  // The type's number, or 0 if it is not stored.
+  std::int64_t type(const std::string& name) {
+    if (const auto known = types_.find(name); known != types_.end()) return known->second;
+    Rows row = db_->query("SELECT type FROM shardbus.types WHERE cluster = $1 AND name = $2",
+                          {options_.cluster, name});
+    if (!row.next()) return 0;
+    return types_[name] = row.i64(0);
+  }
+
+  std::int64_t ensure_type(const std::string& name) {
+    if (const std::int64_t number = type(name)) return number;
+    db_->call("CALL shardbus.add_type($1, $2, $3)", {options_.cluster, name});
+    return type(name);
+  }
+
+  void find_holders(const RowArray& refused, std::vector<Lease>& leases) {
+    try {
+      Rows rows = db_->query("SELECT * FROM shardbus.holders($1)", {refused.value()});
+      while (rows.next()) leases.at(rows.u64(5)) = read_lease(rows);
+    } catch (const ResultError& error) {
+      fail(Errc::unknown_outcome, error.status().text());  // The other leases were granted.
+    }
+  }
+
+  std::vector<StoredEntity> load_together(const std::vector<EntityKey>& keys) {
+    RowArray wanted(row_types_, "named");
+    std::size_t part = 0;
+    for (const EntityKey& key : keys) wanted.add({part++, type(key.type), key.id});
+    Rows rows = db_->query("SELECT * FROM shardbus.load($1, $2, $3)",
+                           {wanted.value(), kLoadedOperationsMax, kPageBytes});
+    std::vector<StoredEntity> entities;
+    while (rows.next()) {
+      if (rows.u64(11) == entities.size()) entities.emplace_back();
+      add_entity_part(entities.at(rows.u64(11)), rows);
+    }
+    for (StoredEntity& entity : entities) finish_entity(entity);
+    return entities;
+  }
+
+  std::unique_ptr<Connection> db_;
+  RowTypes row_types_;
+  const DriverOptions& options_;
+  std::string identity_;
+  std::map<std::string, std::int64_t> types_;
+};
+
+}  // namespace
+
+std::shared_ptr<Session> make_session(std::unique_ptr<Connection> connection, RowTypes row_types,
+                                      const DriverOptions& options, const std::string& identity) {
+  return std::make_shared<ServerSession>(std::move(connection), std::move(row_types), options,
+                                         identity);
+}
+
+}  // namespace shardbus::store::postgresql

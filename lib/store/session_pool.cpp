@@ -1,0 +1,105 @@
+#include "store/session_pool.hpp"
+
+namespace shardbus::store {
+namespace {
+
+constexpr milliseconds kFirstBackoff{25};
+constexpr milliseconds kLongestBackoff{800};
+
+}  // namespace
+
+SessionPool::SessionPool(std::unique_ptr<SessionSource> source, milliseconds timeout, LogSink log)
+    : source_(std::move(source)),
+      timeout_(timeout),
+      log_(std::move(log)),
+      idle_{source_->connect()} {}
+
+Status SessionPool::run(Call& call) {
+  auto borrowed = borrow();
+  if (!borrowed) return borrowed.error();
+  std::shared_ptr<Session> session = std::move(*borrowed);
+  Status status = call.run(*session);
+  if (!status && !session->connected()) session.reset();
+  const Lock lock(mutex_);
+  --lent_;
+  if (!status) last_error_ = status.text();
+  if (session) {
+    idle_.push_back(std::move(session));
+  } else {
+    idle_.clear();  // They are probably dead too, and finding out could take a timeout each.
+  }
+  changed_.notify_all();
+  return status;
+}
+
+Result<std::shared_ptr<Session>> SessionPool::borrow() {
+  const auto deadline = Clock::now() + timeout_;
+  Lock lock(mutex_);
+  while (!closed_) {
+    while (!idle_.empty()) {
+      auto session = std::move(idle_.back());
+      idle_.pop_back();
+      if (!session->connected()) continue;
+      ++lent_;
+      return session;
+    }
+    const auto now = Clock::now();
+    if (now >= deadline || (!available_ && (connecting_ > 0 || now < next_attempt_))) {
+      return Status(Errc::store_unavailable, last_error_);
+    }
+    if (now >= next_attempt_) {
+      connect(lock);
+    } else {
+      // The server takes no more connections, but those that we have still work.
+      changed_.wait_until(lock, std::min(deadline, next_attempt_));
+    }
+  }
+  return Status(Errc::store_unavailable, "the store is closed");
+}
+
+void SessionPool::connect(Lock& lock) {
+  ++connecting_;
+  lock.unlock();
+  std::shared_ptr<Session> session;
+  std::string problem;
+  try {
+    session = source_->connect();
+  } catch (const ResultError& error) {
+    problem = error.status().text();
+  } catch (const std::exception& error) {
+    problem = error.what();
+  }
+  lock.lock();
+  --connecting_;
+  backoff_ = session ? milliseconds(0) : std::clamp(backoff_ * 2, kFirstBackoff, kLongestBackoff);
+  next_attempt_ = Clock::now() + backoff_;
+  if (session) {
+    idle_.push_back(std::move(session));
+  } else {
+    last_error_ = problem;
+  }
+  changed_.notify_all();
+  const bool available = lent_ > 0 || !idle_.empty();
+  if (std::exchange(available_, available) == available || closed_ || !log_) return;
+  lock.unlock();
+  if (available) {
+    log_(LogLevel::info, "store.reconnected", "store=" + describe().location);
+  } else {
+    log_(LogLevel::warn, "store.disconnected", "error=" + problem);
+  }
+  lock.lock();
+}
+
+void SessionPool::close() {
+  const Lock lock(mutex_);
+  closed_ = true;
+  source_->interrupt();
+  changed_.notify_all();
+}
+
+Health SessionPool::health() const {
+  const Lock lock(mutex_);
+  return {available_, last_error_, lent_ + static_cast<std::uint32_t>(idle_.size()), 0};
+}
+
+}  // namespace shardbus::store

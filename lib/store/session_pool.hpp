@@ -1,0 +1,45 @@
+// Lends sessions, reconnects with backoff, and is the circuit breaker.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+
+#include "store/pooled_store.hpp"
+
+namespace shardbus::store {
+
+// It never has more sessions than threads that use it at once. Threads: safe from any.
+class SessionPool {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  SessionPool(std::unique_ptr<SessionSource> source, milliseconds timeout, LogSink log);
+
+  // While the breaker is open this fails at once, except for one attempt after each backoff.
+  Status run(Call& call);
+  void close();
+  [[nodiscard]] Health health() const;
+  [[nodiscard]] Description describe() const { return source_->describe(); }
+
+ private:
+  using Lock = std::unique_lock<std::mutex>;
+
+  Result<std::shared_ptr<Session>> borrow();
+  void connect(Lock& lock);
+
+  std::unique_ptr<SessionSource> source_;
+  milliseconds timeout_;
+  LogSink log_;
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::vector<std::shared_ptr<Session>> idle_;
+  std::uint32_t lent_ = 0;
+  std::uint32_t connecting_ = 0;
+  milliseconds backoff_{0};
+  Clock::time_point next_attempt_{};
+  std::string last_error_;
+  bool available_ = true;
+  bool closed_ = false;
+};
+
+}  // namespace shardbus::store

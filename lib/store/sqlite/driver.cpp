@@ -1,0 +1,236 @@
+#include <set>
+
+#include "store/pooled_store.hpp"
+#include "store/sqlite/file_lock.hpp"
+#include "store/sqlite/schema.hpp"
+#include "store/sqlite/tables.hpp"
+
+namespace shardbus::store::sqlite {
+namespace {
+
+constexpr const char* kSummarySql = R"(
+  SELECT name,
+    (SELECT count(*) FROM entities e LEFT JOIN states USING (entity) WHERE type = t.type AND (
+      typeof(state) <> 'null' OR EXISTS (SELECT 1 FROM events WHERE type = e.type AND id = e.id))),
+    (SELECT count(*) FROM events WHERE type = t.type),
+    (SELECT count(*) FROM operations WHERE type = t.type),
+    (SELECT count(*) FROM outbox WHERE type = t.type),
+    (SELECT count(*) FROM reminders WHERE type = t.type),
+    (SELECT count(*) FROM dead_letters WHERE type = t.type),
+    (SELECT count(*) FROM remembered WHERE type = t.type),
+    (SELECT count(*) FROM leases WHERE type = t.type AND held AND ?2),
+    (SELECT max(epoch) FROM leases WHERE type = t.type)
+  FROM types t WHERE cluster = CAST(?1 AS TEXT) ORDER BY name)";
+
+constexpr const char* kDueSql = R"(
+  SELECT id, shard, layout FROM outbox WHERE type = ?1 AND id >= ?2
+  UNION ALL SELECT id, shard, layout FROM reminders INDEXED BY reminders_by_time
+    WHERE type = ?1 AND id >= ?2 AND due_ms <= ?3
+  ORDER BY id)";
+
+constexpr const char* kDeadLettersSql = R"(
+  SELECT sequence, created_ms, number, code, time_ms, payload, to_type, to_id, method, headers,
+    error, name, id
+  FROM dead_letters CROSS JOIN types USING (type)
+  WHERE cluster = CAST(? AS TEXT) AND number > ? ORDER BY number LIMIT ?)";
+
+// The one session on a file. Each of its connections belongs to one lane, and so to one thread.
+class FileSession final : public Session {
+ public:
+  static std::vector<Lane> lanes() {
+    return {{1},
+            {1, {CallKind::renew, CallKind::check}},
+            {1,
+             {CallKind::load, CallKind::find_operations, CallKind::find_due, CallKind::inspect,
+              CallKind::load_remembered}}};
+  }
+
+  explicit FileSession(DriverOptions options) : options_(std::move(options)) {}
+
+  [[nodiscard]] Description describe() const {
+    return {"sqlite", options_.location, identity_, kSchemaVersion, false};
+  }
+
+  void interrupt() {
+    for (Connection* connection : {&writer_, &checker_, &reader_}) connection->interrupt();
+  }
+
+  // The file lock excludes other nodes, so a lease needs no expiry.
+  Store::Timed<Lease> acquire(const Owner& owner, milliseconds /*duration*/,
+                              const std::vector<LeaseRequest>& requests) override {
+    Tables tables = writing();
+    Store::Timed<Lease> leases{{}, unix_now_ms()};
+    for (const auto& request : requests) leases.results.push_back(tables.acquire(owner, request));
+    tables.commit();
+    return leases;
+  }
+
+  Store::Timed<Outcome> renew(milliseconds /*duration*/,
+                              const std::vector<Fence>& fences) override {
+    Tables tables = reading(checker_);
+    Store::Timed<Outcome> outcomes{{}, unix_now_ms()};
+    for (const Fence& fence : fences) outcomes.results.push_back(tables.check(fence));
+    return outcomes;
+  }
+
+  std::vector<Outcome> commit(const Commit& commit) override {
+    std::vector<Outcome> outcomes;
+    if (has_changes(commit)) {
+      Tables tables = writing();
+      outcomes = tables.apply(commit);
+      tables.commit();
+    } else {
+      Tables tables = reading(checker_);
+      for (const ShardCommit& shard : commit.shards) outcomes.push_back(tables.check(shard.fence));
+    }
+    return outcomes;
+  }
+
+  std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
+    Tables tables = reading(reader_);
+    std::vector<StoredEntity> entities;
+    std::size_t bytes = 0;
+    for (const EntityKey& key : keys) {
+      entities.push_back(tables.load(key, bytes));
+      if (bytes >= kPageBytes) break;
+    }
+    return entities;
+  }
+
+  std::vector<std::optional<Operation>> find_operations(
+      const std::vector<OperationKey>& keys) override {
+    Tables tables = reading(reader_);
+    std::vector<std::optional<Operation>> operations;
+    for (const OperationKey& key : keys) {
+      Rows row = reader_.query(
+          "SELECT operation, fingerprint, code, reply FROM operations "
+          "WHERE type = ? AND id = ? AND operation = ?",
+          {tables.type(key.entity.type).number, key.entity.id, key.id});
+      operations.emplace_back();
+      if (row.next()) operations.back() = read_operation(row);
+    }
+    return operations;
+  }
+
+  std::vector<std::string> find_due(const DueQuery& query) override {
+    Tables tables = reading(reader_);
+    const Tables::Type& type = tables.type(query.type);
+    const std::set<std::uint32_t> shards(query.shards.begin(), query.shards.end());
+    const std::string first = first_id(query);
+    Rows rows = reader_.query(kDueSql, {type.number, first, query.until_ms});
+    std::vector<std::string> ids;
+    while (ids.size() < query.limit && rows.next()) {
+      if (!shards.contains(rows.u32(1)) && rows.view(2) == type.layout) continue;
+      if (ids.empty() || ids.back() != rows.view(0)) ids.push_back(rows.bytes(0));
+    }
+    return ids;
+  }
+
+  std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
+                            std::uint32_t limit) override {
+    Tables tables = reading(reader_);
+    Rows rows = reader_.query(
+        "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
+        "WHERE type = ? AND id = ? AND revision > ? ORDER BY revision LIMIT ?",
+        {tables.type(key.type).number, key.id, sql_bound(after_revision), limit});
+    std::vector<Event> page;
+    for (std::size_t bytes = 0; bytes < kPageBytes && rows.next();) {
+      bytes += page.emplace_back(read_event(rows)).data.size();
+    }
+    return page;
+  }
+
+  std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override {
+    Rows rows = reader_.query(kDeadLettersSql, {options_.cluster, sql_bound(after_number), limit});
+    std::vector<DeadLetter> page;
+    for (std::size_t bytes = 0; bytes < kPageBytes && rows.next();) {
+      bytes += page.emplace_back(read_dead_letter(rows)).message.payload.size();
+    }
+    return page;
+  }
+
+  std::uint64_t remove_dead_letters(std::uint64_t to_number) override {
+    return static_cast<std::uint64_t>(
+        writer_.run("DELETE FROM dead_letters WHERE number <= ? "
+                    "AND type IN (SELECT type FROM types WHERE cluster = CAST(? AS TEXT))",
+                    {sql_bound(to_number), options_.cluster}));
+  }
+
+  std::vector<TypeSummary> summarize() override {
+    Rows rows = reader_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
+    std::vector<TypeSummary> types;
+    while (rows.next()) types.push_back(read_summary(rows));
+    return types;
+  }
+
+  std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
+                                       std::uint32_t shard_count) override {
+    Tables tables = reading(reader_);
+    const std::int64_t of = tables.type(type).number;
+    const auto last = reader_.number("SELECT max(shard) FROM remembered WHERE type = ?", {of});
+    std::vector<RememberedId> ids;
+    for (std::int64_t at = shard; at <= last; at += shard_count) {
+      Rows rows =
+          reader_.query("SELECT shard, id FROM remembered WHERE type = ? AND shard = ?", {of, at});
+      while (rows.next()) ids.push_back({rows.u32(0), rows.bytes(1)});
+    }
+    return ids;
+  }
+
+  void remember(const std::vector<RememberChange>& changes) override {
+    Tables tables = writing();
+    for (const RememberChange& change : changes) {
+      writer_.run(change.remembered
+                      ? "INSERT OR IGNORE INTO remembered VALUES (?, ?, ?)"
+                      : "DELETE FROM remembered WHERE type = ? AND shard = ? AND id = ?",
+                  {tables.ensure_type(change.type).number, change.shard, change.id});
+    }
+    tables.commit();
+  }
+
+  bool prune() override {
+    const std::int64_t now = unix_now_ms();
+    writer_.run("DELETE FROM writers WHERE time_ms < ?", {now - kWriterRetention.count()});
+    return kPruneRows == writer_.run(
+                             "DELETE FROM operations WHERE rowid IN "
+                             "(SELECT rowid FROM operations WHERE expires_ms < ? LIMIT ?)",
+                             {now, kPruneRows});
+  }
+
+ private:
+  Tables writing() { return {writer_, options_, Transaction::Mode::write}; }
+  Tables reading(Connection& connection) { return {connection, options_, Transaction::Mode::read}; }
+
+  DriverOptions options_;
+  FileLock lock_{options_};
+  Connection writer_{options_};  // closes last, and checkpoints
+  std::string identity_ = prepare_file(writer_, options_);
+  Connection checker_{options_};
+  Connection reader_{options_};
+};
+
+class FileSource final : public SessionSource {
+ public:
+  explicit FileSource(DriverOptions options)
+      : session_(std::make_shared<FileSession>(std::move(options))) {}
+
+  std::shared_ptr<Session> connect() override { return session_; }
+  void interrupt() override { session_->interrupt(); }
+  [[nodiscard]] Description describe() const override { return session_->describe(); }
+
+ private:
+  std::shared_ptr<FileSession> session_;
+};
+
+}  // namespace
+}  // namespace shardbus::store::sqlite
+
+namespace shardbus::store {
+
+std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log) {
+  const PoolOptions pool{sqlite::FileSession::lanes(), options.timeout, options.read_only,
+                         std::move(log)};
+  return open_pooled(std::make_unique<sqlite::FileSource>(std::move(options)), pool);
+}
+
+}  // namespace shardbus::store

@@ -1,0 +1,11 @@
+// Checks a database file, and creates its schema.
+#pragma once
+
+#include "store/sqlite/connection.hpp"
+
+namespace shardbus::store::sqlite {
+
+// Returns the database's identity. Throws ResultError, and leaves a file that it refuses unchanged.
+std::string prepare_file(Connection& connection, const DriverOptions& options);
+
+}  // namespace shardbus::store::sqlite

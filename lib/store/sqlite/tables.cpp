@@ -1,0 +1,188 @@
+#include "store/sqlite/tables.hpp"
+
+namespace shardbus::store::sqlite {
+namespace {
+
+// sql_rows.hpp describes the columns.
+constexpr const char* kLoadSql = R"(
+  SELECT state_revision, version, checksum, epoch, revision, state, 0, 0, 0, 0, 0
+    FROM entities LEFT JOIN states USING (entity) WHERE type = ?1 AND id = ?2
+  UNION ALL SELECT revision, version, checksum, epoch, time_ms, data, 0, 0, 0, 0, 1
+    FROM events WHERE type = ?1 AND id = ?2 AND revision > coalesce((
+      SELECT state_revision FROM entities JOIN states USING (entity)
+      WHERE type = ?1 AND id = ?2), 0)
+  UNION ALL SELECT sequence, created_ms, 0, 0, 0, payload, to_type, to_id, method, headers, 2
+    FROM outbox WHERE type = ?1 AND id = ?2
+  UNION ALL SELECT due_ms, period_ms, 0, 0, 0, payload, name, method, 0, 0, 3
+    FROM reminders WHERE type = ?1 AND id = ?2
+  UNION ALL SELECT 0, 0, 0, 0, 0, operation, 0, 0, 0, 0, 4
+    FROM (SELECT operation FROM operations WHERE type = ?1 AND id = ?2 LIMIT ?3))";
+
+constexpr const char* kGrantSql = R"(
+  INSERT INTO leases VALUES (?1, ?2, 1, ?3, ?4, ?5, ?6, 1) ON CONFLICT (type, shard) DO UPDATE
+  SET epoch = epoch + 1, owner = ?3, owner_name = ?4, incarnation = ?5, pinned = ?6, held = 1
+  WHERE NOT held OR owner = ?3 OR (owner = ?7 AND NOT pinned))";
+
+}  // namespace
+
+Tables::Type& Tables::type(const std::string& name) {
+  if (const auto known = types_.find(name); known != types_.end()) return known->second;
+  Rows row = db_.query(
+      "SELECT type, layout FROM types WHERE cluster = CAST(? AS TEXT) AND name = CAST(? AS TEXT)",
+      {options_.cluster, name});
+  return types_[name] = row.next() ? Type{row.i64(0), row.bytes(1)} : Type{};
+}
+
+Tables::Type& Tables::ensure_type(const std::string& name) {
+  Type& found = type(name);
+  if (found.number != 0) return found;
+  db_.run("INSERT INTO types VALUES (NULL, CAST(? AS TEXT), CAST(? AS TEXT), x'')",
+          {options_.cluster, name});
+  found.number = sqlite3_last_insert_rowid(db_.handle());
+  return found;
+}
+
+Lease Tables::acquire(const Owner& owner, const LeaseRequest& request) {
+  Type& of = ensure_type(request.type);
+  if (!std::exchange(of.layout_decided, true) && of.layout != request.layout &&
+      db_.number("SELECT 1 FROM leases WHERE type = ? AND held", {of.number}) == 0) {
+    of.layout = request.layout;
+    db_.run("UPDATE types SET layout = ? WHERE type = ?", {of.layout, of.number});
+  }
+  const bool granted =
+      of.layout == request.layout &&
+      db_.run(kGrantSql, {of.number, request.shard, owner.key, owner.name, owner.incarnation,
+                          request.pinned, request.displace}) > 0;
+  Rows row = db_.query(
+      "SELECT epoch, owner, owner_name, incarnation, ? FROM leases WHERE type = ? AND shard = ?",
+      {of.layout, of.number, request.shard});
+  Lease lease = row.next() ? read_lease(row) : Lease{.layout = of.layout};
+  lease.granted = granted;
+  return lease;
+}
+
+Outcome Tables::check(const Fence& fence) {
+  const auto held = db_.number("SELECT held FROM leases WHERE type = ? AND shard = ? AND epoch = ?",
+                               {type(fence.type).number, fence.shard, fence.epoch});
+  return held != 0 ? Outcome::committed : Outcome::stale;
+}
+
+std::vector<Outcome> Tables::apply(const Commit& commit) {
+  bool overtaken = false;
+  if (Rows last = db_.query("SELECT number, outcomes FROM writers WHERE cluster = ? AND writer = ?",
+                            {options_.cluster, commit.writer});
+      last.next()) {
+    if (last.u64(0) == commit.number) return read_outcomes(last.view(1), commit.shards.size());
+    overtaken = last.u64(0) > commit.number;
+  }
+  std::string outcomes;
+  for (const ShardCommit& shard : commit.shards) {
+    outcomes +=
+        static_cast<char>(overtaken && has_changes(shard) ? Outcome::stale : apply_shard(shard));
+  }
+  if (!overtaken) {
+    db_.run(
+        "INSERT INTO writers VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT (cluster, writer) "
+        "DO UPDATE SET number = ?3, time_ms = ?4, outcomes = ?5",
+        {options_.cluster, commit.writer, commit.number, now_ms_, outcomes});
+  }
+  return read_outcomes(outcomes, commit.shards.size());
+}
+
+Outcome Tables::apply_shard(const ShardCommit& shard) {
+  const Fence& fence = shard.fence;
+  if (check(fence) == Outcome::stale) return Outcome::stale;
+  const std::int64_t of = type(fence.type).number;
+  std::vector<std::int64_t> rows;
+  for (const EntityWrite& write : shard.writes) {
+    Rows row = db_.query("SELECT entity, revision FROM entities WHERE type = ? AND id = ?",
+                         {of, write.id});
+    const bool stored = row.next();
+    if ((stored ? row.u64(1) : 0) != write.expected_revision) return Outcome::conflict;
+    rows.push_back(stored ? row.i64(0) : 0);
+  }
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    write_entity(fence, shard.writes[i], rows[i]);
+    write_messages(fence, shard.writes[i]);
+  }
+  if (shard.release) {
+    db_.run("UPDATE leases SET held = 0 WHERE type = ? AND shard = ?", {of, fence.shard});
+  }
+  return Outcome::committed;
+}
+
+void Tables::write_entity(const Fence& fence, const EntityWrite& write, std::int64_t row) {
+  const std::int64_t of = type(fence.type).number;
+  const bool revised = write.revision != write.expected_revision;
+  if (row == 0 && (revised || write.state)) {
+    db_.run("INSERT INTO entities VALUES (NULL, ?, ?, ?, ?)",
+            {of, write.id, write.revision, revised ? fence.epoch : 0});
+    row = sqlite3_last_insert_rowid(db_.handle());
+  } else if (revised) {
+    db_.run("UPDATE entities SET revision = ?, epoch = ? WHERE entity = ?",
+            {write.revision, fence.epoch, row});
+  }
+  if (const auto& state = write.state) {
+    db_.run("REPLACE INTO states VALUES (?, ?, ?, ?, ?)",
+            {row, state->revision, state->version, checksum_of(*state), sql_data(*state)});
+  }
+  if (write.remove_events_to > 0) {
+    db_.run("DELETE FROM events WHERE type = ? AND id = ? AND revision <= ?",
+            {of, write.id, sql_bound(write.remove_events_to)});
+  }
+  for (const Event& event : write.events) {
+    db_.run("INSERT INTO events VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            {of, write.id, event.revision, fence.epoch, now_ms_, event.version, checksum_of(event),
+             event.data});
+  }
+  for (const Operation& operation : write.operations) {
+    db_.run("REPLACE INTO operations VALUES (?, ?, ?, ?, ?, ?, ?)",
+            {of, write.id, operation.id, now_ms_ + options_.operation_retention.count(),
+             operation.fingerprint, operation.code, operation.reply});
+  }
+}
+
+void Tables::write_messages(const Fence& fence, const EntityWrite& write) {
+  const Type& of = type(fence.type);
+  for (const std::uint64_t sequence : write.remove_outbox) {
+    db_.run("DELETE FROM outbox WHERE type = ? AND id = ? AND sequence = ?",
+            {of.number, write.id, sequence});
+  }
+  for (const OutboxMessage& message : write.outbox) {
+    db_.run("REPLACE INTO outbox VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            {of.number, write.id, message.sequence, fence.shard, of.layout, message.created_ms,
+             message.type, message.id, message.method, message.headers, message.payload});
+  }
+  for (const std::string& name : write.remove_reminders) {
+    db_.run("DELETE FROM reminders WHERE type = ? AND id = ? AND name = ?",
+            {of.number, write.id, name});
+  }
+  for (const Reminder& reminder : write.reminders) {
+    db_.run("REPLACE INTO reminders VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            {of.number, write.id, reminder.name, fence.shard, of.layout, reminder.due_ms,
+             reminder.period_ms, reminder.method, reminder.payload});
+  }
+  for (const DeadLetter& letter : write.dead_letters) {
+    const OutboxMessage& message = letter.message;
+    db_.run("INSERT INTO dead_letters VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            {of.number, write.id, now_ms_, letter.code, letter.text, message.sequence,
+             message.created_ms, message.type, message.id, message.method, message.headers,
+             message.payload});
+  }
+}
+
+StoredEntity Tables::load(const EntityKey& key, std::size_t& bytes) {
+  StoredEntity entity;
+  try {
+    Rows rows = db_.query(kLoadSql, {type(key.type).number, key.id, kLoadedOperationsMax});
+    while (rows.next()) bytes += add_entity_part(entity, rows);
+  } catch (const ResultError& error) {
+    // A damaged page must not fail the other entities of the batch.
+    if (error.status().code() != Errc::store_corrupt) throw;
+    entity.fault = error.status();
+  }
+  finish_entity(entity);
+  return entity;
+}
+
+}  // namespace shardbus::store::sqlite
