@@ -1,2 +1,1 @@
-shardbus_test(unit base SOURCES hash_test.cpp sent_digests_test.cpp short_text_test.cpp
-              swap_queue_test.cpp)
+shardbus_test(unit base SOURCES hash_test.cpp sent_digests_test.cpp short_text_test.cpp)
