@@ -50,3 +50,4 @@ shardbus_python_test(integration lifecycle SCRIPT lifecycle_test.py TIMEOUT 300
                      NEEDS lifecycle_host)
 shardbus_test(integration task SOURCES api/task_test.cpp)
 shardbus_python_test(integration compile_errors SCRIPT compile_errors_test.py)
+shardbus_test(integration durable SOURCES api/durable_test.cpp)

@@ -55,6 +55,11 @@ bool Operations::begin(const EntityShard& shard, Letter& letter) {
     context_.count(Count::operations_repeated);
     if (finished == nullptr) {
       join(*running->second, caller);
+    } else if (letter.traits.outbox && finished->code != Errc::ok &&
+               error_info(finished->code).retry != Retry::no) {
+      // This answer never changes, so the sender's later messages must not wait for another.
+      asks_.answer(caller.address,
+                   {Errc::handler_failed, "the handler started, but its outcome is unknown", {}});
     } else {
       const std::string reply = finished->reply;  // a callback may evict the entry
       asks_.answer(caller.address, finished->code == Errc::ok
