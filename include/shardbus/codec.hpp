@@ -94,14 +94,18 @@ inline bool decode_in_place(msgpack::type::object_type /*type*/, std::size_t /*s
 }
 
 // Views in the value point into `zone`, which is made only if there is something to decode, and
-// with `decode_in_place` also into `payload`.
-template <class T>
+// with `decode_in_place` also into `payload`. `Saved`: an entity wrote it, so whatever could be
+// packed must load.
+template <class T, bool Saved = false>
 Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view payload,
                       msgpack::unpack_reference_func in_place = nullptr) {
   T value{};
   if (payload.empty() || payload == pack_nothing()) return value;
   try {
-    const msgpack::unpack_limit limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
+    const std::size_t size = payload.size();
+    const msgpack::unpack_limit limit =
+        Saved ? msgpack::unpack_limit(size, size, size, size, size, size)
+              : msgpack::unpack_limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
     zone.emplace(kUnpackZone);
     const msgpack::object object =
         msgpack::unpack(*zone, payload.data(), payload.size(), in_place, nullptr, limit);

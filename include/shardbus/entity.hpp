@@ -136,7 +136,9 @@ class TypedEntity final : public Entity {
   }
   Status load(std::string_view state) override {
     if constexpr (requires { entity_.save(); }) {
-      auto value = unpack<std::decay_t<decltype(entity_.save())>>(state);
+      std::optional<msgpack::zone> zone;
+      auto value =
+          unpack_into<std::decay_t<decltype(entity_.save())>, true>(zone, state, decode_in_place);
       if (!value) return value.error();
       entity_.load(std::move(*value));
       return {};
@@ -146,7 +148,8 @@ class TypedEntity final : public Entity {
   }
   Status apply_stored_event(std::string_view event) override {
     if constexpr (HasStoredEvent<T>) {
-      const auto value = unpack<typename T::StoredEvent>(event);
+      std::optional<msgpack::zone> zone;
+      const auto value = unpack_into<typename T::StoredEvent, true>(zone, event, decode_in_place);
       if (!value) return value.error();
       entity_.apply(*value);
       return {};

@@ -74,10 +74,11 @@ struct Next {
 };
 
 struct Sum {
+  using Saved = std::pair<int, std::vector<std::string>>;
   using StoredEvent = int;
   void apply(int amount) { total += amount; }
-  [[nodiscard]] std::pair<int, std::string> save() const { return {total, ballast}; }
-  void load(std::pair<int, std::string> saved) { std::tie(total, ballast) = std::move(saved); }
+  [[nodiscard]] Saved save() const { return {total, ballast}; }
+  void load(Saved saved) { std::tie(total, ballast) = std::move(saved); }
 
   int handle(const int& amount, Context& context) {
     ++additions;
@@ -100,7 +101,7 @@ struct Sum {
   void handle(const Later& /*message*/, const ReplyPort<int>& port) { kept = port; }
 
   int total = 0;
-  std::string ballast;
+  std::vector<std::string> ballast;
   ReplyPort<int> kept;
 };
 

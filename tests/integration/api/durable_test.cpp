@@ -173,7 +173,7 @@ TEST_P(Durable, UpgradesOldDataAndNeverStartsEmpty) {
   EXPECT_EQ(sum().ask<int>("add", 1).error().code(), Errc::recovery_failed);
   options_.upgrade = [](StoredKind kind, std::uint32_t /*version*/, std::string_view bytes) {
     if (kind == StoredKind::event) return std::string(pack(100 * unpack<int>(bytes).value()));
-    auto state = unpack<std::pair<int, std::string>>(bytes).value();
+    auto state = unpack<Sum::Saved>(bytes).value();
     state.first *= 100;
     return std::string(pack(state));
   };
@@ -189,8 +189,8 @@ TEST_P(Durable, UpgradesOldDataAndNeverStartsEmpty) {
 
 TEST_P(Durable, KeepsALargeStateThroughAChangeOfPersistence) {
   script = [](Sum& self, Context& context) -> Reply {
-    const auto size =
-        static_cast<int>(std::exchange(self.ballast, std::string(10 << 20, 'x')).size());
+    const auto size = static_cast<int>(
+        std::exchange(self.ballast, std::vector(100'000, std::string(100, 'x'))).size());
     for (int i = 0; i < 4; ++i) context.emit(1);
     co_return size;
   };
@@ -199,7 +199,7 @@ TEST_P(Durable, KeepsALargeStateThroughAChangeOfPersistence) {
   options_.persistence =
       options_.persistence == Persistence::state ? Persistence::events : Persistence::state;
   restart();
-  EXPECT_EQ(sum().ask<int>("run").value(), 10 << 20);
+  EXPECT_EQ(sum().ask<int>("run").value(), 100'000);
   EXPECT_EQ(get(), 9);
 }
 
