@@ -10,7 +10,9 @@ void Committer::step() {
 
 void Committer::gather() {
   store::Commit commit{context_.self().value, ++numbers_};
-  const std::vector<DurableShard*> shards = parts_.table.take_batched();
+  // Turns that were in progress may have gone far beyond the limit.
+  const std::vector<DurableShard*> shards =
+      parts_.table.take_batched(context_.config.buffered_bytes);
   commit.shards.reserve(shards.size());
   for (DurableShard* const shard : shards) {
     if (shard->open == nullptr) continue;

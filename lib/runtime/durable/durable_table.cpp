@@ -47,6 +47,16 @@ Batch& DurableTable::batch(DurableShard& shard) {
   return *shard.open;
 }
 
+std::vector<DurableShard*> DurableTable::take_batched(std::size_t bytes) {
+  auto end = batched_.begin();
+  for (std::size_t taken = 0; end != batched_.end() && taken < bytes; ++end) {
+    if ((*end)->open != nullptr) taken += (*end)->open->usage.own().bytes;
+  }
+  std::vector<DurableShard*> first(batched_.begin(), end);
+  batched_.erase(batched_.begin(), end);
+  return first;
+}
+
 store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
   Batch& open = batch(record.shard);
   if (record.write == Record::kNoWrite) {

@@ -130,8 +130,8 @@ class DurableTable {
   Batch& batch(DurableShard& shard);
   store::EntityWrite& write(Record& record, std::size_t bytes);
   [[nodiscard]] bool has_batches() const { return !batched_.empty(); }
-  // May include shards whose batch has ended since.
-  std::vector<DurableShard*> take_batched() { return std::exchange(batched_, {}); }
+  // Oldest first, until they have `bytes`. May include shards whose batch has ended since.
+  std::vector<DurableShard*> take_batched(std::size_t bytes = SIZE_MAX);
 
   [[nodiscard]] const Usage& uncommitted() const { return uncommitted_; }
   [[nodiscard]] const Usage& outbox() const { return outbox_; }
