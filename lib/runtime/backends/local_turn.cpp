@@ -116,7 +116,7 @@ void LocalTurn::capture() {
 // A turn that is rolled back sets no timers either.
 void LocalTurn::note_rejection() {
   durable->rejected =
-      kind == Kind::invoke && letters.size() == 1 &&
+      kind == Kind::invoke && letters.front()->traits.batch == 0 &&
       std::ranges::any_of(durable->changes.replies, [this](const Changes::Reply& one) {
         return one.reply.code != Errc::ok && one.reply.code != Errc::no_reply &&
                one.to == letters.front()->reply_address(type_->node);

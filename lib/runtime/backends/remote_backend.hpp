@@ -48,8 +48,8 @@ class RemoteBackend final : public Backend {
     return by_turn_.is_fenced(message);
   }
 
-  [[nodiscard]] EntityShard* durable_sender(const wire::Message& message) const {
-    return by_turn_.durable_sender(message);
+  [[nodiscard]] EntityShard* note_sender(const wire::Message& message) {
+    return by_turn_.note_sender(message);
   }
 
   void tick() { by_shard_.tick(); }

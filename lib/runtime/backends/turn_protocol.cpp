@@ -97,11 +97,19 @@ bool TurnProtocol::is_fenced(const wire::Message& message) const {
   return !fenced_.empty() && fenced_.contains(wire::parse_headers(message.headers).activation);
 }
 
-EntityShard* TurnProtocol::durable_sender(const wire::Message& message) const {
+EntityShard* TurnProtocol::note_sender(const wire::Message& message) {
   if (!any_durable_) return nullptr;
   const auto found = activations_.find(wire::parse_headers(message.headers).activation);
   if (found == activations_.end()) return nullptr;
-  return found->second.shard->kind.durable != nullptr ? found->second.shard : nullptr;
+  const Activation& sender = found->second;
+  if (sender.shard->kind.durable == nullptr) return nullptr;
+  if (const Work* const work = sender.cell->work) {
+    for (const std::shared_ptr<Turn>& turn : work->turns) {
+      if (turn != work->turns.front() && !turn->concurrent) break;
+      if (turn->durable) turn->durable->asked = true;
+    }
+  }
+  return sender.shard;
 }
 
 void TurnProtocol::on_worker_gone(std::uint64_t session) {

@@ -32,8 +32,8 @@ class TurnProtocol {
   void on_effect(std::uint64_t session, wire::EffectRequest request);
   // Whether a message comes from an activation that was discarded while its handler ran.
   [[nodiscard]] bool is_fenced(const wire::Message& message) const;
-  // The shard of the durable entity that sent a message; null for any other sender.
-  [[nodiscard]] EntityShard* durable_sender(const wire::Message& message) const;
+  // If a durable entity sent the message, marks its running turns and returns its shard.
+  [[nodiscard]] EntityShard* note_sender(const wire::Message& message);
   void on_worker_gone(std::uint64_t session);
 
  private:

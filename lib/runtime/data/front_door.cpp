@@ -237,7 +237,7 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
     message.flags |= wire::kFlagFromEntity;
     if (remote_.is_fenced(message))
       return refuse_message(*session, message, Errc::not_ready, kMovedFromWorker);
-    if (EntityShard* const sender = remote_.durable_sender(message))
+    if (EntityShard* const sender = remote_.note_sender(message))
       return dispatch_after_commit(*session, message, *sender);
   }
   dispatch(*session, message);

@@ -127,6 +127,10 @@ void Calls::hold(Record& record, Call call) {
 }
 
 void Calls::store_operation(Record& record, DurableCall& call) {
+  // Every retry would get the same answer, so it must not invite one.
+  if (call.reply && call.reply->code != Errc::ok && is_passing(call.reply->code)) {
+    call.reply = {Errc::handler_failed, Status(call.reply->code, call.reply->data).message()};
+  }
   OwnedReply reply = call.reply ? *call.reply : OwnedReply{Errc::reply_evicted, kReplyNotStored};
   if (reply.data.size() > wire::kPayloadBytesMax) reply = {Errc::reply_evicted, kReplyNotStored};
   call.reply_stored = call.reply.has_value();

@@ -85,6 +85,7 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
   context_.count(Count::commit_writes, committed.writes.size());
   for (std::size_t i = 0; current && i < committed.writes.size(); ++i) {
     Record& record = *batch.records[i].lock();
+    batch.shard.failures = 0;
     --record.uncommitted;
     record.committed_revision = committed.writes[i].revision;
     parts_.outbox.on_committed(record, committed.writes[i].outbox);

@@ -69,6 +69,7 @@ Status DurableGate::tell(const Outgoing& message) {
 
 void DurableGate::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (const Status room = check_room(); !room) return done({room.code(), room.text(), {}});
+  if (DurableTurn* const running = turn()) running->asked = true;
   store::OutboxMessage owned = owned_message(message);
   const std::size_t bytes = bytes_of(owned);
   after_commit(bytes, [this, owned = std::move(owned), timeout,
@@ -87,6 +88,7 @@ Result<std::string> DurableGate::ask_and_wait(const Outgoing& message, milliseco
       return Status(Errc::expired, kNotCommitted);
     if (!committed.get()) return Status(Errc::not_ready, kNotCommitted);
   }
+  if (DurableTurn* const asking = turn()) asking->asked = true;
   // Callbacks that run on this thread meanwhile are not part of the turn.
   HandlerEnvironment* const running = HandlerScope::current();
   DurableTurn* const paused =

@@ -1,5 +1,7 @@
 #include "runtime/durable/durable_runtime.hpp"
 
+#include <set>
+
 #include "base/raised.hpp"
 
 namespace shardbus::runtime {
@@ -49,11 +51,16 @@ Time DurableRuntime::next_deadline() const {
 }
 
 void DurableRuntime::release_when_idle() {
-  closed_ = entities_.table.durable_backlog().messages == 0 && !entities_.moves.any_draining();
-  if (!closed_) return;
-  for (DurableShard& shard : table_.shards())
-    closed_ &= shard.entities.turns == 0 && vacate(shard.entities);
-  closed_ &= committer_.idle();
+  std::set<const EntityShard*> busy;
+  for (const std::unique_ptr<Work>& work : entities_.table.works()) {
+    if (work->cell != nullptr && !work->mailbox.empty() && work->shard->pause != Pause::no_host)
+      busy.insert(work->shard);
+  }
+  closed_ = committer_.idle();
+  for (const DurableShard& one : table_.shards()) {
+    EntityShard& shard = one.entities;
+    closed_ &= !busy.contains(&shard) && shard.turns == 0 && !shard.draining() && vacate(shard);
+  }
 }
 
 void DurableRuntime::abandon(std::string_view why) {
@@ -99,8 +106,8 @@ Pause DurableRuntime::check(EntityShard& shard) {
 
 DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
   if (!link_.failure().empty()) return {link_.failure(), true};
-  const std::string& refusal = table_.shard(shard).refusal;
-  if (!refusal.empty()) return {refusal};
+  const DurableShard& durable = table_.shard(shard);
+  if (!durable.refusal.empty()) return {durable.refusal, durable.acquire_at > context_.now};
   return {"the store has not granted the shard's lease yet"};
 }
 
@@ -117,16 +124,13 @@ void DurableRuntime::open(Turn& turn) {
   turn.durable->read_only = turn.access == MethodAccess::read_only;
 }
 
-void DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
-  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed) {
-    for (Letter& letter : turn.letters) {
-      if (const Calls::Call call = std::move(letter.call)) calls_.withdraw(*call);
-    }
-    return;
-  }
-  if (abandoned_ || !turn.shard->durable->serves()) return abandon(turn, "the node stopped");
-  recorder_.record(record_of(*turn.cell->work), turn,
-                   outcome == TurnOutcome::failed ? std::optional(error) : std::nullopt);
+TurnOutcome DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
+  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed)
+    return recorder_.withdraw(turn, outcome);
+  if (!abandoned_ && turn.shard->durable->serves())
+    return recorder_.record(record_of(*turn.cell->work), turn, outcome, error);
+  abandon(turn, "the node stopped");
+  return outcome;
 }
 
 void DurableRuntime::abandon(Turn& turn, std::string_view why) {

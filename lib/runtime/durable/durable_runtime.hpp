@@ -54,7 +54,7 @@ class DurableRuntime final : public DurablePort {
   }
   bool begin(Work& work, Letter& letter) override { return calls_.begin(record_of(work), letter); }
   void open(Turn& turn) override;
-  void complete(Turn& turn, TurnOutcome outcome, std::string_view error) override;
+  TurnOutcome complete(Turn& turn, TurnOutcome outcome, std::string_view error) override;
   void abandon(Turn& turn, std::string_view why) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 

@@ -28,13 +28,22 @@ Mail& DurableTable::mail(Record& record) {
 }
 
 void DurableTable::evict() {
+  constexpr std::size_t kSmallState = 512;  // not worth a second read
   for (const std::weak_ptr<Record>& weak : idle_) {
     const std::shared_ptr<Record> record = weak.lock();
-    if (record == nullptr || record->uncommitted > 0 || record->loading) continue;
+    if (record == nullptr || record->loading ||
+        record->shard.entities.cells.find(record->id) != nullptr)
+      continue;
     const Mail* const mail = record->mail.get();
-    if (mail != nullptr && (!mail->lanes.empty() || mail->due_ms != Mail::kNotDue)) continue;
-    if (record->shard.entities.cells.find(record->id) == nullptr)
+    Recovery& stored = record->stored;
+    if (record->uncommitted == 0 &&
+        (mail == nullptr || (mail->lanes.empty() && mail->due_ms == Mail::kNotDue))) {
       record->shard.records.erase(record->id);
+    } else if (!stored.events.empty() ||
+               (stored.state.data && stored.state.data->size() > kSmallState)) {
+      stored = {stored.revision};
+      record->shed = true;
+    }
   }
   idle_.clear();
 }

@@ -17,6 +17,12 @@ namespace shardbus::runtime {
 struct DurableShard;
 struct Record;
 
+// Whether the outbox tries again. The named errors end with a restart or an operator's repair.
+inline bool is_passing(Errc code) {
+  return error_info(code).retry != Retry::no || code == Errc::stopped ||
+         code == Errc::recovery_failed || code == Errc::store_corrupt;
+}
+
 // The unacknowledged messages of one entity to another.
 struct OutboxLane {
   Record& sender;
@@ -50,7 +56,7 @@ struct Record : std::enable_shared_from_this<Record> {
   Record(DurableShard& of, std::string_view entity) : shard(of), id(entity) {}
   // Events are not kept after an activation, so the next one reads them again.
   [[nodiscard]] bool can_recover() const {
-    return stored.state.revision + stored.events.size() == stored.revision;
+    return !shed && stored.state.revision + stored.events.size() == stored.revision;
   }
   // Null unless the entity has messages or turns.
   [[nodiscard]] Work* work() const;
@@ -63,6 +69,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::uint8_t uncommitted = 0;    // writes
   bool loaded = false;
   bool loading = false;
+  bool shed = false;     // it stays for its mail, without its state
   bool spoiled = false;  // the active object has changes that must not be stored
   std::unique_ptr<OperationIndex> operations;
   std::unique_ptr<Mail> mail;
@@ -99,9 +106,11 @@ struct DurableShard {
   bool acquiring = false;
   bool releasing = false;
   bool pinned = false;
-  bool calls_out = false;  // its handlers send messages that no rollback takes back
-  store::Owner holder;     // who had the lease at the last attempt
-  std::string refusal;     // of that attempt
+  bool calls_out = false;      // its handlers send messages that no rollback takes back
+  std::uint32_t failures = 0;  // consecutive failed commits
+  Time acquire_at{};           // after the last of them
+  store::Owner holder;         // who had the lease at the last attempt
+  std::string refusal;         // of that attempt
   Records records;
   std::unique_ptr<Batch> open;
   Batch* sent = nullptr;

@@ -55,9 +55,15 @@ void Leases::on_released(DurableShard& shard) {
 
 void Leases::lose(DurableShard& shard, Errc code, const std::string& why) {
   context_.count(Count::leases_lost);
-  context_.listener->log(
-      LogLevel::warn, "lease.lost",
-      describe_lease(shard) + " epoch=" + std::to_string(shard.epoch) + " reason=" + why);
+  if (lost_++ == 0)
+    first_lost_ =
+        describe_lease(shard) + " epoch=" + std::to_string(shard.epoch) + " reason=" + why;
+  if (code != Errc::stale_owner) {  // a store may grant leases and still refuse every write
+    constexpr std::uint32_t kDoublingsMax = 5;
+    shard.acquire_at =
+        context_.now + milliseconds((50 << std::min(shard.failures++, kDoublingsMax)) - 50);
+    shard.refusal = why;
+  }
   shard.releasing = true;  // so that nothing more is written
   entities_.moves.interrupt(shard.entities, why);
   const std::unique_ptr<Batch> open = std::move(shard.open);
@@ -73,6 +79,10 @@ void Leases::refuse(Batch& batch, Errc code, std::string_view why) {
 }
 
 void Leases::step() {
+  if (lost_ > 0) {
+    context_.listener->log(LogLevel::warn, "lease.lost",
+                           "shards=" + std::to_string(std::exchange(lost_, 0)) + " " + first_lost_);
+  }
   if (!acquiring_ && next_acquire_ <= context_.now) acquire();
   if (!renewing_ && held_ > 0 && next_renewal_ <= context_.now) renew();
 }
@@ -99,6 +109,10 @@ void Leases::acquire() {
   std::vector<store::LeaseRequest> requests;
   for (DurableShard& shard : table_.shards()) {
     if (!shard.wanted || shard.epoch != 0) continue;
+    if (shard.acquire_at > context_.now) {
+      next_acquire_ = std::min(next_acquire_, shard.acquire_at);
+      continue;
+    }
     shard.acquiring = true;
     shard.pinned = shard.entities.kind.behaviour.durability.reads == Reads::leased;
     asked.push_back(&shard);

@@ -55,6 +55,8 @@ class Leases {
   Time next_acquire_ = kNever;
   Time next_renewal_{};
   Time last_logged_{};
+  std::size_t lost_ = 0;  // in this pass, for one line in the log
+  std::string first_lost_;
   std::size_t held_ = 0;
   std::uint64_t grants_ = 0;
   std::mutex mutex_;  // guards the rest, for keep_alive

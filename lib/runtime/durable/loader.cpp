@@ -108,6 +108,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   }
   record.stored = {stored.revision, std::move(stored.state), std::move(stored.events)};
   record.committed_revision = stored.revision;
+  record.shed = false;
   wake(record);
   if (std::exchange(record.loaded, true)) return;  // the rest is newer in memory
   if (!stored.operations.empty()) parts_.table.operations(record, stored.operations);

@@ -140,12 +140,9 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   if (!lane->sender.shard.serves()) return;
   if (!lane->messages.contains(sequence)) return queue(lane);
   const Errc code = reply.error;
-  // These end when a node restarts or an operator repairs the receiver.
-  const bool passing =
-      code == Errc::stopped || code == Errc::recovery_failed || code == Errc::store_corrupt;
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
     remove(lane, sequence);
-  } else if (error_info(code).retry == Retry::no && !passing) {
+  } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
   } else if (sequence == lane->messages.begin()->first) {
     ++lane->failures;

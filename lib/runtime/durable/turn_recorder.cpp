@@ -2,18 +2,44 @@
 
 namespace shardbus::runtime {
 
-void TurnRecorder::record(Record& record, Turn& turn, std::optional<std::string_view> failure) {
+TurnOutcome TurnRecorder::record(Record& record, Turn& turn, TurnOutcome outcome,
+                                 std::string_view error) {
+  DurableTurn& durable = *turn.durable;
+  // A worker ran it before it could know that the node had refused an earlier turn.
+  const bool repeatable =
+      turn.kind == Turn::Kind::invoke && !durable.asked && durable.changes.replies.empty();
+  if (record.spoiled && repeatable) return withdraw(turn, TurnOutcome::skipped);
   take_own_replies(turn);
-  if (record.spoiled) {  // a worker ran it before it could know
-    roll_back(record, turn, {Errc::overloaded, "the message before it was rolled back"}, false);
-  } else if (failure) {
-    roll_back(record, turn, {Errc::handler_failed, std::string(*failure)}, true);
-  } else if (const std::optional<OwnedReply> error = objection(record, turn)) {
-    roll_back(record, turn, *error, false);
+  if (record.spoiled) {
+    roll_back(record, turn, {Errc::handler_failed, "the message before it was rolled back"}, false);
+  } else if (outcome == TurnOutcome::failed) {
+    roll_back(record, turn, {Errc::handler_failed, std::string(error)}, true);
+  } else if (std::optional<OwnedReply> refusal = objection(record, turn)) {
+    if (turn.kind == Turn::Kind::activate) {
+      durable.refusal = std::move(refusal->data);
+      return TurnOutcome::inactive;
+    }
+    if (durable.asked) refusal->code = Errc::handler_failed;  // a retry would ask again
+    roll_back(record, turn, *refusal, false);
   } else {
     apply(record, turn);
   }
   hold_replies(record, turn);
+  return outcome;
+}
+
+TurnOutcome TurnRecorder::withdraw(Turn& turn, TurnOutcome outcome) {
+  for (Letter& letter : turn.letters) {
+    if (const Calls::Call call = std::move(letter.call)) parts_.calls.withdraw(*call);
+  }
+  if (outcome == TurnOutcome::expired)
+    set_timers(turn);  // of the next turn, sent ahead of this report
+  return outcome;
+}
+
+void TurnRecorder::set_timers(Turn& turn) {
+  for (Effect& change : turn.durable->timers)
+    parts_.activations.change_timer(*turn.shard, *turn.cell, std::move(change));
 }
 
 // They nearly always come in the order of their messages.
@@ -62,13 +88,13 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, const OwnedReply& error
   for (const Letter& letter : turn.letters) {
     if (letter.call == nullptr) continue;
     DurableCall& call = *letter.call;
-    if (call.is_tell && error.code != Errc::handler_failed) parts_.asks.answer({}, error.view());
+    if (call.is_tell && !threw && !turn.durable->rejected) parts_.asks.answer({}, error.view());
     const Errc own = call.reply ? call.reply->code : Errc::ok;
     const bool explains = own != Errc::ok && own != Errc::no_reply && own != Errc::reply_evicted;
     if (!explains || record.spoiled) parts_.calls.set_reply(call, error);
     // A refusal may be tried again, unless the outbox is about to report it as final.
     const ErrorInfo& info = error_info(call.reply->code);
-    const bool final = info.retry == Retry::no && (info.may_have_happened || call.from_outbox);
+    const bool final = info.may_have_happened || (call.from_outbox && !is_passing(info.code));
     if (!final) Calls::forget_operation(call);
   }
   for (Changes::Reply& other : changes.replies) {
@@ -85,6 +111,7 @@ void TurnRecorder::apply(Record& record, Turn& turn) {
   if (changes.alters_entity()) write_entity(record, changes);
   for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
   for (Effect& change : changes.reminders) parts_.reminders.apply(record, std::move(change));
+  set_timers(turn);
   if (!changes.erase) return;
   parts_.reminders.cancel_all(record);
   record.spoiled = true;
@@ -126,7 +153,8 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn) {
     Calls::Call call = std::move(letter.call);
     if (call == nullptr) continue;
     // A worker leaves late calls out of a batch.
-    if (call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);
+    const bool late = !call->from_outbox && letter.expired(context_.recent());
+    if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);
     if ((leased || (unchanged && call->is_tell)) && call->operation.empty()) {
       parts_.calls.release(call);
     } else {

@@ -21,14 +21,17 @@ class TurnRecorder {
   };
   TurnRecorder(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
-  // For a turn whose code has run. `failure`: what it threw.
-  void record(Record& record, Turn& turn, std::optional<std::string_view> failure);
+  // For a turn whose code has run. See DurablePort::complete.
+  TurnOutcome record(Record& record, Turn& turn, TurnOutcome outcome, std::string_view error);
+  // For one that does not count as run. Returns `outcome`.
+  TurnOutcome withdraw(Turn& turn, TurnOutcome outcome);
 
  private:
   void take_own_replies(Turn& turn);
   [[nodiscard]] std::optional<OwnedReply> objection(const Record& record, const Turn& turn) const;
   void roll_back(Record& record, Turn& turn, const OwnedReply& error, bool threw);
   void apply(Record& record, Turn& turn);
+  void set_timers(Turn& turn);
   void write_entity(Record& record, Changes& changes);
   void hold_replies(Record& record, Turn& turn);
 

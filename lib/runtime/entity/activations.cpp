@@ -150,6 +150,13 @@ void Activations::apply(EntityShard& shard, Cell& cell, Effect effect) {
   if (effect.kind == Effect::Kind::passivate) {
     return request_stop(shard, cell, StopReason::requested);
   }
+  const bool busy = cell.work != nullptr && !cell.work->turns.empty();
+  DurableTurn* const turn = busy ? cell.work->turns.front()->durable.get() : nullptr;
+  if (turn != nullptr && !turn->read_only) return turn->timers.push_back(std::move(effect));
+  change_timer(shard, cell, std::move(effect));
+}
+
+void Activations::change_timer(EntityShard& shard, Cell& cell, Effect effect) {
   const std::string& name = effect.timer.name;
   const bool sets = effect.kind == Effect::Kind::set_timer;
   if (sets && cell.phase == core::Phase::starting &&

@@ -29,6 +29,8 @@ class Activations {
 
   // Timers that moved here win over those that the entity sets while it starts.
   void apply(EntityShard& shard, Cell& cell, Effect effect);
+  // Even during a durable turn, which `apply` would add it to.
+  void change_timer(EntityShard& shard, Cell& cell, Effect effect);
   void request_stop(EntityShard& shard, Cell& cell, StopReason reason);
   void handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
                       std::string_view error);

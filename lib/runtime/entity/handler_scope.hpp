@@ -24,6 +24,9 @@ class WaitingCaller {
 struct DurableTurn {
   Recovery before;
   Changes changes;
+  std::vector<Effect> timers;  // applied unless it is rolled back
+  std::string refusal;         // why the node refused an activation's changes
+  bool asked = false;          // another entity, which no rollback takes back
   bool stores_events = false;
   bool read_only = false;
   // The rest is for entities of this process.

@@ -43,7 +43,8 @@ class DurablePort {
   virtual bool begin(Work& work, Letter& letter) = 0;
 
   virtual void open(Turn& turn) = 0;
-  virtual void complete(Turn& turn, TurnOutcome outcome, std::string_view error) = 0;
+  // Returns the outcome that counts, which differs if the node could not accept the changes.
+  virtual TurnOutcome complete(Turn& turn, TurnOutcome outcome, std::string_view error) = 0;
   // Answers the turn's messages.
   virtual void abandon(Turn& turn, std::string_view why) = 0;
   // The entity is inactive and has no messages.

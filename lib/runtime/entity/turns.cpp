@@ -55,7 +55,10 @@ void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
   const Raised queue_only(context_.in_user_code);
   Work& work = *turn.cell->work;
   close(work, turn);
-  if (turn.durable) table_.durable()->complete(turn, outcome, error);
+  if (turn.durable) {
+    outcome = table_.durable()->complete(turn, outcome, error);
+    if (!turn.durable->refusal.empty()) error = turn.durable->refusal;
+  }
   if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
     ran(work, turn, outcome == TurnOutcome::failed, error);
   } else {

@@ -26,6 +26,7 @@ void RememberedIds::forget(Shard& shard, std::string_view id, bool if_stored) {
   Entry& entry = at->second;
   const bool unsure = if_stored && entry.stored != Stored::yes && (added || entry.wanted);
   if ((added && shard.loaded) || entry.stored == Stored::no || unsure) {
+    if (unsure && shard.writing > 0) shard.withdrawn.insert(at->first);
     unwritten_ -= shard.unwritten.erase(at->first);
     shard.ids.erase(at);
     return;
@@ -65,9 +66,12 @@ void RememberedIds::end_write(const Write& write, bool succeeded) {
       if (!succeeded) relocations_.push_back(change);
       continue;
     }
-    --shard->writing;
+    const bool withdrawn = shard->withdrawn.contains(change.id);
+    if (--shard->writing == 0) shard->withdrawn.clear();
     if (shard->unwritten.contains(change.id)) continue;  // it has changed again
-    if (!succeeded) {
+    if (withdrawn) {
+      if (succeeded) mark(*shard, change.id, false);
+    } else if (!succeeded) {
       mark(*shard, change.id, change.remembered);
     } else if (!change.remembered) {
       shard->ids.erase(change.id);

@@ -30,6 +30,8 @@ class RememberedIds {
     bool loaded = false;
     std::uint64_t stay = 0;  // counts the times that it has left
     std::size_t writing = 0;
+    std::set<std::string, std::less<>>
+        withdrawn{};  // forgotten during that write, and not to be retried
     std::map<std::string, Entry, std::less<>> ids{};
     std::map<std::string, bool, std::less<>> unwritten{};  // outlives the stay
   };

@@ -62,6 +62,46 @@ TEST_P(Durable, RollsBackAHandlerThatThrowsOrRejects) {
   EXPECT_EQ(get(), 2);
 }
 
+TEST_P(Durable, ChangesBeyondALimitSetNoTimerAndDoNotHideAnAsk) {
+  for (const bool asks : {false, true}) {
+    script = [asks](Sum&, Context& context) -> Reply {
+      const EntityRef other = context.entity("plain", "p");
+      if (asks) (co_await other.ask_async<int>("add", 1)).value();
+      context.emit(1);
+      context.set_timer("t", 0ms, "add", 1000);
+      for (int i = 0; i <= 10'000; ++i) context.set_reminder(std::to_string(i), 1h, "add", 1);
+      co_return 0;
+    };
+    EXPECT_EQ(sum().with_retry().ask<int>("run").error().code(),
+              asks ? Errc::handler_failed : Errc::too_large);
+    EXPECT_EQ(get(), 0);
+  }
+  EXPECT_EQ(plain(), 1);
+}
+
+TEST_P(Durable, AHandlersOwnTimeoutDoesNotBlockTheOutbox) {
+  script = [](Sum&, Context& context) -> Reply {
+    if (context.id() == "b") co_return Status(Errc::timeout);
+    context.entity("sum", "b").tell("run").check();
+    context.entity("sum", "b").tell("add", 1).check();
+    co_return 0;
+  };
+  sum().ask<int>("run").value();
+  EXPECT_TRUE(eventually([&] { return get("b") == 1; }));
+}
+
+TEST_P(Durable, RecoversAStateThatWasFreedWhileItsOutboxWaited) {
+  script = [](Sum& self, Context& context) -> Reply {
+    self.ballast.resize(1000);
+    for (int i = 0; i < 5; ++i) context.emit(1);
+    context.entity("absent", "x").tell("add").check();
+    context.passivate();
+    co_return self.total;
+  };
+  for (int i = 1; i <= 3; ++i) EXPECT_EQ(sum().ask<int>("run").value(), 5 * i);
+  EXPECT_EQ(stored().outbox.size(), 3U);
+}
+
 TEST_P(Durable, AppliesEachOperationOnceAcrossRestarts) {
   constexpr int kOperations = 600;  // more than a load returns
   for (int round = 0; round < 2; ++round) {
