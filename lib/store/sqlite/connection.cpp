@@ -1,5 +1,7 @@
 #include "store/sqlite/connection.hpp"
 
+#include <unistd.h>
+
 #include <thread>
 
 namespace shardbus::store::sqlite {
@@ -97,9 +99,13 @@ void Connection::checkpoint_on_close(bool enabled) {
 void Connection::check_not_moved() {
   int moved = 0;
   sqlite3_file_control(handle(), "main", SQLITE_FCNTL_HAS_MOVED, &moved);
-  if (moved == 0) return;
+  const bool has_log =
+      ::access(sqlite3_filename_wal(sqlite3_db_filename(handle(), "main")), F_OK) == 0;
+  had_log_ |= has_log;
+  if (moved == 0 && has_log == had_log_) return;
   fail(Errc::store_unavailable,
-       options_.location + " was deleted or moved while in use; put it back, or restart the node");
+       options_.location +
+           " or its -wal file was deleted or moved; put it back, or restart the node");
 }
 
 void Connection::raise(int code) const {

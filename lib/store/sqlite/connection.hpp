@@ -61,6 +61,7 @@ class Connection {
   bool wait_for_lock(int attempts);
 
   const DriverOptions& options_;
+  bool had_log_ = false;
   std::atomic<bool> interrupted_ = false;
   std::unique_ptr<sqlite3, Close> database_;
   std::map<const char*, std::unique_ptr<sqlite3_stmt, Close>> statements_;
