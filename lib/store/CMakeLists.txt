@@ -32,7 +32,8 @@ if(SHARDBUS_SQLITE_TARGET)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
-    SOURCES commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp schema.cpp
-            server_session.cpp
-    SQL tables.sql common.sql leases.sql commit.sql reads.sql remembered.sql cleanup.sql plans.sql)
+    SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
+            schema.cpp server_session.cpp
+    SQL tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
+        cleanup.sql plans.sql)
 endif()

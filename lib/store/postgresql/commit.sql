@@ -69,7 +69,8 @@ BEGIN
         state = CASE WHEN w.state_revision IS NULL THEN e.state ELSE w.state END
     FROM unnest(p_changed) w
     WHERE get_byte(v_outcomes, w.part::int) = 0 AND e.revision = w.expected
-      AND e.ctid = (SELECT ctid FROM shardbus.entities WHERE (type, id) = (w.type, w.id));
+      -- With a plain "=", the planner could scan the whole index for a merge join.
+      AND e.type = ANY (ARRAY[w.type]) AND e.id = w.id;
     GET DIAGNOSTICS v_changed = ROW_COUNT;
   END IF;
   IF v_created < cardinality(p_created) OR v_changed < cardinality(p_changed) THEN
@@ -114,6 +115,10 @@ CREATE FUNCTION shardbus.add_operations(
   p_outcomes bytea, p_expires bigint, p_added shardbus.operation_write[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
+  -- Replacing is rare, and ON CONFLICT searches the index twice for every row.
+  INSERT INTO shardbus.operations SELECT type, id, operation, p_expires, fingerprint, code, reply
+  FROM unnest(p_added) WHERE get_byte(p_outcomes, part::int) = 0;
+EXCEPTION WHEN unique_violation THEN
   INSERT INTO shardbus.operations SELECT type, id, operation, p_expires, fingerprint, code, reply
   FROM unnest(p_added) WHERE get_byte(p_outcomes, part::int) = 0
   ON CONFLICT (type, id, operation) DO UPDATE
@@ -126,7 +131,8 @@ CREATE FUNCTION shardbus.add_dead_letters(
   -- Numbers must appear in order, or removing those up to one could remove a letter nobody saw.
   SELECT pg_advisory_xact_lock(x'53425553'::int, 1);
   INSERT INTO shardbus.dead_letters
-  SELECT type, id, p_now, code, error, sequence, created_ms, to_type, to_id, method, headers, payload
+  SELECT type, id, p_now, code, error, sequence, created_ms, to_type, to_id, method, headers,
+         payload
   FROM unnest(p_added) WHERE get_byte(p_outcomes, part::int) = 0 $$;
 
 CREATE FUNCTION shardbus.write_outbox(

@@ -27,7 +27,8 @@ RETURNS bytea LANGUAGE plpgsql AS $$
 DECLARE v_rows tid[]; v_outcomes bytea;
 BEGIN
   SELECT array_agg(l.ctid),
-         string_agg(CASE WHEN l.ctid IS NULL THEN bytea E'\\x01' ELSE E'\\x00' END, '' ORDER BY part)
+         string_agg(CASE WHEN l.ctid IS NULL THEN bytea E'\\x01' ELSE E'\\x00' END, ''
+                    ORDER BY part)
   INTO v_rows, v_outcomes
   FROM (SELECT * FROM unnest(p_fences) ORDER BY type, shard) f LEFT JOIN LATERAL (
     SELECT ctid FROM shardbus.leases
@@ -80,7 +81,8 @@ BEGIN
                 ORDER BY type, ordinality LOOP
     SELECT layout INTO v_layout FROM shardbus.types WHERE type = v_type.type FOR UPDATE;
     CONTINUE WHEN v_layout = v_type.layout;
-    o_busy := ARRAY[v_type.type, shardbus.try_layout(v_type.type, v_type.layout, shardbus.now_ms())];
+    o_busy := ARRAY[v_type.type,
+                    shardbus.try_layout(v_type.type, v_type.layout, shardbus.now_ms())];
     IF o_busy[2] IS NOT NULL THEN RETURN; END IF;
   END LOOP;
 

@@ -1,5 +1,6 @@
 #include "store/postgresql/server_session.hpp"
 
+#include "store/postgresql/commit_one.hpp"
 #include "store/postgresql/commit_request.hpp"
 #include "store/postgresql/schema.hpp"
 #include "wire/big_endian.hpp"
@@ -61,20 +62,28 @@ class ServerSession final : public Session {
   }
 
   std::vector<Outcome> commit(const Commit& commit) override {
+    if (commit.shards.size() == 1 &&
+        try_commit_one(*db_, options_, type(commit.shards[0].fence.type), commit)) {
+      return {Outcome::committed};
+    }
     CommitRequest request(row_types_);
     for (const ShardCommit& shard : commit.shards) request.add(type(shard.fence.type), shard);
     return request.send(*db_, options_, commit);
   }
 
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
-    try {
-      return load_together(keys);
-    } catch (const ResultError& error) {
-      // A damaged page must not fail the other entities of the batch.
-      if (error.status().code() != Errc::store_corrupt || keys.empty()) throw;
-      if (keys.size() == 1) return {StoredEntity{.fault = error.status()}};
-      return load({keys.begin(), keys.begin() + std::ssize(keys) / 2});
+    RowArray wanted(row_types_, "named");
+    std::size_t part = 0;
+    for (const EntityKey& key : keys) wanted.add({part++, type(key.type), key.id});
+    Rows rows = db_->query("SELECT * FROM shardbus.load($1, $2, $3)",
+                           {wanted.value(), kLoadedOperationsMax, kPageBytes});
+    std::vector<StoredEntity> entities;
+    while (rows.next()) {
+      if (rows.u64(11) == entities.size()) entities.emplace_back();
+      add_entity_part(entities.at(rows.u64(11)), rows);
     }
+    for (StoredEntity& entity : entities) finish_entity(entity);
+    return entities;
   }
 
   std::vector<std::optional<Operation>> find_operations(
@@ -179,21 +188,6 @@ class ServerSession final : public Session {
     } catch (const ResultError& error) {
       fail(Errc::unknown_outcome, error.status().text());  // The other leases were granted.
     }
-  }
-
-  std::vector<StoredEntity> load_together(const std::vector<EntityKey>& keys) {
-    RowArray wanted(row_types_, "named");
-    std::size_t part = 0;
-    for (const EntityKey& key : keys) wanted.add({part++, type(key.type), key.id});
-    Rows rows = db_->query("SELECT * FROM shardbus.load($1, $2, $3)",
-                           {wanted.value(), kLoadedOperationsMax, kPageBytes});
-    std::vector<StoredEntity> entities;
-    while (rows.next()) {
-      if (rows.u64(11) == entities.size()) entities.emplace_back();
-      add_entity_part(entities.at(rows.u64(11)), rows);
-    }
-    for (StoredEntity& entity : entities) finish_entity(entity);
-    return entities;
   }
 
   std::unique_ptr<Connection> db_;

@@ -1,0 +1,48 @@
+-- A shortcut for a quiet node: one new revision of a stored entity, as a state or an event,
+-- and at most one operation. The general commit would spend most of its time starting statements.
+-- It handles only success. After false nothing has changed, and the general commit decides.
+
+CREATE FUNCTION shardbus.write_one(
+  p_cluster bytea, p_writer bigint, p_number bigint, p_now bigint, p_type bigint, p_shard bigint,
+  p_epoch bigint, p_id bytea, p_expected bigint, p_revision bigint, p_version bigint,
+  p_checksum bigint, p_state bytea, p_event bytea) RETURNS boolean
+LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+  UPDATE shardbus.writers SET number = p_number, time_ms = p_now, outcomes = E'\\x00'
+  WHERE (writer, cluster) = (p_writer, p_cluster) AND number < p_number AND EXISTS (
+    SELECT FROM shardbus.leases
+    WHERE (type, shard, epoch) = (p_type, p_shard, p_epoch) AND expires_ms > p_now FOR KEY SHARE);
+  IF NOT FOUND THEN RETURN false; END IF;
+  IF p_event IS NULL THEN
+    UPDATE shardbus.entities
+    SET revision = p_revision, epoch = p_epoch, state_revision = p_revision, version = p_version,
+        checksum = p_checksum, state = p_state
+    WHERE (type, id, revision) = (p_type, p_id, p_expected);
+    RETURN FOUND;
+  END IF;
+  UPDATE shardbus.entities SET revision = p_revision, epoch = p_epoch
+  WHERE (type, id, revision) = (p_type, p_id, p_expected);
+  IF NOT FOUND THEN RETURN false; END IF;
+  INSERT INTO shardbus.events
+  VALUES (p_type, p_id, p_revision, p_epoch, p_now, p_version, p_checksum, p_event);
+  RETURN true;
+END $$;
+
+CREATE PROCEDURE shardbus.commit_one(
+  p_wait_ms bigint, p_cluster bytea, p_writer bigint, p_number bigint, p_retention bigint,
+  p_type bigint, p_shard bigint, p_epoch bigint, p_id bytea, p_expected bigint, p_revision bigint,
+  p_version bigint, p_checksum bigint, p_state bytea, p_event bytea, p_operation bytea,
+  p_fingerprint bigint, p_code bigint, p_reply bytea, INOUT o_done boolean) LANGUAGE plpgsql AS $$
+DECLARE v_now bigint := shardbus.now_ms();
+BEGIN
+  CALL shardbus.begin_write(p_wait_ms);
+  o_done := shardbus.write_one(p_cluster, p_writer, p_number, v_now, p_type, p_shard, p_epoch, p_id,
+                               p_expected, p_revision, p_version, p_checksum, p_state, p_event);
+  IF o_done AND p_operation IS NOT NULL THEN
+    INSERT INTO shardbus.operations
+    VALUES (p_type, p_id, p_operation, v_now + p_retention, p_fingerprint, p_code, p_reply)
+    ON CONFLICT DO NOTHING;
+    o_done := FOUND;
+  END IF;
+  IF o_done THEN COMMIT; ELSE ROLLBACK; END IF;
+END $$;
