@@ -52,6 +52,25 @@ def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
     assert [name for name in objects if "/lib/" not in name] == ["CMakeFiles/app.dir/main.cpp.o"]
 
 
+@pytest.mark.parametrize("choice", ["AUTO", "OFF", "ON"])
+def test_the_database_libraries_are_optional(choice, url, tmp_path):
+    finder = tmp_path / "pkg-config"
+    finder.write_text('#!/bin/sh\ncase "$*" in *libpq* | *sqlite3* | *zlib*) exit 1 ;; esac\n'
+                      'exec pkg-config "$@"\n')
+    finder.chmod(0o755)
+    options = [f"-DSHARDBUS_WITH_{name}={choice}" for name in ("SQLITE", "POSTGRESQL", "ZLIB")]
+    if choice != "OFF":
+        options.append(f"-DPKG_CONFIG_EXECUTABLE={finder}")
+    done = subprocess.run([*project(tmp_path, "FetchContent", url), *options],
+                          capture_output=True, text=True, check=False)
+    if choice == "ON":
+        assert done.returncode != 0
+        assert "libpq-dev" in done.stderr
+        return
+    commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
+    assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_", commands)
+
+
 def test_every_missing_dependency_is_named_at_once(url, tmp_path):
     empty = tmp_path / "empty"
     done = subprocess.run(
@@ -67,6 +86,8 @@ def test_every_missing_dependency_is_named_at_once(url, tmp_path):
 @pytest.mark.parametrize("method, compiler",
                          [("FetchContent", "g++"), ("add_subdirectory", "clang++")])
 def test_the_project_builds_and_runs(method, compiler, url, tmp_path):
-    run(*project(tmp_path, method, url), f"-DCMAKE_CXX_COMPILER={compiler}")
+    drivers = "OFF" if compiler == "g++" else "ON"
+    run(*project(tmp_path, method, url), f"-DCMAKE_CXX_COMPILER={compiler}",
+        *(f"-DSHARDBUS_WITH_{name}={drivers}" for name in ("SQLITE", "POSTGRESQL", "ZLIB")))
     run("cmake", "--build", tmp_path / "build", "--parallel", "2")
     assert run(tmp_path / "build/app", timeout=60) == "3\n"
