@@ -147,7 +147,7 @@ class World : private WireEvents {
   void hand_over(Node& node);
   void announce(Node& node);
   void step_exit(Node& node, runtime::Shutdown& shutdown);
-  void fire_restored_timers(Node& node);
+  void run_follow_up_passes(Node& node);
   void check(Node& node);
   void schedule_wake(Node& node);
 

@@ -14,6 +14,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kRestartAfterLeave = 2s;
 constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
+constexpr int kDurablePasses = 100;
 // A pass that takes longer is a pause to the others.
 constexpr Duration kStandsStill = 300ms;
 // As ControlLoop: half of the pause that costs a node its place.
@@ -254,7 +255,7 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
     if (due) node.process->pass(here(node), [] {});
   } else {
     node.process->pass(here(node), what);
-    fire_restored_timers(node);
+    run_follow_up_passes(node);
   }
   const bool due = node.driver->next_deadline() <= here(node);
   if (side == Side::control || due || node.process->notes.wake()) {
@@ -266,15 +267,19 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
   }
   if (node.shutdown) step_exit(node, *node.shutdown);
   if (!node.running()) return;
-  fire_restored_timers(node);  // the driver runs passes too
+  run_follow_up_passes(node);  // the driver runs passes too
   check(node);
   schedule_wake(node);
 }
 
-// A move that is called off can restore an overdue timer at the very end of a pass.
-void World::fire_restored_timers(Node& node) {
-  if (!workload_.features().timers || node.data().next_deadline() > here(node)) return;
-  node.process->pass(here(node), [] {});
+// A move that is called off can restore an overdue timer at the very end of a pass, and the durable
+// runtime leaves what handlers produce to the next one. The bound keeps a busy loop an error.
+void World::run_follow_up_passes(Node& node) {
+  int left = workload_.features().timers ? 1 : 0;
+  if (config_.durable) left = kDurablePasses;
+  for (; left > 0 && node.data().next_deadline() <= here(node); --left) {
+    node.process->pass(here(node), [] {});
+  }
 }
 
 // Runs the control loop until neither plane has anything left for the other.
