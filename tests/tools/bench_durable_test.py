@@ -44,7 +44,7 @@ def test_a_database_that_drops_updates_fails_the_run(database):
         daemon.ready()
     database.sql("""
         CREATE FUNCTION forget() RETURNS trigger LANGUAGE plpgsql AS
-        'BEGIN NEW.state = OLD.state; NEW.checksum = OLD.checksum; RETURN NEW; END';
+        'BEGIN NEW.state = OLD.state; NEW.checksum = NULL; RETURN NEW; END';
         CREATE TRIGGER forget BEFORE UPDATE ON shardbus.entities
         FOR EACH ROW EXECUTE FUNCTION forget()""", url)
     done = ctl("bench", "durable", "--store", url, "--json", "--seconds=0.1", "--nodes=1",

@@ -65,7 +65,7 @@ class SqliteBench final : public BenchDatabase {
            std::to_string(rows) + ") INSERT INTO " + table + " SELECT i, 1 FROM n;";
   }
   static void remove_files(const std::string& path) {
-    for (const char* suffix : {"", "-wal", "-shm", "-journal", "-lock"}) {
+    for (const char* suffix : {"", "-wal", "-shm", "-journal"}) {
       std::error_code error;
       if (std::filesystem::exists(path + suffix, error) &&
           !std::filesystem::remove(path + suffix, error))
