@@ -3,7 +3,7 @@
 if(SHARDBUS_BUILD_EXAMPLES AND TARGET shardbus_api)
   shardbus_python_test(examples all SCRIPT examples_test.py
                        NEEDS shardbusd shardbusctl example_counter example_chat_room example_host
-                             example_shop)
+                             example_shop example_bank)
   # The program of the README listens on the default port.
   set_tests_properties(examples.all PROPERTIES RESOURCE_LOCK default_port)
 endif()

@@ -7,9 +7,9 @@ import sys
 from daemons import BIN, SOURCE, Daemon, ctl, ctl_json, environment, read_line
 
 
-def run(name):
-    return subprocess.run([BIN / f"example_{name}"], capture_output=True, text=True, timeout=60,
-                          check=False, env=environment())
+def run(name, *arguments):
+    return subprocess.run([BIN / f"example_{name}", *arguments], capture_output=True, text=True,
+                          timeout=60, check=False, env=environment())
 
 
 def test_counter():
@@ -79,3 +79,28 @@ def test_python_worker_hosts_carts():
             done = ctl("ask", "cart", "c", "explode", node=node)
             assert done.returncode == 1 and "no_such_method" in done.stderr
             assert helper.stop() == 0
+
+
+def test_bank_continues_from_its_stored_events(tmp_path):
+    for expected in ("ann 70, bob 30\n", "ann 140, bob 60\n"):
+        done = run("bank", f"sqlite:{tmp_path}/bank.db")
+        assert (done.returncode, done.stdout) == (0, expected), done.stderr
+
+
+def test_durable_cart_survives_the_kill_of_worker_and_broker(tmp_path):
+    def ask_and_kill(*message):
+        with Daemon("--store", f"sqlite:{tmp_path}/shop.db") as broker:
+            node = broker.ready().address
+            command = [sys.executable, SOURCE / "examples/durable_cart/cart.py", node]
+            with subprocess.Popen(
+                    command, env=environment(PYTHONPATH=str(SOURCE / "bindings/python"))) as worker:
+                try:
+                    ctl_json("--timeout", "30s", "wait", "--type", "cart", node=node)
+                    return ctl_json("ask", "cart", "ann", *message, node=node)["reply"]
+                finally:
+                    worker.kill()
+
+    assert ask_and_kill("add", '{"name": "tea", "amount": 2}') == {"tea": 2}
+    assert ask_and_kill("add", '{"name": "jam"}') == {"tea": 2, "jam": 1}
+    assert ask_and_kill("discard") is None
+    assert ask_and_kill("get") == {}
