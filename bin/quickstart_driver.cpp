@@ -37,6 +37,7 @@ struct Arguments {
   std::uint32_t window = 32;
   double seconds = 3;
   std::string json_file;
+  bool durable = false;
 };
 
 const Kind kCounter{"counter", "add", "get"};
@@ -55,12 +56,13 @@ std::string fixed(double value, int digits) {
 
 // Of twenty, fifteen are counters of the brokers, four accounts of the C++ host, and one is a cart
 // of the Python worker: all of them wait for the slowest, as the number of asks in flight is fixed.
-std::vector<Entity> make_entities(std::uint32_t count) {
+std::vector<Entity> make_entities(std::uint32_t count, bool durable) {
   std::vector<Entity> entities;
   for (std::uint32_t i = 0; i < count; ++i) {
     Entity& entity = entities.emplace_back();
     entity.kind = i % 20 < 15 ? &kCounter : i % 20 < 19 ? &kAccount : &kCart;
     entity.id = entity.kind->type + "-" + std::to_string(i);
+    entity.durable = durable;
   }
   return entities;
 }
@@ -176,7 +178,7 @@ class Demo {
   explicit Demo(const Arguments& arguments)
       : arguments_(arguments),
         clients_(connect(arguments)),
-        entities_(make_entities(arguments.entities)) {
+        entities_(make_entities(arguments.entities, arguments.durable)) {
     Ways ways;
     for (std::size_t i = 0; i < clients_.size(); ++i)
       ways.emplace_back(arguments.names[i], clients_[i].messenger());
@@ -245,16 +247,37 @@ class Demo {
   void check_counters(const char* phase) {
     const std::vector<std::uint64_t> values = read_all(clients_, entities_);
     const std::vector<std::string> wrong = wrong_counters(entities_, workload_->death(), values);
-    const auto restarted = std::ranges::count(entities_, workload_->death().node, &Entity::owner);
+    const auto orphans = std::ranges::count(entities_, workload_->death().node, &Entity::owner);
+    const auto recovered = arguments_.durable ? count_recovered(values) : 0;
+    const auto restarted = orphans - recovered;
     std::printf("counters right: %zu of %zu", entities_.size() - wrong.size(), entities_.size());
-    if (restarted > 0)
-      std::printf(" (%td began again from zero, as their node is gone)", restarted);
+    if (orphans > 0 && arguments_.durable) {
+      std::printf(" (%td recovered from the database, %td started from zero)", recovered,
+                  restarted);
+    } else if (orphans > 0) {
+      std::printf(" (%td began again from zero, as this cluster has no store)", restarted);
+    }
     std::printf("\n");
     for (std::size_t i = 0; i < std::min<std::size_t>(wrong.size(), 10); ++i)
       std::printf("  wrong: %s\n", wrong[i].c_str());
     result_[phase]["wrong_counters"] = wrong.size();
     result_[phase]["restarted"] = restarted;
+    result_[phase]["recovered"] = recovered;
     expect(wrong.empty(), "every counter is right");
+    for (std::size_t i = 0; i < entities_.size(); ++i) {
+      if (entities_[i].durable) entities_[i].tells_stored = values[i] / kTellAmount;
+    }
+  }
+
+  // Entities of the dead broker that still have every acknowledged ask.
+  [[nodiscard]] std::ptrdiff_t count_recovered(const std::vector<std::uint64_t>& values) const {
+    std::ptrdiff_t count = 0;
+    for (std::size_t i = 0; i < entities_.size(); ++i) {
+      const Entity& entity = entities_[i];
+      if (entity.owner == workload_->death().node && values[i] % kTellAmount >= entity.acknowledged)
+        ++count;
+    }
+    return count;
   }
 
   void expect(bool condition, const char* what) {
@@ -292,6 +315,7 @@ int main_with(int count, char** words) {
   app.add_option("--window", arguments.window, "Asks in flight through each broker.");
   app.add_option("--seconds", arguments.seconds, "Length of each of the two loads.");
   app.add_option("--json", arguments.json_file, "File for the figures.");
+  app.add_flag("--durable", arguments.durable, "The entities have to survive the kill.");
   CLI11_PARSE(app, count, words);
   std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);  // Each line when it is true, also into a pipe.
   if (arguments.names.size() != arguments.nodes.size()) {

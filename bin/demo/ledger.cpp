@@ -22,13 +22,14 @@ void note_reply(Entity& entity, const Death& death, steady_clock::time_point sen
 
 std::string what_is_wrong(const Entity& entity, const Death& death, std::uint64_t value) {
   const std::uint64_t asks = value % kTellAmount, tells = value / kTellAmount;
-  const bool restarted = !death.node.empty() && entity.owner == death.node;
+  const bool owner_died = !death.node.empty() && entity.owner == death.node;
+  const bool restarted = owner_died && !entity.durable;
   const std::uint64_t least = restarted ? entity.sent_after_death : entity.acknowledged;
   const std::uint64_t most =
       (restarted ? entity.answered_after_kill : entity.acknowledged) + entity.unknown;
   std::string wrong = outside("asks", asks, least, most);
   const std::string tells_wrong =
-      outside("tells", tells, restarted ? 0 : entity.told_safely, entity.told);
+      outside("tells", tells, owner_died ? entity.tells_stored : entity.told_safely, entity.told);
   if (!wrong.empty() && !tells_wrong.empty()) wrong += "; ";
   return wrong + tells_wrong;
 }

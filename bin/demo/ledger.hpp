@@ -42,6 +42,9 @@ struct Entity {
 
   bool answered_again = false;  // an ask sent after the death was answered
   bool wanted = false;          // such an ask is under way
+
+  bool durable = false;
+  std::uint64_t tells_stored = 0;  // of a durable entity: those that a reply has shown
 };
 
 // Notes how an ask that was sent and has ended at those times changed what the counter may be.
@@ -52,7 +55,8 @@ void note_reply(Entity& entity, const Death& death, steady_clock::time_point sen
 //
 // Without a death every acknowledged ask and every tell counts exactly once. An entity whose owner
 // lives has kept all that was acknowledged, and at most what may have happened on top. One whose
-// owner died began again from zero.
+// owner died began again from zero, unless it is durable: then only tells that no reply had shown
+// may be missing.
 std::string what_is_wrong(const Entity& entity, const Death& death, std::uint64_t value);
 
 }  // namespace shardbus_demo

@@ -1,8 +1,9 @@
 // A service that joins a cluster and hosts one entity type, `account`: what a C++ program does that
 // lives beside brokers and workers in other languages. bin/quickstart runs it.
 //
-//   host --seed tcp://127.0.0.1:7400 [--seed ...] [--name NAME] [--cluster NAME]
+//   host --seed tcp://127.0.0.1:7400 [--seed ...] [--name NAME] [--cluster NAME] [--store URL]
 //
+// With a store, the accounts are durable.
 // Prints "ready ..." once it is a member, and leaves in order on SIGTERM or SIGINT.
 #include <csignal>
 #include <iostream>
@@ -46,7 +47,8 @@ class Account {
 
 namespace {
 
-constexpr const char* kUsage = "usage: host --seed tcp://HOST:PORT [--name NAME] [--cluster NAME]";
+constexpr const char* kUsage =
+    "usage: host --seed tcp://HOST:PORT [--name NAME] [--cluster NAME] [--store URL]";
 
 shardbus::NodeOptions parse(const std::vector<std::string>& words) {
   shardbus::NodeOptions options{.name = "host", .listen = "tcp://127.0.0.1:0"};
@@ -57,6 +59,8 @@ shardbus::NodeOptions parse(const std::vector<std::string>& words) {
       options.name = words[i + 1];
     } else if (words[i] == "--cluster") {
       options.cluster = words[i + 1];
+    } else if (words[i] == "--store") {
+      options.store.url = words[i + 1];
     } else {
       throw std::invalid_argument("unknown flag " + words[i]);
     }
@@ -77,8 +81,11 @@ void run(const std::vector<std::string>& words) {
   sigaddset(&stop, SIGINT);
   pthread_sigmask(SIG_BLOCK, &stop, nullptr);
 
-  auto node = shardbus::Node::start(parse(words)).value();
-  check(node.host<Account>("account", shardbus::on<Deposit>("deposit"),
+  const shardbus::NodeOptions options = parse(words);
+  shardbus::TypeOptions type;
+  if (!options.store.url.empty()) type.persistence = shardbus::Persistence::state;
+  auto node = shardbus::Node::start(options).value();
+  check(node.host<Account>("account", type, shardbus::on<Deposit>("deposit"),
                            shardbus::on<Withdraw>("withdraw"), shardbus::on<Balance>("balance")));
   check(node.wait_ready(std::chrono::seconds(30)));
   std::cout << "ready name=" << node.name() << " listen=" << node.listen_address() << std::endl;

@@ -1,6 +1,6 @@
 """A shopping cart in Python, hosted for a cluster of C++ brokers.
 
-    worker.py --node tcp://127.0.0.1:7400 [--node ...]
+    worker.py --node tcp://127.0.0.1:7400 [--node ...] [--durable]
 
 With several nodes the worker serves the first that answers, and the next one if that dies. Prints
 "ready" once it serves, and ends in order on SIGTERM or Ctrl-C. Then, from anywhere in the cluster:
@@ -41,17 +41,24 @@ class Cart:
         self.total = total
 
 
+@shardbus.host("cart", persistence="state")
+class DurableCart(Cart):
+    """The same cart, which also survives crashes. Its node needs a store."""
+
+
 def main():
     parser = argparse.ArgumentParser(description="Hosts the entity type cart.")
     parser.add_argument("--node", action="append", default=[],
                         help="listen address of a node; repeatable")
     parser.add_argument("--cluster", default="", help="name of the cluster; default: any")
+    parser.add_argument("--durable", action="store_true", help="keep the carts in the node's store")
     arguments = parser.parse_args()
     # Before the worker starts its threads, so that the signals come to sigwait() below.
     stop = {signal.SIGTERM, signal.SIGINT}
     signal.pthread_sigmask(signal.SIG_BLOCK, stop)
     nodes = arguments.node or ["tcp://127.0.0.1:7400"]
-    with shardbus.Worker(nodes, [Cart], cluster=arguments.cluster, name="cart-worker"):
+    cart = DurableCart if arguments.durable else Cart
+    with shardbus.Worker(nodes, [cart], cluster=arguments.cluster, name="cart-worker"):
         print("ready", flush=True)
         signal.sigwait(stop)
 

@@ -8,6 +8,7 @@ import shlex
 import signal
 import stat
 import subprocess
+import tempfile
 
 import pytest
 
@@ -58,7 +59,27 @@ def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
     assert death["all_answered_ms"] < 5000
     # What was interrupted ends at once, not at its timeout of 5 s.
     assert "timeout" not in death["in_flight"]
+    sqlite = result["sqlite"]
+    assert sqlite["lost"] == sqlite["wrong_counters"] == 0 < sqlite["unknown"]
+    assert sqlite["counted"] >= sqlite["acknowledged"] >= sqlite["counters"] == 1000
     assert not processes_of(cluster_name(done))
+
+
+def test_on_postgres_no_counter_starts_from_zero_and_nothing_is_left(tmp_path, monkeypatch):
+    figures = tmp_path / "figures.json"
+    with tempfile.TemporaryDirectory() as scratch:
+        os.chmod(scratch, 0o755)  # Under root, the server runs as another user.
+        monkeypatch.setenv("TMPDIR", scratch)
+        done = run("--no-setup", "--bin", str(BIN), "--seconds", "0.5", "--postgres",
+                   "--json", str(figures))
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert not os.listdir(scratch)
+    death = json.loads(figures.read_text())["death"]
+    assert death["restarted"] == death["wrong_counters"] == death["never_answered"] == 0
+    assert death["recovered"] > 0
+    assert not processes_of(cluster_name(done))
+    port = re.search(r"^PostgreSQL postgresql://postgres@127.0.0.1:(\d+)", done.stdout, re.M)[1]
+    assert not processes_of(f"--port={port}")
 
 
 def test_keep_leaves_a_cluster_that_works():
