@@ -1,0 +1,43 @@
+import contextlib
+import itertools
+import pathlib
+import sys
+
+import pytest
+
+TESTS = pathlib.Path(__file__).parents[1]
+for folder in (TESTS / "chaos", TESTS / "support", TESTS.parent / "bindings/python"):
+    sys.path.insert(0, str(folder))
+pytest.register_assert_rewrite("bank", "stored")
+
+from durable_cluster import DurableCluster  # noqa: E402  (needs the folders above)
+from postgres import Postgres  # noqa: E402
+from stored import Database  # noqa: E402
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "full: runs only in tests/run --full")
+
+
+@pytest.fixture(scope="session")
+def server():
+    with Postgres() as running:
+        yield running
+
+
+@pytest.fixture
+def database(server):
+    return Database(server)
+
+
+@pytest.fixture
+def start(database, tmp_path):
+    """Starts clusters on the test's database. Their logs stay in `tmp_path`."""
+    numbers = itertools.count(1)
+    with contextlib.ExitStack() as stack:
+        def start_cluster(size, *flags, **options):
+            logs = tmp_path / f"cluster{next(numbers)}"
+            logs.mkdir()
+            return stack.enter_context(DurableCluster(size, logs, database, flags, **options))
+
+        yield start_cluster

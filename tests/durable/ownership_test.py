@@ -1,0 +1,165 @@
+"""Leases, fencing and deduplication between real nodes. MV numbers are rows of tests/PEERS.md."""
+
+import signal
+
+import pytest
+import shardbus
+from daemons import PATIENCE, ctl_json
+from durable_cluster import DATABASE, LEASE, SHORT_LEASE
+from nemesis import wait_for_removal
+from raw_peer import wait_until
+
+# Longer than any test, so a takeover that waits for expiry fails it.
+LONG_LEASE = ("--lease-time", "10m")
+LONG_TIMEOUT = ("--store-timeout", "1m")
+ONE = {"amount": 1}
+
+
+@pytest.mark.parametrize("persistence", ["state", "events"])
+def test_mv24_mv38_entities_relocate_on_leave_and_on_kill(start, database, persistence):
+    cluster = start(3, *LONG_LEASE, persistence=persistence)
+    survivor = cluster[3]
+    for victim, end in ((cluster[1], cluster[1].kill), (cluster[2], cluster[2].leave)):
+        values = {name: [name, victim.name] for name in victim.owned("kv", 20)}
+        for name, value in values.items():
+            survivor.ask("kv", name, "set", value)
+        before = database.lease("kv", name)
+        assert not end()
+        assert survivor.read("kv", values) == values
+        after = database.lease("kv", name)
+        assert before.owner == victim.name != after.owner and after.epoch > before.epoch
+        cluster.wait_whole()
+
+
+def test_mv25_without_a_majority_the_next_owner_waits_for_the_lease(start, database):
+    cluster = start(2, *LONG_LEASE, "--death-proof", "false")
+    survivor, victim = cluster.members
+    [name] = victim.owned("kv")
+    victim.ask("kv", name, "set", "kept")
+    before = database.lease("kv", name)
+    victim.kill()
+    ctl_json("down", victim.name, "--force", node=survivor.address)
+    wait_for_removal(cluster, victim)
+    reply = survivor.client.entity("kv", name).ask_future("get", timeout=PATIENCE)
+    wait_until(lambda: survivor.counter("lease_retries") > 0, "the lease is denied")
+    assert not reply.done()
+    database.expire_leases(victim.name)
+    assert reply.result() == "kept"
+    assert database.lease("kv", name).epoch == before.epoch + 1
+
+
+def test_mv26_a_node_acquires_renews_and_releases(start, database):
+    node = start(1, "--lease-time", f"{3 * LEASE}s")[1]
+    node.ask("kv", "key", "set", 1)
+    first = database.lease("kv", "key")
+    assert (first.owner, first.epoch, first.valid) == (node.name, 1, True)
+    wait_until(lambda: database.lease("kv", "key").expiry != first.expiry, "a renewal")
+    assert database.lease("kv", "key").epoch == 1
+    assert node.leave() == 0
+    assert not database.lease("kv", "key").valid
+
+
+def freeze_with_a_write_in_flight(cluster, node, name):
+    node.ask("kv", name, "set", "first")
+    cluster.links.cut((node.name, DATABASE))
+    write = node.client.entity("kv", name).ask_future("set", "stale", PATIENCE)
+    wait_until(lambda: cluster.links.holds(b"stale"), "the commit is on its way")
+    node.freeze()
+    return write
+
+
+def resume_and_expect_refusal(cluster, node, write):
+    cluster.links.heal()
+    node.send(signal.SIGCONT)
+    with pytest.raises((shardbus.StoreUnavailable, shardbus.UnknownOutcome)):
+        write.result()
+    cluster.wait_whole()
+
+
+def test_mv27_h128a_a_paused_owners_write_fails_after_a_takeover(start, database):
+    cluster = start(3, *LONG_LEASE, *LONG_TIMEOUT, proxied=True)
+    old, new = cluster[3], cluster[1]
+    [name] = old.owned("kv")
+    write = freeze_with_a_write_in_flight(cluster, old, name)
+    wait_for_removal(cluster, old)
+    # Only a read: the revision still fits the stale write, so the epoch alone has to refuse it.
+    assert new.read("kv", [name]) == {name: "first"}
+    resume_and_expect_refusal(cluster, old, write)
+    assert old.read("kv", [name]) == {name: "first"}
+    new.ask("kv", name, "set", "second")
+    first, second = database.events("kv")
+    assert second.value == {"set": "second"} and second.epoch > first.epoch
+
+
+def test_h128b_a_paused_owner_returns_under_a_higher_epoch(start, database):
+    cluster = start(1, *SHORT_LEASE, *LONG_TIMEOUT, proxied=True)
+    node = cluster[1]
+    write = freeze_with_a_write_in_flight(cluster, node, "key")
+    wait_until(lambda: not database.lease("kv", "key").valid, "the lease expires")
+    resume_and_expect_refusal(cluster, node, write)
+    assert node.read("kv", ["key"]) == {"key": "first"}
+    node.ask("kv", "key", "set", "second")
+    first, second = database.events("kv")
+    assert second.value == {"set": "second"} and second.epoch > first.epoch
+
+
+@pytest.fixture
+def rivals(start):
+    """Two nodes that share a database and a cluster name, and do not know each other."""
+    return start(1, *LONG_LEASE)[1], start(1, *LONG_LEASE)[1]
+
+
+def test_mv34_mv35_another_system_recovers_the_state_and_its_operations(rivals, database):
+    holder, rival = rivals
+    assert holder.ask("counter", "c", "add", ONE, operation="once") == 1
+    repeat = rival.client.entity("counter", "c").ask_future("add", ONE, PATIENCE, "once")
+    assert holder.ask("counter", "c", "add", ONE) == 2
+    assert holder.leave() == 0
+    assert repeat.result() == 1
+    with pytest.raises(shardbus.OperationConflict):
+        rival.ask("counter", "c", "add", {"amount": 5}, operation="once")
+    assert rival.ask("counter", "c", "get") == 2 == len(database.events("counter"))
+
+
+def test_mv36_tells_keep_their_order_while_a_rival_holds_the_lease(rivals, database):
+    holder, rival = rivals
+    values = [f"value-{number:02}" for number in range(33)]
+    holder.ask("kv", "key", "set", values[0])
+    for value in values[1:]:
+        rival.client.entity("kv", "key").tell("set", value)
+    wait_until(lambda: rival.counter("lease_retries") > 0, "the lease is denied")
+    assert len(database.events("kv")) == 1
+    assert holder.leave() == 0
+    assert rival.ask("kv", "key", "get") == values[-1]
+    assert [event.value["set"] for event in database.events("kv")] == values
+
+
+def test_mv37_asks_that_wait_for_a_lease_end_at_their_deadline_and_never_run(rivals):
+    holder, rival = rivals
+    holder.ask("counter", "c", "add", ONE)
+    counter = rival.client.entity("counter", "c")
+    for ask in [counter.ask_future("add", ONE, LEASE) for _ in range(20)]:
+        with pytest.raises(shardbus.StoreUnavailable):
+            ask.result()
+    assert holder.leave() == 0
+    assert rival.ask("counter", "c", "get") == 1
+
+
+@pytest.mark.parametrize("lost", ["connection", "node"])
+def test_mv41_a_commit_whose_acknowledgement_is_lost_counts_once(start, database, lost):
+    cluster = start(1, *LONG_LEASE, *LONG_TIMEOUT, proxied=True)
+    node = cluster[1]
+    node.ask("counter", "c", "add", ONE)
+    cluster.links.cut((DATABASE, node.name))
+    reply = node.client.entity("counter", "c").ask_future("add", ONE, PATIENCE, "once")
+    wait_until(lambda: len(database.events("counter")) == 2, "the commit is stored")
+    assert not reply.done()
+    if lost == "node":
+        node.kill()
+        database.expire_leases(node.name)
+    node.store_proxy.break_connections()
+    cluster.links.heal()
+    if lost == "connection":
+        assert reply.result() == 2
+    assert node.start().ask("counter", "c", "add", ONE, operation="once") == 2
+    assert node.ask("counter", "c", "get") == 2 == len(database.events("counter"))

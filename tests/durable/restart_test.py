@@ -1,0 +1,113 @@
+"""Planned and unplanned restarts lose nothing that was acknowledged or accepted."""
+
+import collections
+import random
+import signal
+
+import pytest
+import shardbus
+from bank import Bank
+from daemons import PATIENCE, Daemon
+from durable_cluster import SHORT_LEASE
+from load import Load
+from raw_peer import wait_until
+
+
+def restart_one_by_one(cluster, load):
+    for member in cluster.members:
+        load.advance(200)
+        assert member.leave() == 0
+        member.start()
+        cluster.wait_whole()
+    load.advance(200)
+
+
+def stop_all(cluster, how):
+    for member in cluster.members:
+        member.send(how, worker=False)
+    for member in cluster.members:
+        assert member.daemon.wait() == (0 if how == signal.SIGTERM else -how)
+        member.kill()
+
+
+@pytest.mark.parametrize("persistence, threads", [
+    ("events", "0"), pytest.param("state", "2", marks=pytest.mark.full)])
+def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, database, persistence,
+                                                                    threads):
+    # The leases outlast the test, so every move has to release its own.
+    cluster = start(3, "--lease-time", "10m", "--workers", threads, persistence=persistence)
+    database.record_write_order()
+    replies = collections.defaultdict(list)
+
+    async def add(client):
+        name = f"counter-{random.randrange(100)}"
+        replies[name].append(await client.entity("counter", name).ask(
+            "add", {"amount": 1}, PATIENCE, retry=shardbus.RetryPolicy()))
+        return True
+
+    with Load(cluster, add, senders=24, failover=True) as load:
+        restart_one_by_one(cluster, load)
+    for name, total in cluster[1].read("counter", replies).items():
+        assert sorted(replies[name]) == list(range(1, total + 1))
+    if persistence == "events":
+        database.check_epochs("counter")
+
+
+@pytest.mark.full
+def test_bank_through_a_rolling_restart(start):
+    cluster = start(3, "--lease-time", "10m", account_shards=16)
+    bank = Bank(100)
+    with Load(cluster, bank.transfer, senders=48) as load:
+        restart_one_by_one(cluster, load)
+    bank.audit(cluster)
+
+
+@pytest.mark.parametrize("how, shards", [
+    (signal.SIGKILL, 7),
+    pytest.param(signal.SIGKILL, 16, marks=pytest.mark.full),
+    pytest.param(signal.SIGTERM, 16, marks=pytest.mark.full),
+    pytest.param(signal.SIGTERM, 64, marks=pytest.mark.full)])
+def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards):
+    cluster = start(3, *SHORT_LEASE, account_shards=16)
+    bank = Bank(1000)
+    with Load(cluster, bank.transfer, senders=48) as load:
+        load.advance(300)
+        stop_all(cluster, how)
+        cluster.account_shards = shards
+        cluster.start_all()
+        load.advance(100)
+    assert len(cluster.owners("account", cluster[1])) == shards
+    bank.audit(cluster)
+
+
+@pytest.mark.full
+def test_reminders_fire_once_after_a_full_restart_with_another_shard_count(start, database):
+    cluster = start(2, *SHORT_LEASE, account_shards=16)
+    bank = Bank(20)
+    for number, (payer, payee) in enumerate(zip(bank.names, bank.names[1:])):
+        cluster[1].ask("account", payer, "schedule",
+                       {"seconds": 4, "transfer": {"number": number, "to": payee, "amount": 5}})
+        bank.accepted.append((number, payer, payee, 5))
+    stop_all(cluster, signal.SIGKILL)
+    assert database.count("reminders") > 0
+    cluster.account_shards = 5
+    cluster.start_all()
+    wait_until(lambda: database.count("reminders") == 0, "the reminders fire", PATIENCE)
+    bank.audit(cluster)
+
+
+@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+def test_accepted_tells_survive_sigterm_of_a_single_node(database, tmp_path, store):
+    url = f"sqlite:{tmp_path}/store.db" if store == "sqlite" else database.url
+    flags = ("--store", url, "--builtin-persistence", "state", "--lease-time", "10m")
+    names = [b"\0\xff'%d" % number for number in range(1000)]
+    with Daemon(*flags) as node, shardbus.connect(node.ready().address) as bus:
+        for name in names * 3:
+            bus.entity("counter", name).tell("add", {"amount": 1})
+        # Proves that the node has read the tells, and waits for no commit.
+        bus.entity("echo", "last").ask("echo", timeout=PATIENCE)
+        node.send(signal.SIGTERM)
+        assert node.wait() == 0
+    with Daemon(*flags) as node, shardbus.connect(node.ready().address) as bus:
+        asks = [bus.entity("counter", name).ask_future("get", timeout=PATIENCE) for name in names]
+        assert collections.Counter(ask.result() for ask in asks) == {3: len(names)}
