@@ -52,15 +52,16 @@ class Load:
 
     async def run(self, address: str, seconds: float, kill: Callable[[], None]) -> None:
         async with await shardbus.connect_async(address, timeout=TIMEOUT) as bus:
-            until = time.monotonic() + seconds
-            senders = [asyncio.create_task(self._send(bus, until)) for _ in range(IN_FLIGHT)]
-            await asyncio.wait(senders, return_when=asyncio.FIRST_COMPLETED)
+            senders = asyncio.gather(*(self._send(bus) for _ in range(IN_FLIGHT)))
+            await asyncio.wait([senders], timeout=seconds)
+            while len(self.acknowledged) < len(IDS) and not senders.done():
+                await asyncio.sleep(0.01)
             self._killed = True
             kill()
-        await asyncio.gather(*senders)
+        await senders
 
-    async def _send(self, bus: shardbus.AsyncClient, until: float) -> None:
-        while not self._killed and (time.monotonic() < until or len(self.acknowledged) < len(IDS)):
+    async def _send(self, bus: shardbus.AsyncClient) -> None:
+        while not self._killed:
             name = next(self._ids)
             try:
                 await bus.entity("counter", name).ask_async("add", {"amount": 1}, timeout=TIMEOUT)

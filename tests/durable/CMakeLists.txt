@@ -2,8 +2,7 @@
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(durable refusals SCRIPT refusals_test.py SLOTS 1)
-shardbus_python_test(durable ownership SCRIPT ownership_test.py TIMEOUT 300 SLOTS 1)
-foreach(suite IN ITEMS bank outage restart)
+foreach(suite IN ITEMS bank outage ownership restart)
   shardbus_python_test(durable ${suite} SCRIPT ${suite}_test.py ARGS -m "not full" TIMEOUT 300
                        SLOTS 1)
   shardbus_python_test(durable ${suite}_full SCRIPT ${suite}_test.py ARGS -m full TIMEOUT 1200

@@ -8,7 +8,7 @@ import sys
 
 import shardbus
 from cluster import Cluster, Member
-from daemons import PATIENCE, SLOWER, SOURCE, ctl_json, environment, read_line
+from daemons import PATIENCE, SLOWER, SOURCE, environment, read_line
 from network import die_with_parent
 from proxies import Links, Proxy, sender_of
 
@@ -31,8 +31,9 @@ def worker_environment():
 class DurableMember(Member):
     """Clients and workers reach it directly; with proxies, other nodes come through PROXY_HOST."""
 
-    def __init__(self, cluster, number):
+    def __init__(self, cluster, number, prefix):
         super().__init__(cluster, number)
+        self.name = f"{prefix}{number}"
         self.port = int(self.address.rpartition(":")[2])
         self.store_proxy = Proxy(cluster.links, ("127.0.0.1", 0), cluster.database.address,
                                  lambda _: (self.name, DATABASE))
@@ -89,7 +90,7 @@ class DurableMember(Member):
         return {name: ask.result() for name, ask in zip(names, asks)}
 
     def counter(self, name):
-        return ctl_json("status", node=self.address)["counters"][name]
+        return self.ask("$node", "", "status")["counters"][name]
 
     def owned(self, type_name, count=1):
         """Gives ids of entities that this node owns."""
@@ -105,14 +106,14 @@ class DurableCluster(Cluster):
     """With `account_shards`, every node has a worker that hosts the type `account`."""
 
     def __init__(self, size, folder, database, flags=(), persistence="events", proxied=False,
-                 account_shards=0):
+                 account_shards=0, prefix="n"):
         super().__init__(0, folder, flags=["--builtin-persistence", persistence, *flags],
                          start=False, workers=account_shards > 0)
         self.database = database
         self.proxied = proxied
         self.account_shards = account_shards
         self.links = Links()
-        self.members = [DurableMember(self, number) for number in range(1, size + 1)]
+        self.members = [DurableMember(self, number, prefix) for number in range(1, size + 1)]
         with contextlib.ExitStack() as undo:
             undo.callback(self.close)
             self.start_all()
@@ -124,6 +125,16 @@ class DurableCluster(Cluster):
         return ["--seeds", ",".join(f"tcp://{PROXY_HOST}:{one.port}" for one in self.members),
                 "--advertise", PROXY_HOST, "--unix-sockets", "false", *self.flags,
                 "--store", self.database.url_with(port=member.store_proxy.port)]
+
+    # These two are polled; over an open session that is much cheaper than starting shardbusctl.
+    def status(self, member):
+        with contextlib.suppress(shardbus.ShardbusError):
+            return member.ask("$node", "", "status")
+
+    def view(self, member):
+        with contextlib.suppress(shardbus.ShardbusError):
+            return {row["name"]: (row["state"], row["reachable"], row["incarnation"])
+                    for row in member.ask("$node", "", "members")}
 
     def others(self, member):
         return [other for other in self.members if other is not member]

@@ -15,7 +15,7 @@ LONG_TIMEOUT = ("--store-timeout", "1m")
 ONE = {"amount": 1}
 
 
-@pytest.mark.parametrize("persistence", ["state", "events"])
+@pytest.mark.parametrize("persistence", ["state", pytest.param("events", marks=pytest.mark.full)])
 def test_mv24_mv38_entities_relocate_on_leave_and_on_kill(start, database, persistence):
     cluster = start(3, *LONG_LEASE, persistence=persistence)
     survivor = cluster[3]
@@ -68,10 +68,10 @@ def freeze_with_a_write_in_flight(cluster, node, name):
     return write
 
 
-def resume_and_expect_refusal(cluster, node, write):
+def resume_and_expect_refusal(cluster, node, write, errors):
     cluster.links.heal()
     node.send(signal.SIGCONT)
-    with pytest.raises((shardbus.StoreUnavailable, shardbus.UnknownOutcome)):
+    with pytest.raises(errors):
         write.result()
     cluster.wait_whole()
 
@@ -84,7 +84,8 @@ def test_mv27_h128a_a_paused_owners_write_fails_after_a_takeover(start, database
     wait_for_removal(cluster, old)
     # Only a read: the revision still fits the stale write, so the epoch alone has to refuse it.
     assert new.read("kv", [name]) == {name: "first"}
-    resume_and_expect_refusal(cluster, old, write)
+    # It may down itself before the database answers.
+    resume_and_expect_refusal(cluster, old, write, (shardbus.StaleOwner, shardbus.UnknownOutcome))
     assert old.read("kv", [name]) == {name: "first"}
     new.ask("kv", name, "set", "second")
     first, second = database.events("kv")
@@ -96,7 +97,7 @@ def test_h128b_a_paused_owner_returns_under_a_higher_epoch(start, database):
     node = cluster[1]
     write = freeze_with_a_write_in_flight(cluster, node, "key")
     wait_until(lambda: not database.lease("kv", "key").valid, "the lease expires")
-    resume_and_expect_refusal(cluster, node, write)
+    resume_and_expect_refusal(cluster, node, write, shardbus.StaleOwner)
     assert node.read("kv", ["key"]) == {"key": "first"}
     node.ask("kv", "key", "set", "second")
     first, second = database.events("kv")
@@ -106,7 +107,7 @@ def test_h128b_a_paused_owner_returns_under_a_higher_epoch(start, database):
 @pytest.fixture
 def rivals(start):
     """Two nodes that share a database and a cluster name, and do not know each other."""
-    return start(1, *LONG_LEASE)[1], start(1, *LONG_LEASE)[1]
+    return start(1, *LONG_LEASE)[1], start(1, *LONG_LEASE, prefix="rival")[1]
 
 
 def test_mv34_mv35_another_system_recovers_the_state_and_its_operations(rivals, database):

@@ -136,12 +136,12 @@ def test_newer_postgresql_schema(database):
     assert add_and_stop(database.url) == 2
 
 
-def expect_join_refused(first_flags, second_flags, text):
+def expect_mismatch(first_flags, second_flags, text):
     with Daemon("--name", "a", *first_flags) as first:
         total = add(first.ready())
         with Daemon("--name", "b", "--seeds", first.address, *second_flags) as second:
-            second.wait_for_log("config_mismatch")
-            assert any(text in line for line in second.lines() if "config_mismatch" in line)
+            # In join.refused, or in placement.settings_differ if it joined before it hosted.
+            second.wait_for_log(text)
             [table] = ctl_json("shards", "--type", "counter", node=first.address)
             assert {row[1] for row in table["shards"]} == {"a"}
         assert add(first) == total + 1
@@ -161,18 +161,18 @@ def test_mv28_a_second_node_with_its_own_sqlite_file(file, copied):
     other = file.with_name("other.db")
     if copied:
         other.write_bytes(file.read_bytes())
-    expect_join_refused(durable(f"sqlite:{file}"), durable(f"sqlite:{other}"), "PostgreSQL")
+    expect_mismatch(durable(f"sqlite:{file}"), durable(f"sqlite:{other}"), "PostgreSQL")
 
 
 def test_nodes_with_different_databases(server, database):
-    logs = expect_join_refused(durable(database.url), durable(server.new_database()), "store")
+    logs = expect_mismatch(durable(database.url), durable(server.new_database()), "store of")
     assert server.password not in logs
 
 
 @pytest.mark.parametrize("first, second", [("state", "events"), ("state", "none"),
                                            ("none", "state")])
 def test_nodes_with_different_persistence(database, first, second):
-    expect_join_refused(durable(database.url, first), durable(database.url, second), "persistence")
+    expect_mismatch(durable(database.url, first), durable(database.url, second), "persistence of")
 
 
 def test_tools_print_no_password(server, database):

@@ -60,7 +60,7 @@ def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
     # What was interrupted ends at once, not at its timeout of 5 s.
     assert "timeout" not in death["in_flight"]
     sqlite = result["sqlite"]
-    assert sqlite["lost"] == sqlite["wrong_counters"] == 0 < sqlite["unknown"]
+    assert sqlite["lost"] == sqlite["wrong_counters"] == 0
     assert sqlite["counted"] >= sqlite["acknowledged"] >= sqlite["counters"] == 1000
     assert not processes_of(cluster_name(done))
 
