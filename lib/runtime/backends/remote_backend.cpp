@@ -42,6 +42,12 @@ void RemoteBackend::forget(Cell& cell) {
   by_turn_.forget(cell);
 }
 
+void RemoteBackend::interrupt(EntityShard& shard, std::string_view why) {
+  const Worker* const worker = workers_.assigned(shard);
+  if (worker != nullptr)
+    (void)asks_.fail_relays(worker->key(), shard.kind.info->index, shard.id, why);
+}
+
 void RemoteBackend::drain(EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   if (worker != nullptr && !worker->lifecycle) by_shard_.release(*worker, shard);

@@ -34,6 +34,7 @@ class RemoteBackend final : public Backend {
     by_turn_.abandon(turn);
   }
   void forget(Cell& cell) override;
+  void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;
   bool keeps(const EntityShard& shard) override { return workers_.lingers(shard); }
   void detach(EntityShard& shard, Ending ending) override;

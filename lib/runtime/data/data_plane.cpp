@@ -17,6 +17,9 @@ constexpr Duration kHeldLook = std::chrono::milliseconds(1);
 constexpr std::size_t kPassBudget = 4096;
 constexpr Duration kSingletonCheck = std::chrono::milliseconds(50);
 
+// For each shard, so that looking at all of them stays cheap. A message claims its shard at once.
+constexpr Duration kClaimPause = std::chrono::microseconds(20);
+
 std::uint32_t flags_of(const Outgoing& message) {
   return message.from_entity ? wire::kFlagFromEntity : 0;
 }
@@ -99,8 +102,8 @@ void DataPlane::tick() {
   entities_.activations.expire_idle();
   has_singletons_ = !left_ && !abandoned_ && regions_.keep_singletons_alive();
   if (storage_ && next_claim_ <= context_.now) {
-    if (!left_ && !abandoned_) regions_.claim_stored_shards();
-    next_claim_ = context_.now + kSingletonCheck;
+    const std::uint32_t shards = left_ || abandoned_ ? 0 : regions_.claim_stored_shards();
+    next_claim_ = context_.now + std::max(kSingletonCheck, shards * kClaimPause);
   }
   remote_.tick();
   asks_.tick();

@@ -56,22 +56,26 @@ void Storage::abandon(std::string_view why) {
   if (remember_) remember_->abandon();
 }
 
-// These limits stop new work. What is in progress may take a gauge beyond them.
+// These limits stop new work. What is in progress may exceed them, which shows as a reserve.
 void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const {
   const DataConfig& config = entities_.context.config;
   const auto gauge = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
     counters[name] = value;
     counters[name + "_limit"] = limit;
   };
+  const auto with_reserve = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
+    gauge(name, std::min(value, limit), limit);
+    gauge(name + "_reserve", value - std::min(value, limit), (Admission::kWithReserve - 1) * limit);
+  };
   if (remember_) gauge("remember_queue", remember_->unwritten(), config.remember.queue);
   if (!durable_) return;
   const DurableTable& table = durable_->table();
   const Backlog& backlog = entities_.table.durable_backlog();
   counters["leases"] = durable_->leases().held();
-  gauge("durable_waiting", backlog.messages, backlog.message_limit);
-  gauge("durable_waiting_bytes", backlog.bytes, backlog.byte_limit);
-  gauge("uncommitted", table.uncommitted().items, config.buffered_messages);
-  gauge("uncommitted_bytes", table.uncommitted().bytes, config.buffered_bytes);
+  with_reserve("durable_waiting", backlog.messages, backlog.message_limit);
+  with_reserve("durable_waiting_bytes", backlog.bytes, backlog.byte_limit);
+  with_reserve("uncommitted", table.uncommitted().items, config.buffered_messages);
+  with_reserve("uncommitted_bytes", table.uncommitted().bytes, config.buffered_bytes);
   gauge("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
   gauge("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
 }

@@ -196,8 +196,10 @@ bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   const EntityKind& kind = work.shard->kind;
   if (kind.durable != nullptr && !kind.durable->prepare(work, letter)) return false;
   if (kind.remember == nullptr || work.cell->phase != core::Phase::inactive) return true;
-  const bool stops = letter != nullptr && letter->traits.kind == LetterTraits::Kind::passivate;
-  return stops || kind.remember->may_activate(work);
+  const bool stays_inactive =
+      letter != nullptr &&
+      (letter->traits.kind == LetterTraits::Kind::passivate || is_moot(work, *letter));
+  return stays_inactive || kind.remember->may_activate(work);
 }
 
 bool Scheduler::is_repeat(Work& work, const Letter& letter) {

@@ -267,6 +267,7 @@ void ShardMoves::interrupt(EntityShard& shard, std::string_view why) {
     if (cell->phase == core::Phase::active)
       parts_.activations.timers().cancel_all(shard.key(), cell->id());
   }
+  if (shard.active > 0) shard.backend->interrupt(shard, why);
   discard_entities(shard, why);
   if (shard.local()) parts_.table.open_gate(shard);
 }

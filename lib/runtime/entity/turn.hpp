@@ -127,6 +127,8 @@ class Backend {
   // The entity is no longer active.
   virtual void forget(Cell& /*cell*/) {}
 
+  // All its entities are being discarded, and will answer none of the ports that they kept.
+  virtual void interrupt(EntityShard& /*shard*/, std::string_view /*why*/) {}
   // The shard starts to drain; see EntityShard::releasing.
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.

@@ -41,7 +41,7 @@ bool RememberRuntime::may_activate(Work& work) {
   }
   if (unwritten() < options.queue) {
     if (options.mode == RememberMode::write_behind) return true;
-    ids_.remember(shard, id);
+    restarts_.add(shard, id, ids_.remember(shard, id));  // its message may expire meanwhile
   }
   waiting_.emplace(work.shard->key(), id);
   return false;

@@ -127,10 +127,12 @@ bool Regions::keep_singletons_alive() {
   return any;
 }
 
-void Regions::claim_stored_shards() {
+std::uint32_t Regions::claim_stored_shards() {
+  std::uint32_t shards = 0;
   EntityTable& table = entities_.table;
   for (const EntityKind& kind : table.kinds()) {
     if (!kind.was_stored) continue;
+    shards += kind.info->shard_count;
     Type& type = shards_.types()[kind.info->index];
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {
       const core::Region& region = type.shards[i].region;
@@ -143,6 +145,7 @@ void Regions::claim_stored_shards() {
         port->set_owned(shard, owned && kind.remember != nullptr);
     }
   }
+  return shards;
 }
 
 void Regions::on_fence(NodeKey from, const wire::Fence& fence) {

@@ -44,8 +44,8 @@ class Regions {
   void finish_moves();
   // Starts the singletons of owned shards. False: no hosted type has any.
   bool keep_singletons_alive();
-  // Tells the stores which shards this node owns.
-  void claim_stored_shards();
+  // Tells the stores which shards this node owns. Returns how many it looked at.
+  std::uint32_t claim_stored_shards();
   void sweep_regions();
 
  private:
