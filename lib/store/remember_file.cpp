@@ -42,6 +42,30 @@ std::string log_path(const std::string& directory, std::uint64_t shard) {
   return directory + "/" + std::to_string(shard) + ".log";
 }
 
+using Records = std::map<std::uint32_t, std::string>;  // by shard
+using WriteRound = std::map<std::string, Records>;     // by type
+
+// The logs of a round are written in any order. An id that changes its shard must reach the new log
+// before it leaves the old one, so that takes two rounds.
+std::vector<WriteRound> split_into_rounds(const std::vector<RememberChange>& changes) {
+  struct LastChange {
+    std::uint32_t shard;
+    std::size_t round;
+  };
+  std::map<std::pair<std::string_view, std::string_view>, LastChange> by_id;
+  std::vector<WriteRound> rounds;
+  for (const RememberChange& change : changes) {
+    require_range("shard", change.shard, 0, wire::kShardCountMax - 1);
+    require_range("the size of an id", change.id.size(), 0, wire::kEntityIdBytesMax);
+    LastChange& last =
+        by_id.try_emplace({change.id, change.type}, LastChange{change.shard, 0}).first->second;
+    if (last.shard != change.shard) last = {change.shard, last.round + 1};
+    if (last.round == rounds.size()) rounds.emplace_back();
+    append_record(rounds[last.round][change.type][change.shard], change.id, change.remembered);
+  }
+  return rounds;
+}
+
 class FileStore final : public RememberStore {
  public:
   FileStore(Path root, LogSettings settings)
@@ -77,25 +101,20 @@ class FileStore final : public RememberStore {
 
   Status write(const std::vector<RememberChange>& changes) override {
     const std::lock_guard lock(mutex_);
-    std::map<std::string, Records> by_type;
     Status status;
     attempt(status, [&] {
-      for (const RememberChange& change : changes) {
-        require_range("shard", change.shard, 0, wire::kShardCountMax - 1);
-        require_range("the size of an id", change.id.size(), 0, wire::kEntityIdBytesMax);
-        append_record(by_type[change.type][change.shard], change.id, change.remembered);
-      }
       require_root();
-      for (const auto& type : by_type) {
-        attempt(status, [&] { append(directory_of(type.first), type.second).check(); });
+      for (const WriteRound& round : split_into_rounds(changes)) {
+        for (const auto& type : round) {
+          attempt(status, [&] { append(directory_of(type.first), type.second).check(); });
+        }
+        if (!status) return;
       }
     });
     return status;
   }
 
  private:
-  using Records = std::map<std::uint32_t, std::string>;  // by shard
-
   // A log that fails does not keep the others from being written.
   Status append(const std::string& directory, const Records& records) {
     make_directories(directory, settings_.fsync != FsyncPolicy::never);
