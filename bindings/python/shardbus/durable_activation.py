@@ -115,12 +115,13 @@ def _handler_failed(job: Invocation, error: BaseException) -> Failure | None:
     return job.failed(error) or (Failure(FAILED, str(error)) if ran else None)
 
 
-def _check_refused_tell(job: Invocation) -> None:
-    """A tell has no answer that would show the handler's error."""
+def _check_port(job: Invocation) -> None:
     turn = cast(DurableTurn, job.scope)
     port = job._ports[0] if job._ports else turn.port
-    if port is not None and port._refusal is not None:
+    if port is not None and port._refusal is not None:  # a tell has no answer that would show it
         turn.call_failed(port._refusal)
+    elif port is not None and port.valid:
+        turn.context._keep(port)
 
 
 def _call_save(job: Job) -> Any:
@@ -146,4 +147,4 @@ def _record_state(job: Job) -> Failure | None:
 
 # `save` runs where the handler ended: a change of thread would cost more than most handlers.
 _SAVE_STEPS: list[Step] = [(ANY, _call_save), (ANY, _record_state)]
-_HANDLER_STEPS: list[Step] = [(ANY, _check_refused_tell), *_SAVE_STEPS]
+_HANDLER_STEPS: list[Step] = [(ANY, _check_port), *_SAVE_STEPS]

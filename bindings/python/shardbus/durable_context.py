@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from collections.abc import Iterator
+import weakref
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from . import checks, convert, replies, wire
 from .changes import Answer, envelope_of
 from .client import Caller, Entity, EntityId
-from .context import TIMER_NAME_BYTES, Context
+from .context import TIMER_NAME_BYTES, Context, ReplyPort
 from .error_table import HandlerFailed, StaleOwner, TooLarge
 from .errors import ShardbusError
 from .reports import FAILED, Failure
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from .durable_turn import DurableTurn
     from .journal import Journal
     from .worker import Worker
+
+_ROLLED_BACK = "the entity was rolled back before it replied"
 
 
 class DurableContext(Context):
@@ -33,9 +36,13 @@ class DurableContext(Context):
         self._emitting = threading.RLock()  # threads must apply events in their stored order
         self._open: dict[DurableTurn, None] = {}  # started and not reported; only reads overlap
         self._rolled_back = False
+        self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
 
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
         return Entity(cast(Caller, _EntityCaller(self)), *Caller._address(type_name, entity_id))
+
+    def port(self, address: Sequence[int]) -> ReplyPort:
+        return self._keep(super().port(address))
 
     @property
     def revision(self) -> int:
@@ -104,7 +111,7 @@ class DurableContext(Context):
     # --- output ---
 
     def _hold_tell(self, call: Call, caller: object) -> bool:
-        if caller is not self._worker:
+        if caller is not self._worker or call.type.startswith("$"):
             return False
         self._refuse_in_apply("tell")
         if len(call.payload) > (limit := self._payload_limit()):
@@ -162,9 +169,22 @@ class DurableContext(Context):
                 turn.hold_answer(port, answer)
             elif not self._discarded:
                 if self._rolled_back and not answer[0]:
-                    answer = (HandlerFailed.code, b"the entity was rolled back before it replied")
+                    answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
                 self._worker.answer(envelope_of(port, answer), self.epoch)
+
+    def _keep(self, port: ReplyPort) -> ReplyPort:
+        with self._lock:
+            if self._kept_ports is None:
+                self._kept_ports = weakref.WeakSet()
+            self._kept_ports.add(port)
+        return port
+
+    def _fail_kept_ports(self) -> None:
+        """Their callers would otherwise wait until the old object is collected."""
+        with self._lock:
+            for port in list(self._kept_ports or ()):
+                port.fail(HandlerFailed(_ROLLED_BACK))
 
     def _flush_reports(self) -> None:
         self._worker.link.call(self._worker._protocol.turns.flush)

@@ -85,6 +85,8 @@ class DurableTurn(Turn):
         """Sends what must precede the report, and returns the report's data."""
         context, changes, data = self.context, self.changes, self.data
         with context._lock:
+            if context._rolled_back:
+                context._fail_kept_ports()
             context._open.pop(self, None)
         answers, self.answers, self.changes = self.answers, {}, Changes()  # tasks keep the turn
         if self.reason is not None or context._discarded:
