@@ -1,0 +1,31 @@
+import pathlib
+import sys
+
+import pytest
+
+ROOT = pathlib.Path(__file__).parents[2]
+sys.path += [str(ROOT / "tests/support"), str(ROOT / "tests/bindings/python")]
+sys.path.insert(0, str(ROOT / "bindings/python"))
+
+from postgres import Postgres  # noqa: E402
+
+
+@pytest.fixture(scope="session")
+def database():
+    with Postgres() as server:
+        yield server
+
+
+@pytest.fixture
+def files(tmp_path):
+    return ["--builtin-remember", "true", "--remember-store", f"file:{tmp_path}/ids"]
+
+
+@pytest.fixture(params=["file", "sqlite", "postgresql"])
+def store(request, files, tmp_path):
+    """The options of a broker that remembers its built-in types."""
+    if request.param == "file":
+        return files
+    url = (f"sqlite:{tmp_path}/db" if request.param == "sqlite"
+           else request.getfixturevalue("database").new_database())
+    return ["--builtin-remember", "true", "--store", url]
