@@ -35,7 +35,7 @@ class Scheduler {
   Letter* pick(Work& work);
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);
-  static bool is_prepared(Work& work, const Letter* letter);
+  bool is_prepared(Work& work, const Letter* letter);
   bool is_repeat(Work& work, const Letter& letter);
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);
