@@ -2,6 +2,7 @@
 
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
+#include "wire/durable_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/writer.hpp"
@@ -230,6 +231,26 @@ void add_workers(Samples& samples) {
   samples.add("offer: placement", [&placed](std::string& out) { wire::encode_offer(out, placed); });
 }
 
+void add_durable(Samples& samples) {
+  samples.file("durable");
+  wire::Hello hello;
+  hello.role = wire::Role::worker;
+  hello.types = {{"cart", 256}};
+  hello.lifecycle = hello.durable = true;
+  hello.behaviours["cart"] = {
+      .persistence = Persistence::events, .durability = {.keep_events = 10}, .remember = true};
+  samples.add("hello: durable", encoded(hello));
+  const std::string recovery = wire::encode_recovery(
+      {5, {4, 1, std::make_shared<const std::string>("\x04")}, {{5, 2, "\x01"}}});
+  samples.add("activate: durable", encoded(wire::Activate{{7, 3, "cart", "cart-42"}, recovery}));
+  samples.add("part", encoded(wire::Part{7, "\x95\x05"}));
+  JoinRequest join;
+  join.cluster = "orders";
+  join.node = node_a();
+  join.hosts = {{"cart", 256, {.persistence = Persistence::state, .store = "postgresql 1f"}}};
+  samples.add("join: durable type", encoded(ControlMessage{join}));
+}
+
 void add_lifecycle(Samples& samples) {
   samples.file("lifecycle");
   using namespace std::chrono_literals;
@@ -276,6 +297,7 @@ std::vector<ValidSample> valid_samples() {
   add_control_samples(samples, sample_table());
   add_workers(samples);
   add_lifecycle(samples);
+  add_durable(samples);
   return all;
 }
 
