@@ -77,6 +77,29 @@ def check_raw_client(text, folder):
         assert run([sys.executable, "-c", misspelt], folder) == "[3, 'ad']\n"
 
 
+def check_durable_entity(text, folder):
+    """Broker and worker are killed after each reply."""
+    (folder / "wallet.py").write_text(text)
+    variables = {**environment(), "PYTHONPATH": str(SOURCE / "bindings/python")}
+    for total in ("5\n", "10\n"):
+        with Daemon("--store", f"sqlite:{folder}/wallets.db") as broker:
+            address = broker.ready().address
+            code = f"import shardbus, wallet; shardbus.Worker({address!r}, [wallet.Wallet]).run()"
+            with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=folder,
+                                  env=variables) as worker:
+                try:
+                    control = [BIN / "shardbusctl", "--node", address]
+                    run([*control, "wait", "--type", "wallet"], folder)
+                    assert run([*control, "ask", "wallet", "ann", "add", "5"], folder) == total
+                finally:
+                    broker.process.kill()
+                    worker.kill()
+
+
+def check_python(text, folder):
+    (check_durable_entity if "class Wallet" in text else check_raw_client)(text, folder)
+
+
 def check_diagram(text, _folder):
     """There is nothing to run, provided that the block holds only edges."""
     node = r"\w+(\[[^]]+\])?"
@@ -85,7 +108,7 @@ def check_diagram(text, _folder):
 
 
 CHECKS = {"sh": check_commands, "console": check_session, "cpp": check_embedding,
-          "python": check_raw_client, "mermaid": check_diagram}
+          "python": check_python, "mermaid": check_diagram}
 
 
 def check(language, text, folder):
