@@ -10,7 +10,7 @@ endforeach()
 
 # shardbus_store_driver(<folder> <library target> SOURCES ... SQL ...)
 #
-# The SQL files become one string literal in <folder>/schema.sql.inc.
+# The SQL files become the result of the driver's schema_sql().
 function(shardbus_store_driver folder library)
   cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL")
   set(schema "")
@@ -19,10 +19,13 @@ function(shardbus_store_driver folder library)
     string(APPEND schema "${text}")
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
   endforeach()
-  file(CONFIGURE OUTPUT ${folder}/schema.sql.inc CONTENT "R\"sql(@schema@)sql\"\n" @ONLY)
+  set(generated ${CMAKE_CURRENT_BINARY_DIR}/${folder}/schema_sql.cpp)
+  file(CONFIGURE OUTPUT ${generated} @ONLY CONTENT [[
+#include "store/@folder@/schema.hpp"
+const char* shardbus::store::@folder@::schema_sql() { return R"sql(@schema@)sql"; }
+]])
   list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
-  shardbus_module(store_${folder} SOURCES ${driver_SOURCES} DEPS ${library})
-  target_include_directories(shardbus_store_${folder} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  shardbus_module(store_${folder} SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
 endfunction()
 
 if(SHARDBUS_SQLITE_TARGET)

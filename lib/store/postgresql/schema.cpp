@@ -3,10 +3,6 @@
 namespace shardbus::store::postgresql {
 namespace {
 
-constexpr const char* kSchemaSql =
-#include "postgresql/schema.sql.inc"
-    ;
-
 struct Server {
   bool has_schema = false;
   bool syncs = false;
@@ -42,7 +38,7 @@ void create_schema(Connection& connection, const DriverOptions& options) {
          options.location + " has no shardbus schema; check the URL, or start a node on it first");
   }
   try {
-    connection.script(kSchemaSql);
+    connection.script(schema_sql());
   } catch (const ResultError& error) {
     if (connection.error_state() != "42P07") throw;  // duplicate table
     if (inspect_server(connection, options).has_schema) return;

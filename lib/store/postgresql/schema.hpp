@@ -6,6 +6,9 @@
 
 namespace shardbus::store::postgresql {
 
+// The text of this folder's SQL files. The build generates the definition.
+const char* schema_sql();
+
 // For the first connection of a store. Returns the database's identity.
 std::string prepare_database(Connection& connection, const DriverOptions& options,
                              const LogSink& log);

@@ -5,9 +5,6 @@
 namespace shardbus::store::sqlite {
 namespace {
 
-constexpr const char* kSchemaSql =
-#include "sqlite/schema.sql.inc"
-    ;
 constexpr std::int64_t kApplicationId = 0x53425553;  // "SBUS"
 constexpr std::int64_t kSmallestPage = 512;
 // Checking reads the whole file, which must not hold up the start for long.
@@ -26,7 +23,7 @@ std::int64_t size_of_file(const std::string& path) {
 
 void create_schema(Connection& connection) {
   Transaction transaction(connection, Transaction::Mode::write);
-  connection.script(kSchemaSql);
+  connection.script(schema_sql());
   connection.script(("PRAGMA application_id = " + std::to_string(kApplicationId) +
                      "; PRAGMA user_version = " + std::to_string(kSchemaVersion))
                         .c_str());
