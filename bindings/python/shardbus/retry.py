@@ -88,7 +88,8 @@ class RetriedAsk:
     def _retry(self) -> None:
         call = self.attempt()
         if call.repeats:
-            since = wire.pack({"since_ms": math.ceil((clock.now() - self._began) * 1000)})
+            since = wire.pack({"since_ms": math.ceil((clock.now() - self._began) * 1000),
+                               "type": call.type})
             call = Call("$node", b"", "deduplicates", since, call.deadline, self._checked,
                         repeats=True)
         self._send(call)
