@@ -115,9 +115,9 @@ def _handler_failed(job: Invocation, error: BaseException) -> Failure | None:
     return job.failed(error) or (Failure(FAILED, str(error)) if ran else None)
 
 
-def _check_port(job: Invocation) -> None:
+def _check_port(job: Job) -> None:
     turn = cast(DurableTurn, job.scope)
-    port = job._ports[0] if job._ports else turn.port
+    port = turn.port
     if port is not None and port._refusal is not None:  # a tell has no answer that would show it
         turn.call_failed(port._refusal)
     elif port is not None and port.valid:

@@ -32,7 +32,7 @@ class DurableTurn(Turn):
         self.concurrent &= not self.writes
         self.sealed = False  # the entity's state is final for this job
         self.failure: str | None = None  # why it fails although nothing may have been raised
-        self._single = len(calls) == 1
+        self._single = len(calls) == 1 and calls[0].method not in slot.activation.kind.batch_limits
 
     def admit(self) -> bool:
         if not super().admit():

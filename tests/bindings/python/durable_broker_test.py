@@ -257,6 +257,41 @@ def test_a_rollback_ends_the_asks_that_the_old_object_kept(lists):
     assert isinstance(waiting.exception(), shardbus.HandlerFailed)
 
 
+class Excessive(Items):
+    @shardbus.on_activate
+    def opened(self):
+        if self.ctx.id == "eager":
+            self.overbook()
+
+    def overbook(self):
+        self.add("refused")
+        for number in range(10_001):
+            self.ctx.set_reminder(str(number), 3600, "get")
+
+    @shardbus.batch
+    def add_some(self, items):
+        return [self.add(item) if item else shardbus.Refusal(shardbus.Overloaded())
+                for item in items]
+
+
+def test_a_turn_that_the_broker_refuses_fails_alone(tmp_path):
+    with Lists(tmp_path, variant("events", Excessive)) as lists:
+        refused = lists.start().later("overbook")
+        for number in range(20):
+            lists.bus.entity("list", "a").tell("add", number)
+        assert "reminders" in str(refused.exception()) and lists("get") == list(range(20))
+        with pytest.raises(shardbus.RecoveryFailed, match="reminders"):
+            lists("get", at="eager")
+
+
+def test_a_refused_item_of_a_batch_does_not_block_the_outbox(tmp_path):
+    with Lists(tmp_path, variant("events", Excessive)) as lists:
+        lists.start()("send", {"to": "b", "items": [1, 0, 2], "method": "add_some"})
+        wait_until(lambda: not lists.ctl("state", "list", "a")["outbox"], "an empty outbox")
+        assert lists("get", at="b") == [1, 2]
+        assert len(lists.ctl("dead-letters")["dead_letters"]) == 1
+
+
 class Hooked(Items):
     @shardbus.on_activate
     def opened(self):

@@ -176,6 +176,12 @@ def test_a_snapshot_follows_the_last_event_of_a_split_batch():
         assert broker.replies(broker.invoke("add_all", 1, 1, "x", 1, 1)) == [HANDLER_FAILED] * 5
 
 
+def test_an_error_that_a_batch_of_one_returns_is_no_failure():
+    with hosted() as broker:
+        turn = broker.invoke("add_all", 0)
+        assert broker.outcome(turn) == DONE and broker.replies(turn) == [HANDLER_FAILED]
+
+
 def test_output_is_part_of_the_report():
     with hosted() as broker:
         waiting = broker.invoke("wait")
