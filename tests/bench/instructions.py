@@ -24,6 +24,8 @@ CASES = [
     ("local", 1024, 20480),
 ]
 GROWTH_MAX = 0.03
+REMEMBERED = [CASES[0], CASES[5]]
+REMEMBER_COST_MAX = 0.02
 SKIPPED = 77
 
 
@@ -34,12 +36,12 @@ def toolchain(program):
     return " ".join([platform.machine(), *(" ".join(compiler) for compiler in compilers)])
 
 
-def count(program, path, window, asks):
+def count(program, path, window, asks, *flags):
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run(
             ["valgrind", "--tool=callgrind", "--collect-atstart=no",
              f"--toggle-collect={MEASURED}", f"--callgrind-out-file={folder}/out",
-             program, "--path", path, "--window", str(window), "--asks", str(asks)],
+             program, "--path", path, "--window", str(window), "--asks", str(asks), *flags],
             capture_output=True, text=True, check=False)
     found = re.search(r"Collected : (\d+)", done.stderr)
     if done.returncode != 0 or found is None:
@@ -56,6 +58,17 @@ def compare(counted, recorded):
         if before is None or now > before * (1 + GROWTH_MAX):
             grown.append(f"{name}: {now}, and {before} are on record")
     return grown
+
+
+def remembering_is_cheap(program, counted):
+    costs = []
+    for path, window, asks in REMEMBERED:
+        name = f"{path} {window}"
+        now = count(program, path, window, asks, "--remember")
+        costs.append(now / counted[name] - 1)
+        print(f"{name:12} {now:6} with remembering      {costs[-1]:+.1%} "
+              f"(at most {REMEMBER_COST_MAX:+.0%})", flush=True)
+    return max(costs) <= REMEMBER_COST_MAX
 
 
 def main():
@@ -84,7 +97,7 @@ def main():
         return 0
     for line in grown:
         print(f"grew: {line}; if that is worth it, run this with --record")
-    return 1 if grown else 0
+    return 0 if remembering_is_cheap(options.program, counted) and not grown else 1
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "shardbus/remember_store.hpp"
 
 namespace shardbus::bench {
 namespace {
@@ -29,10 +30,12 @@ client::PlaneSettings settings(bool smart) {
 
 }  // namespace
 
-Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload)
+Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload, bool remember)
     : client_(settings(smart), *this), payload_(payload, 'x') {
+  std::shared_ptr<RememberStore> remembered;
+  if (remember) remembered = open_remember_store({.url = "memory"}, "bench").value();
   for (std::size_t i = 0; i < kNodes; ++i) {
-    nodes_.push_back(std::make_unique<Node>(i, *this));
+    nodes_.push_back(std::make_unique<Node>(i, *this, remembered));
     nodes_.back()->start(now_);
   }
   for (const auto& node : nodes_) node->connect(now_);
@@ -49,6 +52,11 @@ Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload)
     if (owner_of(shard_of(ids_.back(), kShards).value) == 0) home_ids_.push_back(ids_.back());
   }
   ask_by_client(2 * entities, 64);  // starts all of them
+  if (!remember) return;
+  for (int i = 0; remembered->load(kType, 0, 1).value().size() != entities; ++i) {
+    if (i == kPassesMax) give_up("the entities were not remembered");
+    settle();
+  }
 }
 
 void Cluster::settle() {

@@ -18,7 +18,7 @@ class Cluster final : public Network, private client::ClientPort {
  public:
   // A smart client sends to owners, another one all to the first node. All is settled when it
   // returns: sessions, links, table, entities. `payload`: bytes of each ask and answer.
-  Cluster(bool smart, std::size_t entities, std::size_t payload = 40);
+  Cluster(bool smart, std::size_t entities, std::size_t payload = 40, bool remember = false);
 
   // Asks the entities in turn, `window` at a time, until `asks` have come back: through the client,
   // or from the first node's own process to entities that it owns.

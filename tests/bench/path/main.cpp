@@ -17,6 +17,7 @@ struct Options {
   std::uint64_t asks = 100'000;
   std::uint64_t window = 1024;
   std::uint64_t entities = 1000;
+  bool remember = false;
 };
 
 }  // namespace
@@ -37,7 +38,7 @@ double cpu_ns() {
 }
 
 int run(const Options& options) {
-  Cluster cluster(options.path != "any", options.entities);
+  Cluster cluster(options.path != "any", options.entities, 40, options.remember);
   measured(cluster, options.path, 2 * options.window, options.window);
   const double before = cpu_ns();
   measured(cluster, options.path, options.asks, options.window);
@@ -61,6 +62,7 @@ int main(int count, char** words) {
   app.add_option("--asks", options.asks, "How many.")->capture_default_str();
   app.add_option("--window", options.window, "How many at a time.")->capture_default_str();
   app.add_option("--entities", options.entities, "How many take turns.")->capture_default_str();
+  app.add_flag("--remember", options.remember, "Remember the entities, write-behind.");
   CLI11_PARSE(app, count, words);
   return shardbus::bench::run(options);
 }

@@ -66,11 +66,12 @@ AllocationTable table_of_all() {
   return {{Term{1}, NodeKey{9}, 1}, {rows}};
 }
 
-Node::Node(std::size_t index, Network& network)
+Node::Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered)
     : index_(index), network_(network), messenger_(std::make_shared<PlaneMessenger>(plane_)) {
   runtime::DataConfig config;
   config.self = info_of(index);
   config.cluster = "bench";
+  config.remember.custom = std::move(remembered);
   runtime::WirePort& wire = *this;
   runtime::DataListener& listener = *this;
   plane_ = std::make_unique<runtime::DataPlane>(config, wire, listener, messenger_, nullptr);
@@ -85,6 +86,7 @@ void Node::start(Time now, Create create) {
   EntityType type;
   type.name = kType;
   type.options.shard_count = kShards;
+  type.options.remember = plane_->config().remember.custom != nullptr;
   type.create = std::move(create);
   (void)plane_->host(std::move(type));
   const NodeKey self = info_of(index_).key;

@@ -51,7 +51,8 @@ class Frames {
 
 class Node final : private runtime::WirePort, private runtime::DataListener {
  public:
-  Node(std::size_t index, Network& network);
+  // With a store, the type is remembered.
+  Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered = nullptr);
 
   using Create = std::function<std::unique_ptr<Entity>(const Context&)>;
   static std::unique_ptr<Entity> make_echo(const Context& context);
