@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <future>
 #include <optional>
 #include <shardbus/shardbus.hpp>
 #include <string>
@@ -169,12 +170,29 @@ Exit serve(Node& node, Signals& signals, const Config& config) {
   return ready ? end : Exit::ok;
 }
 
+// A silent database holds up the start for store_timeout, which a signal must not wait for.
+shardbus::Result<Node> start_node(const DaemonOptions& options, Signals& signals) {
+  if (options.node.store.url.empty() && options.node.remember.url.empty())
+    return Node::start(options.node);
+  std::packaged_task<shardbus::Result<Node>()> start([&] { return Node::start(options.node); });
+  auto started = start.get_future();
+  const Background starting([&] { start(); });
+  if (const int signal = signals.wait(&starting); signal != 0) {
+    if (started.wait_for(kLeaveBeforeReady / 2) != std::future_status::ready) {
+      log_signal(options, signal, "the store has not opened yet: stopping");
+      std::_Exit(static_cast<int>(Exit::ok));
+    }
+    (void)std::raise(signal);  // for serve(), as the node may have joined by now
+  }
+  return started.get();
+}
+
 Exit run(Config& config, Signals& signals) {
   DaemonOptions& options = config.options;
   options.node.log = stderr_sink(options.log_format, options.log_level);
   if (const std::string missing = raise_descriptor_limit(options.node.sessions); !missing.empty())
     return fail(Exit::resources, missing);
-  shardbus::Result<Node> node = Node::start(options.node);
+  shardbus::Result<Node> node = start_node(options, signals);
   if (!node) return fail(exit_of_start(node.error()), node.error().message());
   options.node.log(shardbus::LogLevel::info, "daemon.started",
                    "name=" + node->name() + " listen=" + node->listen_address());
