@@ -101,7 +101,9 @@ void add_message(CLI::App& command, EntityArguments& arguments) {
 // Nodes of version 0.1.0 ignore operation ids, so a repeat would be applied twice.
 void use_operation(Session& session, const EntityArguments& given) {
   if (given.operation.empty()) return;
-  const auto safe = session.try_ask({kNodeType, "", "deduplicates", {}}, session.globals().timeout);
+  const std::string question = json_to_msgpack(Json{{"type", id_json(given.type)}}.dump()).value();
+  const auto safe =
+      session.try_ask({kNodeType, "", "deduplicates", question}, session.globals().timeout);
   if (!safe && safe.error().code() != shardbus::Errc::no_such_method) fail(safe.error());
   if (!safe || *safe != true) {
     fail(Exit::failed,

@@ -131,7 +131,9 @@ bool RetriedAsk::begin(Step step, Time now) {
   if (step == Step::check) {
     question_.clear();
     wire::Writer out(question_);
-    out.map(1);
+    out.map(2);
+    out.str("type");
+    out.str(type_);
     out.str("since_ms");
     out.uint(static_cast<std::uint64_t>(elapsed.count()));
   }

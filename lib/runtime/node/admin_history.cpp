@@ -22,7 +22,8 @@ struct EventsArguments {
 
 struct SinceArguments {
   std::uint32_t since_ms = 0;
-  MSGPACK_DEFINE_MAP(since_ms)
+  std::optional<std::string> type;
+  MSGPACK_DEFINE_MAP(since_ms, type)
 };
 
 void write_event(AdminWriter& out, const ClusterEvent& event, const std::string& self) {
@@ -73,8 +74,8 @@ void AdminHistory::observe(Time now, std::shared_ptr<const ClusterView> view) {
 }
 
 Result<std::string> AdminHistory::answer(Time now, std::string_view method,
-                                         std::string_view payload) {
-  return method == "events" ? events(now, payload) : deduplicates(now, payload);
+                                         std::string_view payload, const Hosting& hosting) {
+  return method == "events" ? events(now, payload) : deduplicates(now, payload, hosting);
 }
 
 Result<std::string> AdminHistory::events(Time now, std::string_view payload) {
@@ -101,11 +102,18 @@ Result<std::string> AdminHistory::events(Time now, std::string_view payload) {
   return std::string(out.result());
 }
 
-Result<std::string> AdminHistory::deduplicates(Time now, std::string_view payload) const {
+Result<std::string> AdminHistory::deduplicates(Time now, std::string_view payload,
+                                               const Hosting& hosting) const {
   const auto given = unpack<SinceArguments>(payload);
   if (!given) return given.error();
+  const auto type = std::ranges::find(hosting.types, given->type.value_or(""), &HostedType::name);
+  const bool known = type != hosting.types.end();
+  // Its operation ids are in the store, whoever the members were.
+  if (known && type->placement.persistence != Persistence::none) return std::string(pack(true));
   const bool recently =
       old_member_at_ != kNever && now - old_member_at_ <= milliseconds(given->since_ms);
+  if (recently && !has_old_member_ && given->type && !known && hosting.has_store)
+    return Status(Errc::not_ready, "the type has no host yet and may be durable; try again");
   if (has_old_member_ || recently) return std::string(pack(false));
   if (!members_known_) return Status(Errc::not_ready, "not all members are known yet; try again");
   return std::string(pack(true));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,11 @@ namespace shardbus::runtime {
 // Threads: the control thread, except `on_entity`.
 class AdminHistory {
  public:
+  struct Hosting {
+    std::span<const HostedType> types;  // of the whole cluster, as far as is known
+    bool has_store = false;
+  };
+
   // Before the first `answer`, and after each round of the control loop.
   void observe(Time now, std::shared_ptr<const ClusterView> view);
   // From any thread.
@@ -23,13 +29,15 @@ class AdminHistory {
     return method == "events" || method == "deduplicates";
   }
   // Errors: decode_failed, invalid_argument, not_ready.
-  Result<std::string> answer(Time now, std::string_view method, std::string_view payload);
+  Result<std::string> answer(Time now, std::string_view method, std::string_view payload,
+                             const Hosting& hosting);
   // Until when subscribers want entity events.
   [[nodiscard]] Time traced_until() const { return traced_until_; }
 
  private:
   Result<std::string> events(Time now, std::string_view payload);
-  [[nodiscard]] Result<std::string> deduplicates(Time now, std::string_view payload) const;
+  [[nodiscard]] Result<std::string> deduplicates(Time now, std::string_view payload,
+                                                 const Hosting& hosting) const;
 
   std::shared_ptr<const ClusterView> view_;
   observe::EventJournal cluster_;

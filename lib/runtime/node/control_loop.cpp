@@ -248,7 +248,10 @@ void ControlLoop::down(const AdminCall& call) {
 }
 
 void ControlLoop::answer_history(const AdminCall& call) {
-  Result<std::string> answer = history_.answer(transport::now(), call.method, call.payload);
+  AdminHistory::Hosting hosting{{}, options_.store != nullptr};
+  if (driver_.started()) hosting.types = driver_.control().known_types();
+  Result<std::string> answer =
+      history_.answer(transport::now(), call.method, call.payload, hosting);
   link_.run([to = ReplyAddress{call.asker.value, call.slot}, answer = std::move(answer),
              traced = history_.traced_until()](DataPlane& plane) {
     plane.trace_entities_until(traced);
