@@ -16,8 +16,7 @@ SHARDS = 32
     pytest.param(4, 10_000, 96, ALL_FAULTS, id="hot", marks=pytest.mark.full),
     pytest.param(1000, 100_000, 384, ALL_FAULTS * 3, id="large", marks=pytest.mark.full)])
 def test_bank_conserves_money_under_faults(start, database, accounts, transfers, senders, faults):
-    cluster = start(3, *SHORT_LEASE, *SHORT_TIMEOUT, "--builtin-types", "false", persistence="none",
-                    proxied=True, account_shards=SHARDS)
+    cluster = start(3, *SHORT_LEASE, *SHORT_TIMEOUT, proxied=True, account_shards=SHARDS)
     database.record_write_order()
     bank = Bank(accounts)
     with Load(cluster, bank.transfer, senders) as load:

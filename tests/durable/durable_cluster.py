@@ -103,12 +103,13 @@ class DurableMember(Member):
 
 
 class DurableCluster(Cluster):
-    """With `account_shards`, every node has a worker that hosts the type `account`."""
+    """With `account_shards`, the only type is `account`, and every node has a worker for it."""
 
     def __init__(self, size, folder, database, flags=(), persistence="events", proxied=False,
                  account_shards=0, prefix="n"):
-        super().__init__(0, folder, flags=["--builtin-persistence", persistence, *flags],
-                         start=False, workers=account_shards > 0)
+        workers = account_shards > 0
+        types = ["--builtin-types", "false"] if workers else ["--builtin-persistence", persistence]
+        super().__init__(0, folder, flags=[*types, *flags], start=False, workers=workers)
         self.database = database
         self.proxied = proxied
         self.account_shards = account_shards

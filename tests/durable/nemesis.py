@@ -78,11 +78,11 @@ NODE_FAULTS = [kill_node, pause_past_lease, pause_until_replaced, cut_from_nodes
 def inject(cluster, load, faults, steps):
     """Spreads the faults, in random order, over at least `steps` steps of the load."""
     share = steps // (len(faults) + 1) + 1
-    for fault in random.sample(faults, len(faults)):
-        load.advance(share)
+    for number, fault in enumerate(random.sample(faults, len(faults)), 1):
+        load.advance(max(share // 4, number * share - load.succeeded))
         victim = random.choice(cluster.members)
         print(f"after {load.succeeded} steps: {fault.__name__} {victim.name}", flush=True)
         fault(cluster, victim)
         assert not any(ends := [member.unexpected_end() for member in cluster.members]), ends
         cluster.wait_whole(PATIENCE * SLOWER)
-    load.advance(share)
+    load.advance(max(share // 4, steps - load.succeeded))

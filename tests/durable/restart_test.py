@@ -30,8 +30,8 @@ def stop_all(cluster, how):
         member.kill()
 
 
-@pytest.mark.parametrize("persistence, threads", [
-    ("events", "0"), pytest.param("state", "2", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("persistence, threads", [("events", "0"), ("state", "2")])
 def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, database, persistence,
                                                                     threads):
     # The leases outlast the test, so every move has to release its own.
@@ -53,7 +53,6 @@ def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, datab
         database.check_epochs("counter")
 
 
-@pytest.mark.full
 def test_bank_through_a_rolling_restart(start):
     cluster = start(3, "--lease-time", "10m", account_shards=16)
     bank = Bank(100)
