@@ -3,8 +3,8 @@
 import nemesis
 import pytest
 from bank import Bank
-from durable_cluster import SHORT_LEASE, SHORT_TIMEOUT
 from load import Load
+from nodes import SHORT_LEASE, SHORT_TIMEOUT
 
 ALL_FAULTS = [*nemesis.NODE_FAULTS, nemesis.kill_worker]
 QUICK_FAULTS = [fault for fault in ALL_FAULTS if fault is not nemesis.pause_until_replaced]

@@ -10,7 +10,7 @@ for folder in (TESTS / "chaos", TESTS / "support", TESTS.parent / "bindings/pyth
     sys.path.insert(0, str(folder))
 pytest.register_assert_rewrite("bank", "stored")
 
-from durable_cluster import DurableCluster  # noqa: E402  (needs the folders above)
+from nodes import DurableCluster  # noqa: E402  (needs the folders above)
 from postgres import Postgres  # noqa: E402
 from stored import Database  # noqa: E402
 

@@ -12,8 +12,8 @@ import nemesis
 import pytest
 import shardbus
 from daemons import SLOWER
-from durable_cluster import SHORT_LEASE, SHORT_TIMEOUT
 from load import Load, is_transient
+from nodes import SHORT_LEASE, SHORT_TIMEOUT
 
 pytestmark = pytest.mark.full
 KEYS = [f"register-{number}" for number in range(16)]

@@ -5,8 +5,8 @@ import signal
 
 from cluster import pause
 from daemons import PATIENCE, SLOWER
-from durable_cluster import DATABASE, LEASE
 from network import both_ways
+from nodes import DATABASE, LEASE
 from raw_peer import wait_until
 
 

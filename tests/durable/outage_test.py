@@ -8,7 +8,7 @@ import socket
 import pytest
 import shardbus
 from daemons import PATIENCE, Daemon
-from durable_cluster import SHORT_TIMEOUT
+from nodes import SHORT_TIMEOUT
 from raw_peer import wait_until
 
 ONE = {"amount": 1}

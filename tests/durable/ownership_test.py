@@ -5,8 +5,8 @@ import signal
 import pytest
 import shardbus
 from daemons import PATIENCE, ctl_json
-from durable_cluster import DATABASE, LEASE, SHORT_LEASE
 from nemesis import wait_for_removal
+from nodes import DATABASE, LEASE, SHORT_LEASE
 from raw_peer import wait_until
 
 # Longer than any test, so a takeover that waits for expiry fails it.

@@ -10,8 +10,8 @@ from contextlib import closing
 
 import pytest
 from daemons import PATIENCE, Daemon, ctl, ctl_json, run_daemon
-from durable_cluster import worker_command, worker_environment
 from network import LIBC
+from nodes import worker_command, worker_environment
 
 USAGE, UNAVAILABLE, REFUSED = 2, 7, 8
 SECRET = "hunter2-hunter2"

@@ -8,8 +8,8 @@ import pytest
 import shardbus
 from bank import Bank
 from daemons import PATIENCE, Daemon
-from durable_cluster import SHORT_LEASE
 from load import Load
+from nodes import SHORT_LEASE
 from raw_peer import wait_until
 
 
@@ -110,3 +110,26 @@ def test_accepted_tells_survive_sigterm_of_a_single_node(database, tmp_path, sto
     with Daemon(*flags) as node, shardbus.connect(node.ready().address) as bus:
         asks = [bus.entity("counter", name).ask_future("get", timeout=PATIENCE) for name in names]
         assert collections.Counter(ask.result() for ask in asks) == {3: len(names)}
+
+
+@pytest.mark.full
+def test_remembered_entities_return_by_type_on_the_next_node_of_their_role(start):
+    cluster = start(1, "--builtin-remember", "true", "--remember-mode", "strict",
+                    "--builtin-role", "data", "--roles", "data")
+    first = cluster[1]
+    flags = cluster.flags_of(first)
+    without_role = [*flags[:flags.index("--roles")], "--store", cluster.database.url]
+    first.ask("counter", "a", "add", {"amount": 3})
+    first.ask("kv", "b", "set", "kept")
+    with Daemon(*without_role) as router, shardbus.connect(router.ready().address) as bus:
+        def active():
+            return [(kind, one.id, one.node) for kind in ("counter", "kv")
+                    for one in bus.control().entities(kind).entities]
+
+        assert first.leave() == 0
+        assert not active()
+        with Daemon(*flags, "--seeds", router.address, "--name", "next") as second:
+            second.ready()
+            wait_until(lambda: len(active()) >= 2, "both entities return", PATIENCE)
+            assert active() == [("counter", b"a", "next"), ("kv", b"b", "next")]
+            assert bus.entity("kv", "b").ask("get") == "kept"

@@ -21,8 +21,8 @@ sys.path += map(str, (TESTS / "chaos", TESTS / "support", TESTS.parent / "bindin
 
 import shardbus  # noqa: E402  (from the folders above)
 from daemons import PATIENCE  # noqa: E402
-from durable_cluster import DurableCluster  # noqa: E402
 from load import is_transient  # noqa: E402
+from nodes import DurableCluster  # noqa: E402
 from postgres import Postgres  # noqa: E402
 from stored import Database  # noqa: E402
 

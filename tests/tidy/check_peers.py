@@ -6,7 +6,7 @@ import re
 from common import ROOT, finish
 
 TESTS = ROOT / "tests"
-NUMBERS = {"MV": [(1, 25), (46, 55)],
+NUMBERS = {"MV": [(1, 44), (46, 55)],
            "P": [(1, 66), (72, 80), (97, 100), (107, 111)]}
 KIND = re.compile(r"supported|differs|no-lifecycle|no-store|no-multi-dc")
 ROW = re.compile(r"^\| (MV|P)(\d+) \|(.*)\|$", re.MULTILINE)
