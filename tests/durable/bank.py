@@ -25,7 +25,7 @@ class Bank:
         number, amount = next(self._numbers), random.randint(1, 100)
         payer, payee = random.sample(self.names, 2)
         deadline = time.monotonic() + 2 * PATIENCE * SLOWER
-        while True:
+        for attempt in itertools.count(1):
             try:
                 accepted = await client.entity("account", payer).ask(
                     "transfer", {"number": number, "to": payee, "amount": amount},
@@ -35,7 +35,7 @@ class Bank:
                 self.errors[error.name] += 1
                 if not is_transient(error) or time.monotonic() > deadline:
                     raise
-                await asyncio.sleep(0.05)
+                await asyncio.sleep(random.uniform(0, 0.1) * min(attempt, 10))
         if accepted:
             self.accepted.append((number, payer, payee, amount))
         return accepted

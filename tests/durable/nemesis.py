@@ -62,7 +62,7 @@ def cut_from_database(cluster, victim):
 def lose_acknowledgements(cluster, victim):
     cluster.links.cut((DATABASE, victim.name))
     pause(0.1)
-    victim.store_proxy.break_connections()
+    cluster.links.break_connections(victim.store_port)
     cluster.links.heal()
 
 

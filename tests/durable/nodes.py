@@ -10,7 +10,7 @@ import shardbus
 from cluster import Cluster, Member
 from daemons import PATIENCE, SLOWER, SOURCE, environment, read_line
 from network import die_with_parent
-from proxies import Links, Proxy, sender_of
+from proxies import LinkProcess
 
 DATABASE = "database"  # its name in Links
 PROXY_HOST = "127.0.0.2"
@@ -35,22 +35,19 @@ class DurableMember(Member):
         super().__init__(cluster, number)
         self.name = f"{prefix}{number}"
         self.port = int(self.address.rpartition(":")[2])
-        self.store_proxy = Proxy(cluster.links, ("127.0.0.1", 0), cluster.database.address,
-                                 lambda _: (self.name, DATABASE))
+        self.store_port = cluster.links and cluster.links.open(
+            ("127.0.0.1", 0), cluster.database.address, DATABASE, self.name)
         self._proxies = []
         self._client = None
 
     def start(self, wait=True, worker=True):
-        if self.cluster.proxied and not self._proxies:
-            self._proxies = [
-                Proxy(self.cluster.links, (PROXY_HOST, port), ("127.0.0.1", port), self._direction)
-                for port in range(self.port, self.port + 3)]
+        links = self.cluster.links
+        if links and not self._proxies:
+            self._proxies = [links.open((PROXY_HOST, port), ("127.0.0.1", port), self.name)
+                             for port in range(self.port, self.port + 3)]
+            super().start(wait=False)
+            links.name_process(self.name, self.daemon.process.pid)
         return super().start(wait, worker)
-
-    def _direction(self, connection):
-        processes = {member.name: daemon.process.pid for member in self.cluster.members
-                     if (daemon := member.daemon)}
-        return sender_of(connection, processes), self.name
 
     def start_worker(self):
         if self.worker is None:
@@ -64,15 +61,11 @@ class DurableMember(Member):
     def daemon_ended(self):
         # Only a refused connection proves its death to the others.
         while self._proxies:
-            self._proxies.pop().close()
+            self.cluster.links.close(self._proxies.pop())
         super().daemon_ended()
         if self._client:
             self._client.close()
             self._client = None
-
-    def close(self):
-        super().close()
-        self.store_proxy.close()
 
     @property
     def client(self):
@@ -111,9 +104,9 @@ class DurableCluster(Cluster):
         types = ["--builtin-types", "false"] if workers else ["--builtin-persistence", persistence]
         super().__init__(0, folder, flags=[*types, *flags], start=False, workers=workers)
         self.database = database
-        self.proxied = proxied
         self.account_shards = account_shards
-        self.links = Links()
+        self._link_process = LinkProcess() if proxied else None
+        self.links = self._link_process.Links() if proxied else None
         self.members = [DurableMember(self, number, prefix) for number in range(1, size + 1)]
         with contextlib.ExitStack() as undo:
             undo.callback(self.close)
@@ -121,11 +114,11 @@ class DurableCluster(Cluster):
             undo.pop_all()
 
     def flags_of(self, member):
-        if not self.proxied:
+        if not self.links:
             return [*super().flags_of(member), "--store", self.database.url]
         return ["--seeds", ",".join(f"tcp://{PROXY_HOST}:{one.port}" for one in self.members),
                 "--advertise", PROXY_HOST, "--unix-sockets", "false", *self.flags,
-                "--store", self.database.url_with(port=member.store_proxy.port)]
+                "--store", self.database.url_with(port=member.store_port)]
 
     # These two are polled; over an open session that is much cheaper than starting shardbusctl.
     def status(self, member):
@@ -142,4 +135,5 @@ class DurableCluster(Cluster):
 
     def close(self):
         super().close()
-        self.links.heal()
+        if self._link_process:
+            self._link_process.shutdown()

@@ -158,7 +158,7 @@ def test_mv41_a_commit_whose_acknowledgement_is_lost_counts_once(start, database
     if lost == "node":
         node.kill()
         database.expire_leases(node.name)
-    node.store_proxy.break_connections()
+    cluster.links.break_connections(node.store_port)
     cluster.links.heal()
     if lost == "connection":
         assert reply.result() == 2

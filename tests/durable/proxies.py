@@ -5,10 +5,13 @@ therefore reach the database long after it was sent.
 """
 
 import contextlib
+import multiprocessing.managers
 import os
 import pathlib
 import socket
 import threading
+
+from network import die_with_parent
 
 
 def background(function, *arguments):
@@ -37,12 +40,30 @@ def sender_of(connection, processes):
 
 
 class Links:
-    """Which directions (sender, receiver) are cut, and what waits in them."""
+    """The proxies by port, which directions (sender, receiver) are cut, and what waits in them."""
 
     def __init__(self):
         self._changed = threading.Condition()
         self._cut = set()
         self._held = []
+        self._proxies = {}
+        self._processes = {}
+
+    def open(self, listen, target, receiver, sender=None):
+        """Gives the port. Without `sender`, connections come from any named process."""
+        proxy = Proxy(self, listen, target,
+                      lambda near: (sender or sender_of(near, self._processes.copy()), receiver))
+        self._proxies[proxy.port] = proxy
+        return proxy.port
+
+    def name_process(self, name, pid):
+        self._processes[name] = pid
+
+    def break_connections(self, port):
+        self._proxies[port].break_connections()
+
+    def close(self, port):
+        self._proxies.pop(port).close()
 
     def cut(self, *directions):
         with self._changed:
@@ -67,6 +88,8 @@ class Links:
         shut_down(sink, socket.SHUT_WR)
 
     def _wait(self, direction, data):
+        if direction not in self._cut:
+            return
         with self._changed:
             self._held.append(data)
             self._changed.wait_for(lambda: direction not in self._cut)
@@ -110,3 +133,14 @@ class Proxy:
             self._links.carry(direction, near, far)
             back.join()
             self._open.difference_update((near, far))
+
+
+class LinkProcess(multiprocessing.managers.BaseManager):
+    """Runs Links in a process of its own, where the test's load cannot starve it of the GIL."""
+
+    def __init__(self):
+        super().__init__(ctx=multiprocessing.get_context("spawn"))
+        self.start(die_with_parent)
+
+
+LinkProcess.register("Links", Links)

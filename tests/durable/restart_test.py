@@ -12,6 +12,9 @@ from load import Load
 from nodes import SHORT_LEASE
 from raw_peer import wait_until
 
+# No lease expires during a test. The time that a leave takes depends on the database's speed.
+ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
+
 
 def restart_one_by_one(cluster, load):
     for member in cluster.members:
@@ -34,8 +37,7 @@ def stop_all(cluster, how):
 @pytest.mark.parametrize("persistence, threads", [("events", "0"), ("state", "2")])
 def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, database, persistence,
                                                                     threads):
-    # The leases outlast the test, so every move has to release its own.
-    cluster = start(3, "--lease-time", "10m", "--workers", threads, persistence=persistence)
+    cluster = start(3, *ROLLING, "--workers", threads, persistence=persistence)
     database.record_write_order()
     replies = collections.defaultdict(list)
 
@@ -54,7 +56,7 @@ def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, datab
 
 
 def test_bank_through_a_rolling_restart(start):
-    cluster = start(3, "--lease-time", "10m", account_shards=16)
+    cluster = start(3, *ROLLING, account_shards=16)
     bank = Bank(100)
     with Load(cluster, bank.transfer, senders=48) as load:
         restart_one_by_one(cluster, load)
