@@ -197,7 +197,8 @@ void add_activate(CLI::App& app, const Globals& globals) {
 
 void add_passivate(CLI::App& app, const Globals& globals) {
   auto arguments = std::make_shared<EntityArguments>();
-  CLI::App& command = add_command(app, "passivate", "Stop an entity and discard its state.");
+  CLI::App& command =
+      add_command(app, "passivate", "Stop an entity; only a durable one keeps its state.");
   add_entity(command, *arguments);
   on_parsed(command, arguments, [&globals](const EntityArguments& given) {
     const Json stopped = Session(globals).ask(

@@ -23,6 +23,12 @@ class Diary:
         for number in range(count):
             self.ctx.entity("counter", b"\xff").tell("subtract", number)
 
+    def send_note(self, to):
+        self.ctx.entity("diary", to).tell("note", "!")
+
+    def note(self, text):
+        self.pages["0"] += text
+
     def save(self):
         return self.pages
 
@@ -110,6 +116,21 @@ def test_dead_letters_are_listed_and_removed(bus, read, node):
     assert ctl("dead-letters", node=node).stdout.count("no_such_method") >= 3
     assert ctl_json("dead-letters", f"--remove-through={page['next']}", node=node) == {"removed": 2}
     assert [one["payload"] for one in read("dead-letters")["dead_letters"]] == [2]
+
+
+def test_a_dead_letter_is_redelivered_once(bus, read, node):
+    def numbers():
+        letters = ctl_json("dead-letters", node=node)["dead_letters"]
+        return [one["number"] for one in letters if one["method"] == "note"]
+
+    bus.entity("diary", "sender").ask("send_note", "blank")
+    wait_until(numbers)
+    (number,) = numbers()
+    bus.entity("diary", "blank").ask("fill", 1)
+    for _ in range(2):
+        assert ctl("dead-letters", f"--redeliver={number}", node=node).returncode == 0
+    assert read("state", "diary", "blank")["state"] == {"0": "x" * 50 + "!"}
+    assert "no dead letter" in ctl("dead-letters", f"--redeliver={number + 1}", node=node).stderr
 
 
 def test_mistakes(tmp_path):

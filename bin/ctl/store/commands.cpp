@@ -7,6 +7,7 @@
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/reader.hpp"
+#include "ctl/store/redeliver.hpp"
 #include "ctl/store/render.hpp"
 
 namespace shardbusctl {
@@ -20,6 +21,8 @@ struct StoreArguments {
   std::uint32_t limit = 1000;
   bool all = false;
   std::uint64_t remove_through = 0;
+  std::uint64_t redeliver = 0;
+  std::string operation;
 };
 
 // CLI11 would read -1 as the largest number and 010 as 8, which must not decide what is removed.
@@ -150,7 +153,16 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
                                        "Remove all up to and including this number.")
                            ->transform(CLI::Validator(&as_record_number, ""))
                            ->excludes("--after", "--limit", "--all");
-  letters.callback([&globals, given, remove] {
+  auto* again =
+      letters
+          .add_option("--redeliver", given->redeliver, "Send the letter with this number again.")
+          ->transform(CLI::Validator(&as_record_number, ""))
+          ->excludes("--after", "--limit", "--all", "--store", "--remove-through");
+  letters
+      .add_option("--operation", given->operation, "A new operation id, after a failed redelivery.")
+      ->needs(again);
+  letters.callback([&globals, given, remove, again] {
+    if (again->count() > 0) return redeliver(globals, given->redeliver, given->operation);
     if (remove->count() > 0) return remove_dead_letters(globals, *given);
     show_pages(globals, *given, "dead_letters", "number", Json::object());
   });

@@ -78,14 +78,19 @@ Json StoreReader::query(std::string_view method, const Json& arguments) {
 }
 
 shardbus::Result<Json> StoreReader::try_query(std::string_view method, const Json& arguments) {
+  const auto bytes = try_bytes(method, arguments);
+  if (!bytes) return bytes.error();
+  return record_json(*msgpack::unpack(bytes->data(), bytes->size()));
+}
+
+shardbus::Result<std::string> StoreReader::try_bytes(std::string_view method,
+                                                     const Json& arguments) {
   const auto payload = json_to_msgpack(arguments.dump());
   if (!payload) return payload.error();
   const auto directly = [&](shardbus::Store::Done<std::string> done) {
     shardbus::query_store(*store_, method, *payload, std::move(done));
   };
-  const auto bytes = store_ ? await_store<std::string>(directly) : through_node(method, *payload);
-  if (!bytes) return bytes.error();
-  return record_json(*msgpack::unpack(bytes->data(), bytes->size()));
+  return store_ ? await_store<std::string>(directly) : through_node(method, *payload);
 }
 
 shardbus::Result<std::string> StoreReader::through_node(std::string_view method,

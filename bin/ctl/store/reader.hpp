@@ -23,13 +23,15 @@ std::shared_ptr<shardbus::Store> open_store_or_fail(const std::string& url,
 
 // Methods and results are those of `query_store`, with states, events and payloads decoded.
 //
-// Errors: all calls end the command by a Failure, except try_query().
+// Errors: all calls end the command by a Failure, except the try_ ones.
 class StoreReader {
  public:
   StoreReader(const Globals& globals, const StoreSource& source);
 
   Json query(std::string_view method, const Json& arguments);
   shardbus::Result<Json> try_query(std::string_view method, const Json& arguments);
+
+  shardbus::Result<std::string> try_bytes(std::string_view method, const Json& arguments);
 
  private:
   shardbus::Result<std::string> through_node(std::string_view method, std::string_view payload);

@@ -18,9 +18,8 @@ std::string utc_text(std::int64_t unix_ms) {
   return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
 }
 
-std::string abridged(const Json& value) {
+std::string abridged(const Json& value, std::size_t end = 100) {
   std::string text = value.dump();
-  std::size_t end = 100;
   if (text.size() <= end) return text;
   while ((static_cast<unsigned char>(text[end]) & 0xc0U) == 0x80U) --end;
   return text.substr(0, end) + "... (see --json)";
@@ -46,8 +45,9 @@ std::string render_stored_entity(const Json& entity) {
   std::string text;
   for (const char* name : {"type", "id", "revision", "epoch", "state_revision", "state_version"})
     text += field_line(name, cell(entity.at(name)));
-  text += field_line("state",
-                     entity.at("has_state") == true ? printable(entity.at("state").dump()) : "-");
+  text += field_line("state", entity.at("has_state") == true
+                                  ? printable(abridged(entity.at("state"), 4000))
+                                  : "-");
   for (const std::string name : {"events", "outbox", "reminders"}) {
     if (entity.at(name).empty()) continue;
     text += "\n" + name + (name == "events" ? " after the state:\n" : ":\n");
