@@ -82,6 +82,20 @@ concept HasStoredEvent = requires {
   typename T::StoredEvent;
 };
 
+// Whether a durable entity's code is running on this thread.
+SHARDBUS_EXPORT bool in_durable_turn();
+// As check_keys, but ignores the keys with `$` that other languages add.
+SHARDBUS_EXPORT Status check_stored_keys(std::string_view stored, std::string_view known);
+
+// msgpack skips unknown keys, so the value of a renamed field would be lost with the next write.
+template <class V>
+Status check_stored(std::string_view stored, const V& decoded) {
+  if constexpr (!std::is_scalar_v<V>) {
+    if (in_durable_turn()) return check_stored_keys(stored, pack(decoded));
+  }
+  return {};
+}
+
 template <class T>
 class TypedEntity final : public Entity {
  public:
@@ -140,6 +154,7 @@ class TypedEntity final : public Entity {
       auto value =
           unpack_into<std::decay_t<decltype(entity_.save())>, true>(zone, state, decode_in_place);
       if (!value) return value.error();
+      if (Status complete = check_stored(state, *value); !complete) return complete;
       entity_.load(std::move(*value));
       return {};
     } else {
@@ -151,6 +166,7 @@ class TypedEntity final : public Entity {
       std::optional<msgpack::zone> zone;
       const auto value = unpack_into<typename T::StoredEvent, true>(zone, event, decode_in_place);
       if (!value) return value.error();
+      if (Status complete = check_stored(event, *value); !complete) return complete;
       entity_.apply(*value);
       return {};
     } else {

@@ -14,6 +14,10 @@ std::string_view Context::sender() const {
   return {text.data(), static_cast<std::size_t>(end - text.data())};
 }
 
+bool detail::in_durable_turn() {
+  return runtime::HandlerScope::durable_turn() != nullptr;
+}
+
 bool Entity::save(std::string& state) {
   (void)state;
   const runtime::DurableTurn* const turn = runtime::HandlerScope::durable_turn();

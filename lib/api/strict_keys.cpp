@@ -2,7 +2,7 @@
 #include <map>
 #include <span>
 
-#include "shardbus/methods.hpp"
+#include "shardbus/entity.hpp"
 
 namespace shardbus::detail {
 
@@ -25,21 +25,22 @@ Status unknown_key(const std::string& key, const Fields& known) {
           "unknown key \"" + key + "\"; expected: " + (names.empty() ? "no keys" : names)};
 }
 
-// The decoder has already limited the depth.
+// Keys that begin with one of the characters `ignored` may be unknown.
 Status compare_keys(const msgpack::object& given, const msgpack::object& known,
-                    const std::string& path) {
+                    const std::string& path, std::string_view ignored = {}) {
   if (given.type != known.type) return {};
   if (given.type == msgpack::type::ARRAY) {
     for (std::uint32_t i = 0; i < std::min(given.via.array.size, known.via.array.size); ++i) {
-      Status element = compare_keys(given.via.array.ptr[i], known.via.array.ptr[i], path);
+      Status element = compare_keys(given.via.array.ptr[i], known.via.array.ptr[i], path, ignored);
       if (!element) return element;
     }
   } else if (given.type == msgpack::type::MAP) {
     const Fields fields = fields_of(known);
     for (const auto& [key, value] : fields_of(given)) {
       const auto found = fields.find(key);
+      if (found == fields.end() && key.find_first_of(ignored) == 0) continue;
       if (found == fields.end()) return unknown_key(path + std::string(key), fields);
-      Status nested = compare_keys(*value, *found->second, path + std::string(key) + ".");
+      Status nested = compare_keys(*value, *found->second, path + std::string(key) + ".", ignored);
       if (!nested) return nested;
     }
   }
@@ -47,6 +48,16 @@ Status compare_keys(const msgpack::object& given, const msgpack::object& known,
 }
 
 }  // namespace
+
+Status check_stored_keys(std::string_view stored, std::string_view known) {
+  if (stored.empty() || stored == known) return {};
+  const Status keys = compare_keys(*msgpack::unpack(stored.data(), stored.size()),
+                                   *msgpack::unpack(known.data(), known.size()), {}, "$");
+  if (keys) return {};
+  return {
+      keys.code(),
+      keys.text() + "; after a change of fields, raise the version and set TypeOptions::upgrade"};
+}
 
 Status check_keys(std::string_view payload, std::string_view known) {
   if (payload.empty()) return {};

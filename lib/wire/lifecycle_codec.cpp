@@ -258,7 +258,7 @@ void encode(std::string& out, const EffectRequest& request) {
 Errc decode(const Envelope& in, EffectRequest& out) {
   Cursor from = body_of(in, 7);
   out.activation = from.uint();
-  out.effect.kind = read_enum_number(from, Effect::Kind::cancel_timer);
+  out.effect.kind = read_enum_number(from, Effect::Kind::save);
   read_timer(from, out.effect.timer);
   return from.error();
 }

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import ast
 import inspect
 from typing import Any, NamedTuple
 
 from . import behaviour, checks, wire
+from .dict_style import source_nodes
 from .error_table import InvalidArgument
 from .marks import marks_in
 
@@ -13,6 +15,7 @@ from .marks import marks_in
 RESERVED = frozenset({"apply", "upgrade_state", "upgrade_event"})
 
 _PERSISTENCE = ("none", "state", "events")
+_ENDINGS = (ast.Return, ast.Raise, ast.Lambda)
 _READS = ("checked", "leased")
 _PARAMETERS = {"save": ["self"], "load": ["self", "state"], "apply": ["self", "event"],
                "upgrade_state": ["self", "version", "state"],
@@ -61,6 +64,9 @@ class Durability(NamedTuple):
                 raise InvalidArgument(f"{subject} but no {name}; add `{_form(name)}`{other}")
         for name in _PARAMETERS:
             _check_form(cls, name)
+        nodes = source_nodes(cls.__dict__.get("save"))
+        if nodes and not any(isinstance(node, _ENDINGS) for node in nodes):
+            raise InvalidArgument(f"{subject}, but its `save` returns nothing; return the state")
         for name, mark in marks_in(cls).items():
             if mark.access == "reentrant":
                 raise InvalidArgument(f"{subject}, so {name} cannot be reentrant: its changes "

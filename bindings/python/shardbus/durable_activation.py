@@ -13,7 +13,7 @@ from . import replies, wire
 from .activation import Activation
 from .binding import EntityClass
 from .client import unpack
-from .durable_context import DurableContext
+from .durable_context import SAVE_METHOD, DurableContext
 from .durable_turn import DurableTurn
 from .invocation import Invocation
 from .job import ANY, THREAD, Job, Step
@@ -35,6 +35,7 @@ class DurableActivation(Activation):
                  variables: contextvars.Context) -> None:
         super().__init__(kind, context, variables)
         context._journal = Journal(kind, 0, 0)
+        context._stores_state = kind.durability.persistence == "state"
         self._inactive = Failure(INACTIVE, "the node sent no stored data")
 
     def activate(self, scope: Scope | None = None) -> Job:
@@ -49,6 +50,8 @@ class DurableActivation(Activation):
                scope: Scope | None = None) -> Job:
         if self.entity is None:  # it must never start empty
             return self._finished(self._inactive, scope)
+        if calls[0].method == SAVE_METHOD:
+            return Job(self, list(_SAVE_STEPS), self._save_failed, False, scope)
         job = super().invoke(calls, deadline, scope)
         if self.kind.has_handler(calls[0].method):
             job.steps += _HANDLER_STEPS
@@ -56,7 +59,7 @@ class DurableActivation(Activation):
         return job
 
     def deactivate(self, reason: str = "moved", scope: Scope | None = None) -> Job:
-        if self.entity is None or not self.kind.on_deactivate:
+        if self.entity is None or not (self.kind.on_deactivate or self.context._late):
             return self._finished(None, scope)
         steps: list[Step] = [(self._place(name), functools.partial(self._stop_hook, name, reason))
                              for name in self.kind.on_deactivate]
@@ -104,8 +107,7 @@ class DurableActivation(Activation):
         return self._inactive
 
     def _save_failed(self, _: Job, error: BaseException) -> Failure:
-        LOG.error("%s: save failed, the changes of its deactivation hook are discarded: %r", self,
-                  error, exc_info=error)
+        LOG.error("%s: save failed, its changes are discarded: %r", self, error, exc_info=error)
         return Failure(FAILED, replies.describe(error))
 
 

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from . import checks, convert, replies, wire
-from .changes import Answer, envelope_of
+from .changes import Answer, Port, envelope_of
 from .client import Caller, Entity, EntityId
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
-from .error_table import HandlerFailed, StaleOwner, TooLarge
+from .error_table import HandlerFailed, StaleOwner, TooLarge, UnknownOutcome
 from .errors import ShardbusError
 from .reports import FAILED, Failure
 from .scope import SCOPE, Scope
@@ -24,6 +24,9 @@ if TYPE_CHECKING:
     from .worker import Worker
 
 _ROLLED_BACK = "the entity was rolled back before it replied"
+_STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
+_SAVE = 3  # the effect that asks for this method
+SAVE_METHOD = "$save"
 
 
 class DurableContext(Context):
@@ -36,6 +39,9 @@ class DurableContext(Context):
         self._emitting = threading.RLock()  # threads must apply events in their stored order
         self._open: dict[DurableTurn, None] = {}  # started and not reported; only reads overlap
         self._rolled_back = False
+        self._stopped = False
+        self._stores_state = False
+        self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
         self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
 
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
@@ -165,13 +171,30 @@ class DurableContext(Context):
             turn = self._turn()
             if turn is None or port not in turn.answers:
                 turn = next((other for other in self._open if port in other.answers), turn)
-            if turn is not None:
+            unsaved = self._stores_state and (turn is None or (turn.sealed and turn.writes))
+            if unsaved and not (answer[0] or self._rolled_back or self._discarded):
+                self._answer_after_save(port, answer)
+            elif turn is not None:
                 turn.hold_answer(port, answer)
             elif not self._discarded:
                 if self._rolled_back and not answer[0]:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
                 self._worker.answer(envelope_of(port, answer), self.epoch)
+
+    def _answer_after_save(self, port: Port, answer: Answer) -> None:
+        """The code that replies from outside a handler may have changed the entity too."""
+        self._late.append((port, answer))
+        if self._stopped:
+            self._fail_late_answers()
+        elif len(self._late) == 1:
+            self._flush_reports()
+            super()._send_effect(
+                wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
+
+    def _fail_late_answers(self) -> None:
+        while self._late:
+            self._worker.answer(envelope_of(self._late.pop()[0], _STOPPED), self.epoch)
 
     def _keep(self, port: ReplyPort) -> ReplyPort:
         with self._lock:

@@ -71,6 +71,10 @@ class DurableTurn(Turn):
     def seal(self) -> None:
         with self.context._emitting, self.context._lock:
             self.sealed = True
+            if self.writes and self.failure is None:
+                late, self.context._late = self.context._late, []
+                for port, answer in late:
+                    self.hold_answer(port, answer)
 
     def done(self, result: Failure | bytes | None) -> None:
         self.sealed = True
@@ -87,6 +91,9 @@ class DurableTurn(Turn):
         with context._lock:
             if context._rolled_back:
                 context._fail_kept_ports()
+            if self.reason is not None:
+                context._stopped = True
+                context._fail_late_answers()
             context._open.pop(self, None)
         answers, self.answers, self.changes = self.answers, {}, Changes()  # tasks keep the turn
         if self.reason is not None or context._discarded:

@@ -107,7 +107,7 @@ class StateCodec(Codec):
 
 
 class EventCodec(Codec):
-    """Stores the name of an event's class if `apply` takes several: their fields may be equal."""
+    """Stores the name of an event's class: a class that is added later may have equal fields."""
 
     what = "event"
     reader = "apply"
@@ -121,7 +121,6 @@ class EventCodec(Codec):
         self._by_name = {name: converter for name, cls in classes.items()
                          if (converter := convert.converter(cls, self._names))
                          and (self._converter or not self._is_used_as_dict(cls))}
-        self._tags = len(self._by_name) > 1 or self._converter is None
         self._as_dicts: set[type] = set()
 
     def encode(self, event: object) -> tuple[bytes, Any]:
@@ -129,7 +128,7 @@ class EventCodec(Codec):
         cls = type(event)
         if not dataclasses.is_dataclass(cls):
             data, classes = _pack(event)
-        elif self._tags and cls.__name__ in self._by_name:
+        elif cls.__name__ in self._by_name:
             data, classes = _pack({CLASS_KEY: cls.__name__, **convert.plain(event)})
             classes.insert(0, cls)
         else:

@@ -43,7 +43,7 @@ struct TimerSpec {
 };
 
 struct Effect {
-  enum class Kind : std::uint8_t { passivate, set_timer, cancel_timer };  // wire format
+  enum class Kind : std::uint8_t { passivate, set_timer, cancel_timer, save };  // wire format
   Kind kind = Kind::passivate;
   TimerSpec timer{};
 };

@@ -14,6 +14,9 @@ namespace shardbus {
 
 inline constexpr std::size_t kChangeBytesMax = std::size_t{256} << 20;
 
+// Runs no handler, and stores the state.
+inline constexpr std::string_view kSaveMethod = "$save";
+
 struct OwnedReply {
   static OwnedReply of(const ReplyView& reply) {
     return {reply.error, std::string(reply.ok() ? reply.payload : reply.text)};

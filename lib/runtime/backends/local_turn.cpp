@@ -139,6 +139,9 @@ Task<> LocalTurn::activate() {
 Task<> LocalTurn::invoke() {
   if (cell->entity == nullptr && !construct()) co_return;
   OwnedDelivery first(*this, *letters.front());
+  const LetterTraits& traits = letters.front()->traits;
+  if (durable && traits.outbox && traits.batch == 0)
+    durable->outbox_port = letters.front()->reply_address(type_->node);
   Delivery* const only = &first;
   if (letters.size() == 1) port_ = &first.port;
   std::list<OwnedDelivery> others;
@@ -149,9 +152,9 @@ Task<> LocalTurn::invoke() {
   }
   const Deliveries all = batch.empty() ? Deliveries(&only, 1) : Deliveries(batch);
   try {
-    if (letters.front()->traits.waits) {
+    if (traits.waits) {
       co_await cell->entity->run_task(all);
-    } else {
+    } else if (!durable || first.method != kSaveMethod) {
       cell->entity->handle(first);
     }
     capture();
@@ -169,8 +172,8 @@ Task<> LocalTurn::deactivate() {
   try {
     if (type_->definition.hooks) {
       co_await cell->entity->run_deactivation_hook(environment_.context, reason);
-      capture();
     }
+    if (type_->definition.hooks || (durable && !durable->late_replies.empty())) capture();
   } catch (...) {
     (durable ? report_.error : report_.hook_error) = caught_text();
   }

@@ -181,6 +181,8 @@ void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request)
     return context_.count(Count::stale_messages);
   }
   Cell& cell = *found->second.cell;
+  if (request.effect.kind == Effect::Kind::save)
+    return entities_.request_save(*found->second.shard, cell);
   entities_.activations.apply(*found->second.shard, cell, std::move(request.effect));
 }
 

@@ -71,7 +71,7 @@ bool Calls::open_slot(const Record& record, const Letter& letter, const Call& ca
   origin.admin = true;  // the caller's own ask is the one that is counted
   origin.type = record.shard.entities.kind.info->index;
   origin.shard = record.shard.entities.id;
-  if (!record.shard.entities.local()) origin.opaque = record.id;
+  origin.opaque = record.id;
   origin.callback = [this, call](const ReplyView& reply) { on_reply(call, reply); };
   Time until = std::min(letter.kept.deadline(), context_.now + milliseconds(wire::kTimeLeftMsMax));
   if (letter.traits.has_operation) until += Operations::kReplyWait;
@@ -108,6 +108,21 @@ void Calls::on_reply(const Call& call, const ReplyView& reply) {
     call->reply = OwnedReply::of(reply);
   }
   if (call->stage == DurableCall::Stage::committed) release(call);
+}
+
+std::optional<std::string_view> Calls::entity_of(const EntityShard& shard,
+                                                 const ReplyAddress& port) {
+  const Asks::Ask* const ask =
+      port.node == context_.self().value ? asks_.slots().find(port.slot) : nullptr;
+  if (ask == nullptr || !ask->origin.admin || ask->origin.type != shard.kind.info->index ||
+      ask->origin.shard != shard.id)
+    return std::nullopt;
+  return ask->origin.opaque;
+}
+
+void Calls::fail_late(const std::vector<Changes::Reply>& replies) {
+  for (const Changes::Reply& one : replies)
+    asks_.answer(one.to, {Errc::unknown_outcome, "the entity stopped before it was saved", {}});
 }
 
 void Calls::set_reply(DurableCall& call, OwnedReply reply) {

@@ -42,6 +42,10 @@ class Calls {
   bool is_settled(Record& record, const Letter& letter);
   bool begin(Record& record, Letter& letter);
 
+  // The entity of the shard that was given this port, if any.
+  std::optional<std::string_view> entity_of(const EntityShard& shard, const ReplyAddress& port);
+  void fail_late(const std::vector<Changes::Reply>& replies);
+
   void set_reply(DurableCall& call, OwnedReply reply);
   // Its turn has ended. It joins the next commit, with its operation id.
   void hold(Record& record, Call call);

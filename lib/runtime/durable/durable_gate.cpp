@@ -100,16 +100,21 @@ Result<std::string> DurableGate::ask_and_wait(const Outgoing& message, milliseco
 
 Status DurableGate::answer(const ReplyAddress& to, const ReplyView& reply) {
   OwnedReply owned = OwnedReply::of(reply);
-  if (denies_delivery(owned.code))
+  // The rollback makes this one true.
+  const bool postpones = owned.code == Errc::overloaded && turn() != nullptr &&
+                         turn()->outbox_port == to && to.valid();
+  if (denies_delivery(owned.code) && !postpones)
     owned = {Errc::handler_failed, Status(owned.code, owned.data).message()};
   if (DurableTurn* const running = turn()) {
     running->changes.replies.push_back({to, std::move(owned)});
     return {};
   }
-  const std::size_t bytes = owned.data.size();
-  after_commit(bytes, [this, to, owned = std::move(owned)](bool committed) {
-    (void)gate_->answer(
-        to, committed ? owned.view() : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
+  completions_->post([self = shared_from_this(), late = Changes::Reply{to, std::move(owned)}] {
+    if (self->gate_->is_open() && self->port_.save_before(self->shard_, late)) return;
+    self->port_.after_commit(self->shard_, [gate = self->gate_, late](bool committed) {
+      (void)gate->answer(late.to, committed ? late.reply.view()
+                                            : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
+    });
   });
   return {};
 }

@@ -97,6 +97,18 @@ void DurableRuntime::after_commit(EntityShard& shard, UniqueFunction<void(bool)>
   then(true);
 }
 
+bool DurableRuntime::save_before(EntityShard& shard, const Changes::Reply& late) {
+  if (shard.kind.behaviour.persistence != Persistence::state || late.reply.code != Errc::ok)
+    return false;
+  const std::optional<std::string_view> id = calls_.entity_of(shard, late.to);
+  const Cell* const cell = id ? shard.cells.find(*id) : nullptr;
+  if (cell == nullptr || cell->phase != core::Phase::active) return false;
+  std::vector<Changes::Reply>& waiting = shard.durable->late_replies[std::string(cell->id())];
+  waiting.push_back(late);
+  if (waiting.size() == 1) entities_.request_save(shard, *cell);
+  return true;
+}
+
 Pause DurableRuntime::check(EntityShard& shard) {
   DurableShard& durable = table_.shard(shard);
   if (durable.serves() && !abandoned_) return table_.full() ? Pause::no_credit : Pause::none;
@@ -122,6 +134,11 @@ void DurableRuntime::open(Turn& turn) {
   turn.durable->changes.version = behaviour.durability.version;
   turn.durable->stores_events = behaviour.persistence == Persistence::events;
   turn.durable->read_only = turn.access == MethodAccess::read_only;
+  if (turn.durable->read_only) return;
+  auto late = record.shard.late_replies.extract(record.id);
+  if (late.empty()) return;
+  if (turn.activates) return calls_.fail_late(late.mapped());
+  turn.durable->late_replies = std::move(late.mapped());
 }
 
 TurnOutcome DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
@@ -134,6 +151,7 @@ TurnOutcome DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::strin
 }
 
 void DurableRuntime::abandon(Turn& turn, std::string_view why) {
+  calls_.fail_late(turn.durable->late_replies);
   for (Letter& letter : turn.letters) {
     if (const Calls::Call call = std::move(letter.call))
       calls_.fail(*call, Errc::unknown_outcome, why);

@@ -112,6 +112,8 @@ struct DurableShard {
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
   Records records;
+  // By entity, until its next turn. One for each open ask at most.
+  std::map<std::string, std::vector<Changes::Reply>> late_replies;
   std::unique_ptr<Batch> open;
   Batch* sent = nullptr;
 };

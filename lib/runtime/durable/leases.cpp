@@ -48,6 +48,7 @@ void Leases::on_released(DurableShard& shard) {
   shard.sent = nullptr;
   if (shard.entities.active > 0)
     entities_.moves.interrupt(shard.entities, "the shard's lease ended");
+  for (const auto& [id, late] : std::exchange(shard.late_replies, {})) calls_.fail_late(late);
   shard.records = DurableShard::Records(0, shard.records.hash_function());
   if (shard.wanted) next_acquire_ = context_.now;
   if (shard.entities.backend != nullptr) entities_.reschedule(shard.entities);

@@ -145,20 +145,28 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
   } else if (sequence == lane->messages.begin()->first) {
-    ++lane->failures;
+    constexpr std::uint32_t kFirstWarning = 3, kWarningEvery = 100;
+    if (++lane->failures % kWarningEvery == kFirstWarning)
+      log("outbox.stalled", *lane, sequence, {code, std::string(reply.text)});
     if (code == Errc::timeout) ++lane->timeouts;
   }
   queue(lane);
+}
+
+void Outbox::log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
+                 const Status& error) {
+  const store::OutboxMessage& message = lane.messages.at(sequence);
+  context_.listener->log(LogLevel::warn, event,
+                         "type=" + lane.sender.shard.type() + " id=" + lane.sender.id +
+                             " to_type=" + message.type + " to_id=" + message.id +
+                             " method=" + message.method + " error=" + error.message());
 }
 
 void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text) {
   const store::OutboxMessage& message = lane->messages.at(sequence);
   Record& sender = lane->sender;
   context_.count(Count::dead_letters);
-  context_.listener->log(LogLevel::warn, "outbox.dead_letter",
-                         "type=" + sender.shard.type() + " id=" + sender.id + " to_type=" +
-                             message.type + " to_id=" + message.id + " method=" + message.method +
-                             " error=" + Status(code, std::string(text)).message());
+  log("outbox.dead_letter", *lane, sequence, {code, std::string(text)});
   table_.write(sender, bytes_of(message))
       .dead_letters.push_back({message, code, std::string(text)});
   remove(lane, sequence);

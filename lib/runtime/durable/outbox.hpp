@@ -42,6 +42,8 @@ class Outbox {
   void queue(const Lane& lane);
   void send_round(const Lane& lane);
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
+  void log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
+           const Status& error);
   void give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text);
   void remove(const Lane& lane, std::uint64_t sequence);
 

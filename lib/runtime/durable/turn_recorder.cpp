@@ -5,6 +5,8 @@ namespace shardbus::runtime {
 TurnOutcome TurnRecorder::record(Record& record, Turn& turn, TurnOutcome outcome,
                                  std::string_view error) {
   DurableTurn& durable = *turn.durable;
+  for (Changes::Reply& late : durable.late_replies)
+    durable.changes.replies.push_back(std::move(late));
   // A worker ran it before it could know that the node had refused an earlier turn.
   const bool repeatable =
       turn.kind == Turn::Kind::invoke && !durable.asked && durable.changes.replies.empty();
@@ -32,6 +34,7 @@ TurnOutcome TurnRecorder::withdraw(Turn& turn, TurnOutcome outcome) {
   for (Letter& letter : turn.letters) {
     if (const Calls::Call call = std::move(letter.call)) parts_.calls.withdraw(*call);
   }
+  parts_.calls.fail_late(turn.durable->late_replies);
   if (outcome == TurnOutcome::expired)
     set_timers(turn);  // of the next turn, sent ahead of this report
   return outcome;

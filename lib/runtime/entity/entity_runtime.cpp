@@ -23,6 +23,11 @@ bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
   return true;
 }
 
+void EntityRuntime::request_save(EntityShard& shard, const Cell& cell) {
+  if (shard.kind.durable == nullptr || shard.draining()) return;  // its deactivation saves it
+  admission.post(shard, {{}, cell.id(), kSaveMethod, {}}, 0);
+}
+
 void EntityRuntime::reschedule(EntityShard& shard) {
   table.unpause(shard);
   for (const Cell::Owner& cell : shard.cells) {

@@ -30,6 +30,8 @@ struct EntityRuntime {
   void host(const TypeInfo& type, EntityType definition);
   // Starts an entity of an owned shard. False: it is active or about to be, or the shard drains.
   bool keep_alive(EntityShard& shard, std::string_view id);
+  // Gives an active durable entity a turn that only saves it.
+  void request_save(EntityShard& shard, const Cell& cell);
   // Has the scheduler look at every busy entity of the shard again.
   void reschedule(EntityShard& shard);
   void fire_timers();

@@ -30,10 +30,12 @@ struct DurableTurn {
   bool stores_events = false;
   bool read_only = false;
   // The rest is for entities of this process.
-  bool replaying = false;    // its stored data is being applied
-  bool applying = false;     // an emitted event; it stays set if that throws
-  bool rejected = false;     // the handler answered its only message with an error
-  Entity* entity = nullptr;  // once it has recovered
+  bool replaying = false;                    // its stored data is being applied
+  bool applying = false;                     // an emitted event; it stays set if that throws
+  bool rejected = false;                     // the handler answered its only message with an error
+  std::vector<Changes::Reply> late_replies;  // given between turns; constant while it runs
+  ReplyAddress outbox_port;                  // if its only message is from an outbox
+  Entity* entity = nullptr;                  // once it has recovered
 };
 
 struct HandlerEnvironment {

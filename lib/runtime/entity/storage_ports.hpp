@@ -27,6 +27,10 @@ class DurablePort {
   // Calls `then` once the shard's finished turns are committed, or with false if they were not.
   virtual void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) = 0;
 
+  // For a reply that an entity of this process gave outside its handlers, perhaps after changing
+  // itself. True: it is sent when the entity has been saved again.
+  virtual bool save_before(EntityShard& shard, const Changes::Reply& late) = 0;
+
   virtual Pause check(EntityShard& shard) = 0;
   // The error text for Pause::no_store.
   struct Obstacle {

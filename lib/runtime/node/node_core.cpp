@@ -109,10 +109,17 @@ Status NodeCore::open_stores() {
     log_.write(level, event, text);
   };
   store_ = std::move(options_.store.custom);
-  if (store_ == nullptr && !options_.store.url.empty()) {
+  if (store_ != nullptr) options_.store.url.clear();
+  if (!options_.store.url.empty()) {
     auto opened = open_store(options_.store, options_.cluster, StoreAccess::read_write, log);
     if (!opened) return opened.error();
     store_ = std::move(*opened);
+    log(LogLevel::info, "store.opened",
+        "store=" + store_->describe().location + " cluster=" + options_.cluster);
+  }
+  if (options_.downing == DowningPolicy::lease_majority && !store_->describe().shared) {
+    return {Errc::invalid_argument,
+            "downing = lease-majority needs a store that all nodes share, such as PostgreSQL"};
   }
   remembered_ = std::move(options_.remember.custom);
   if (remembered_ == nullptr && !options_.remember.url.empty()) {
@@ -127,6 +134,8 @@ Status NodeCore::open_stores() {
 }
 
 void NodeCore::close_stores() {
+  // Closing one of our own stores ends a call that is waiting for its database.
+  if (!options_.store.url.empty()) store_.reset();
   store_calls_.stop();
   remembered_.reset();
   store_.reset();

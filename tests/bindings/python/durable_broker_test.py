@@ -363,3 +363,20 @@ def test_the_examples_of_the_manual(tmp_path):
         assert cluster.restart().ask("wallet", "ann", "add", 5) == 10
         assert cluster.ask("account", "ann", "get") == 7
         wait_until(lambda: cluster.ask("account", "bob", "get") == 3, "the transfer arrives")
+
+
+@pytest.mark.parametrize("persistence", ["state"])
+def test_a_reply_from_a_thread_waits_until_the_state_is_saved(lists):
+    for delay in (0, 1, 50):
+        assert lists("add_later", delay) == delay
+        assert lists("$passivate") is True
+    assert lists("get") == [0, 1, 50]
+
+
+def test_a_save_without_return_is_refused():
+    class Forgetful(Items):
+        def save(self):
+            list(self.items)
+
+    with pytest.raises(shardbus.InvalidArgument, match="returns nothing"):
+        shardbus.host("forgetful", persistence="state")(Forgetful)

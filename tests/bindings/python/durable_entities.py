@@ -67,6 +67,9 @@ class Items:
         self.add(item)
         reply.fail(shardbus.NotAuthorised())
 
+    def add_later(self, item, reply: shardbus.ReplyPort):
+        threading.Timer(item / 1000, lambda: (self.items.append(item), reply.send(item))).start()
+
     def add_and_die(self, item):
         self.add(item)
         os._exit(1)

@@ -90,6 +90,46 @@ TEST_P(Durable, AHandlersOwnTimeoutDoesNotBlockTheOutbox) {
   EXPECT_TRUE(eventually([&] { return get("b") == 1; }));
 }
 
+TEST_P(Durable, AReceiverCanHaveAnOutboxMessageDeliveredAgain) {
+  script = [](Sum&, Context& context) -> Reply {
+    if (context.id() == "a") context.entity("sum", "b").tell("run").check();
+    context.emit(1);
+    if (context.id() == "b" && ++additions < 3) co_return Status(Errc::overloaded);
+    co_return 0;
+  };
+  sum().ask<int>("run").value();
+  EXPECT_TRUE(eventually([&] { return stored().outbox.empty(); }));
+  EXPECT_EQ(get("b"), 1);
+}
+
+struct Quantity {
+  int qty = 7;
+  MSGPACK_DEFINE_MAP(qty)
+};
+struct Renamed {
+  int count = 0;
+  MSGPACK_DEFINE_MAP(count)
+};
+template <class Fields>
+struct Stock {
+  using StoredEvent = Fields;
+  void apply(const Fields& event) { fields = event; }
+  [[nodiscard]] Fields save() const { return fields; }
+  void load(const Fields& saved) { fields = saved; }
+  void handle(const Get& /*message*/, Context& context) { context.emit(fields); }
+  Fields fields;
+};
+
+TEST_P(Durable, RefusesToDropAStoredField) {
+  node_->host<Stock<Quantity>>("stock", options_, on<Get>("touch")).check();
+  node_->entity("stock", "a").ask<void>("touch").value();
+  restart();
+  node_->host<Stock<Renamed>>("stock", options_, on<Get>("touch")).check();
+  const Status refused = node_->entity("stock", "a").ask<void>("touch").error();
+  EXPECT_EQ(refused.code(), Errc::recovery_failed);
+  EXPECT_NE(refused.text().find("qty"), std::string::npos);
+}
+
 TEST_P(Durable, RecoversAStateThatWasFreedWhileItsOutboxWaited) {
   script = [](Sum& self, Context& context) -> Reply {
     self.ballast.resize(1000);
@@ -132,6 +172,22 @@ TEST_P(Durable, HoldsAndStoresAReplyThroughAKeptPort) {
   EXPECT_EQ(waiting.get().value(), 7);
   restart();
   EXPECT_EQ(start(sum().with_operation("w"), "later").get().value(), 7);
+}
+
+TEST_P(Durable, AReplyFromOutsideAHandlerWaitsUntilTheStateIsSaved) {
+  std::atomic<Sum*> entity = nullptr;
+  script = [&entity](Sum& self, Context&) -> Reply {
+    entity = &self;
+    co_return 0;
+  };
+  auto waiting = start(sum(), "later");
+  sum().ask<int>("run").value();
+  const int total = options_.persistence == Persistence::state ? 7 : 0;
+  entity.load()->total = total;
+  entity.load()->kept.answer(total).check();
+  EXPECT_EQ(waiting.get().value(), total);
+  restart();
+  EXPECT_EQ(get(), total);
 }
 
 TEST_P(Durable, FindsOutACommitWhoseAcknowledgementWasLost) {
