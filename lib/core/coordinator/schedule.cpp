@@ -6,15 +6,31 @@
 #include "core/coordinator/coordinator.hpp"
 
 namespace shardbus::coordinator {
+namespace {
+
+// A durable shard carries no state, but waits for a commit. Moves that run together share that
+// commit, so each durable type has this limit instead of those of the cluster and its nodes.
+constexpr std::size_t kDurableMoves = 64;
+
+bool is_durable(const std::vector<Peer>& peers, const std::string& type) {
+  for (const Peer& peer : peers) {
+    const HostedType* hosted = find_hosted(peer.hosts, type);
+    if (hosted != nullptr) return hosted->placement.persistence != Persistence::none;
+  }
+  return false;
+}
+
+}  // namespace
 
 void Coordinator::schedule(Time now, std::vector<Output>& out) {
   learn_types();
   std::size_t shards = 0;
   std::size_t moving = 0;
   for (auto& [name, type] : types_) {
+    const bool durable = is_durable(peers_, name);
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       repair(now, ShardName{name, ShardId{i}}, type.shards[i]);
-      if (type.shards[i].op.kind == OpKind::handoff) ++moving;
+      if (type.shards[i].op.kind == OpKind::handoff && !durable) ++moving;
     }
     shards += type.shards.size();
   }
@@ -100,13 +116,17 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
                                  [only](NodeKey owner) { return owner == only; });
     if (all) return;
   }
-  const std::size_t before = view.move_limit;
-  if (const std::size_t most = view.settings.rebalance.concurrency; most > 0) {
+  const bool durable = is_durable(peers_, name);
+  const std::size_t before = durable ? kDurableMoves : view.move_limit;
+  std::size_t most = view.settings.rebalance.concurrency;
+  if (durable && (most == 0 || most > kDurableMoves)) most = kDurableMoves;
+  if (most > 0) {
     const auto open = static_cast<std::size_t>(std::ranges::count_if(
         type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::handoff; }));
     view.move_limit = std::min(before, most - std::min(most, open));
   }
   apply_plan(now, name, type, view, totals);
+  if (durable) return;
   std::size_t used = 0;
   for (std::size_t i = 0; i < type.shards.size(); ++i) {
     if (!view.fixed[i] && type.shards[i].op.kind == OpKind::handoff) ++used;
@@ -287,6 +307,7 @@ void Coordinator::apply_moves(Time now, const std::string& name, Type& type,
                               const std::vector<PlacementMove>& planned, Loads& totals) {
   std::size_t moves = 0;
   Loads moving = moves_by_node(now);
+  const bool durable = is_durable(peers_, name);
   for (const PlacementMove& move : planned) {
     const std::uint32_t i = move.shard.value;
     const bool known = i < type.shards.size() && !view.fixed[i] && move.to != move.from &&
@@ -299,7 +320,7 @@ void Coordinator::apply_moves(Time now, const std::string& name, Type& type,
     }
     Shard& shard = type.shards[i];
     const Cause cause = cause_of(view, move);
-    if (move.from != kNoNode) {
+    if (move.from != kNoNode && !durable) {
       const bool free =
           takes_move(moving, totals, move.from) && takes_move(moving, totals, move.to);
       if (!free) continue;  // planned again when another one is through, or slow
@@ -325,6 +346,7 @@ void Coordinator::apply_moves(Time now, const std::string& name, Type& type,
 Coordinator::Loads Coordinator::moves_by_node(Time now) const {
   Loads moving;
   for (const auto& [name, type] : types_) {
+    if (is_durable(peers_, name)) continue;
     for (const Shard& shard : type.shards) {
       if (shard.op.kind != OpKind::handoff || now >= shard.op.started + config_.slow_move) continue;
       ++moving[shard.op.from];
