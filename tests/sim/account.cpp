@@ -38,6 +38,11 @@ class Account final : public Entity {
   // The changes come before the wait, so that a commit or move meanwhile could pick them up.
   Task<> run_task(Deliveries deliveries) override {
     Delivery& delivery = *deliveries.front();
+    if (delivery.method == "credit") {
+      if (deliveries.size() > 1) branch_.ledger.count("batches");
+      for (Delivery* const one : deliveries) handle(*one);
+      co_return;
+    }
     const Context& context = *delivery.context;
     books_.check_state(account_, state_, context.revision());
     const std::size_t number = unpack<PostingValue>(delivery.payload).value().first;
@@ -168,6 +173,10 @@ EntityType draw_account_type(const HostedType& hosted, Branch& branch) {
   type.methods = {{"slow_write", MethodAccess::exclusive, 0, true}, {"slow_read", reads, 0, true}};
   if (reads == MethodAccess::read_only) {
     type.methods.insert(type.methods.end(), {{"read", reads}, {"audit", reads}});
+  }
+  // With states, a batch is one revision, and the books count one for each posting.
+  if (hosted.placement.persistence == Persistence::events && random.chance(0.4)) {
+    type.methods.push_back({"credit", MethodAccess::exclusive, 4, true});
   }
   TypeOptions& options = type.options;
   options.shard_count = hosted.shard_count;

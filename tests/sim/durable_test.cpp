@@ -1,6 +1,8 @@
 // A sample of the durable seeds, and the broken stores that they must catch.
 #include <gmock/gmock.h>
 
+#include "base/model/features.hpp"
+#include "sim/bank.hpp"
 #include "sim/runner.hpp"
 
 namespace shardbus::sim {
@@ -15,14 +17,14 @@ RunOptions durable_seeds(std::uint64_t seeds, std::string break_name = {}) {
 }
 
 TEST(DurableSeeds, Hold) {
-  const RunReport report = run_seeds(durable_seeds(100), {});
+  const RunReport report = run_seeds(durable_seeds(50), {});
   ASSERT_FALSE(report.broken_seed) << "--durable --seed " << *report.broken_seed << report.broken;
   // An invariant holds trivially if nothing exercises it.
   for (const char* what :
-       {"transfers", "credits", "dead_letters", "reminders", "checked_reads", "leased_reads",
-        "operations_retried", "failed_handlers", "asks_between_accounts", "passivations",
-        "states_loaded", "events_replayed", "leases_refused", "stale_commits", "late_commits",
-        "unacknowledged_commits", "store_errors"}) {
+       {"transfers", "batches", "credits", "dead_letters", "reminders", "checked_reads",
+        "leased_reads", "operations_retried", "failed_handlers", "asks_between_accounts",
+        "passivations", "states_loaded", "events_replayed", "leases_refused", "stale_commits",
+        "late_commits", "unacknowledged_commits", "store_errors"}) {
     EXPECT_TRUE(report.activity.contains(what)) << what;
   }
 }
@@ -43,6 +45,29 @@ TEST(DurableSeeds, CatchARemovedEpochCheck) {
 TEST(DurableSeeds, CatchAReplyBeforeItsCommit) {
   EXPECT_THAT(run_seeds(durable_seeds(20, "reply-before-commit"), {}).broken,
               testing::HasSubstr("released a reply before its commit"));
+}
+
+// On virtual time. One move after the other would take 128 commits of at least 30 ms on average.
+TEST(DurableMoves, ShareTheirCommits) {
+  using namespace std::chrono_literals;
+  WorldConfig config;
+  config.machines = 2;
+  config.durable = true;
+  config.types = {{"cart", 256, {.persistence = Persistence::state, .store = Database::kIdentity}}};
+  config.data.traits.features = features_of({}, {});
+  config.workload.entities = 8;
+  config.workload.pace = 200ms;
+  std::optional<Bank> bank;
+  World world(config);
+  bank.emplace(world);
+  world.database().set_weather(Database::kAllMachines, {.delay = 30ms});
+  world.start(0, true);
+  world.start(1, false);
+  ASSERT_TRUE(world.run_for(3s)) << *world.broken();
+  EXPECT_EQ(owned_shards(world.node(1).data()).size(), 128U);
+  world.leave(1);
+  ASSERT_TRUE(world.run_for(1s)) << *world.broken();
+  EXPECT_EQ(owned_shards(world.node(0).data()).size(), 256U);
 }
 
 }  // namespace

@@ -120,11 +120,15 @@ void report_text(const Options& options, const RunReport& report, std::int64_t m
   }
   const auto per_second = static_cast<double>(report.runs) * 1000 / static_cast<double>(ms + 1);
   std::cout << report.runs << " seeds held (" << report.twice << " run twice), " << report.events
-            << " events, " << report.faults << " faults, " << report.messages << " messages ("
-            << report.handled << " handled), " << report.overlaps
-            << " overlaps (partitions; longest " << shardbus::to_text(report.longest_overlap)
-            << "), slowest settling " << shardbus::to_text(report.slowest_settling) << ", " << ms
-            << " ms (" << static_cast<int>(per_second) << " seeds/s)\n"
+            << " events, " << report.faults << " faults, ";
+  // The bank's messages are in the activity line.
+  if (report.messages > 0) {
+    std::cout << report.messages << " messages (" << report.handled << " handled), ";
+  }
+  std::cout << report.overlaps << " overlaps (partitions; longest "
+            << shardbus::to_text(report.longest_overlap) << "), slowest settling "
+            << shardbus::to_text(report.slowest_settling) << ", " << ms << " ms ("
+            << static_cast<int>(per_second) << " seeds/s)\n"
             << shardbus::sim::marks_text(report.marks) << "\nactivity:";
   for (const auto& [name, times] : report.activity) std::cout << ' ' << name << '=' << times;
   std::cout << '\n';

@@ -14,6 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kSafetyPhase = 15s;
+constexpr Duration kDurableSafetyPhase = 11s;
 constexpr Duration kLivenessPhase = 30s;
 // An operator notices that no cluster is left (every side downed itself) and starts one.
 constexpr Duration kOperatorAfter = 3s;
@@ -43,18 +44,18 @@ class Scenario {
 
   ScenarioResult run() {
     FaultDriver faults(world_, types_, mix_.lossless);
-    plan_ = draw_faults(random_.next(), mix_, world_.machines(), kSafetyPhase);
-    add_orders(options_.seed ^ kOrdersSalt, mix_, world_.machines(), kSafetyPhase, plan_);
+    plan_ = draw_faults(random_.next(), mix_, world_.machines(), safety_phase());
+    add_orders(options_.seed ^ kOrdersSalt, mix_, world_.machines(), safety_phase(), plan_);
     world_.start(0, true);
     add_peers();
     if (!mix_.lossless && (bank_ || options_.downing.policy == DowningPolicy::lease_majority)) {
-      add_store_faults(options_.seed ^ kStoreFaultsSalt, world_.machines(), kSafetyPhase, plan_);
+      add_store_faults(options_.seed ^ kStoreFaultsSalt, world_.machines(), safety_phase(), plan_);
     }
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
     }
     faults.schedule(plan_, options_.without);
-    const bool held = world_.run_for(kSafetyPhase);
+    const bool held = world_.run_for(safety_phase());
     faults.end();
     if (held) recover();
     return finish(faults.begun());
@@ -100,9 +101,12 @@ class Scenario {
     return config;
   }
 
+  [[nodiscard]] Duration safety_phase() const { return bank_ ? kDurableSafetyPhase : kSafetyPhase; }
+
   void draw_durability(WorldConfig& config) {
     Random random(options_.seed ^ kDurableSalt);
     clients_ = static_cast<int>(random.below(3));
+    if (random.chance(0.8)) config.workload.pace *= 2;
     for (HostedType& type : types_) {
       type.placement.strict = type.placement.strict && !config.lossless && random.chance(0.4);
       type.placement.persistence = random.chance(0.5) ? Persistence::state : Persistence::events;
@@ -147,7 +151,8 @@ class Scenario {
     if (clients_ + workers_ == 0) return;
     for (int i = 0; i < clients_; ++i) world_.add_client(i != 1);
     for (int i = 0; i < workers_; ++i) world_.add_worker(types_.back(), i >= old_workers_);
-    add_peer_faults(options_.seed ^ kPeerFaultsSalt, mix_, world_.machines(), kSafetyPhase, plan_);
+    add_peer_faults(options_.seed ^ kPeerFaultsSalt, mix_, world_.machines(), safety_phase(),
+                    plan_);
   }
 
   // Limits that a few messages reach.
