@@ -61,9 +61,9 @@ def test_mv26_a_node_acquires_renews_and_releases(start, database):
 
 def freeze_with_a_write_in_flight(cluster, node, name):
     node.ask("kv", name, "set", "first")
-    cluster.links.cut((node.name, DATABASE))
-    write = node.client.entity("kv", name).ask_future("set", "stale", PATIENCE)
-    wait_until(lambda: cluster.links.holds(b"stale"), "the commit is on its way")
+    cluster.links.cut_at(b"in-flight", (node.name, DATABASE))
+    write = node.client.entity("kv", name).ask_future("set", "in-flight", PATIENCE)
+    wait_until(cluster.links.is_cut, "the commit is on its way")
     node.freeze()
     return write
 
@@ -151,7 +151,7 @@ def test_mv41_a_commit_whose_acknowledgement_is_lost_counts_once(start, database
     cluster = start(1, *LONG_LEASE, *LONG_TIMEOUT, proxied=True)
     node = cluster[1]
     node.ask("counter", "c", "add", ONE)
-    cluster.links.cut((DATABASE, node.name))
+    cluster.links.cut_at(b"\x81\xa3add", (DATABASE, node.name))  # the next event
     reply = node.client.entity("counter", "c").ask_future("add", ONE, PATIENCE, "once")
     wait_until(lambda: len(database.events("counter")) == 2, "the commit is stored")
     assert not reply.done()

@@ -40,12 +40,12 @@ def sender_of(connection, processes):
 
 
 class Links:
-    """The proxies by port, which directions (sender, receiver) are cut, and what waits in them."""
+    """The proxies by port, and which directions (sender, receiver) are cut."""
 
     def __init__(self):
         self._changed = threading.Condition()
         self._cut = set()
-        self._held = []
+        self._trigger = None
         self._proxies = {}
         self._processes = {}
 
@@ -74,26 +74,30 @@ class Links:
             self._cut.clear()
             self._changed.notify_all()
 
-    def holds(self, text):
-        with self._changed:
-            return any(text in data for data in self._held)
+    def cut_at(self, text, direction):
+        """Cuts when `text` next appears on any link, before it is forwarded."""
+        self._trigger = text, direction
+
+    def is_cut(self):
+        return bool(self._cut)
 
     def carry(self, direction, source, sink):
         """Copies one direction of a connection until it ends."""
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 18):
-                self._wait(direction, data)
+                if (trigger := self._trigger) and trigger[0] in data:
+                    self._trigger = None
+                    self.cut(trigger[1])
+                self._wait(direction)
                 sink.sendall(data)
-        self._wait(direction, b"")
+        self._wait(direction)
         shut_down(sink, socket.SHUT_WR)
 
-    def _wait(self, direction, data):
+    def _wait(self, direction):
         if direction not in self._cut:
             return
         with self._changed:
-            self._held.append(data)
             self._changed.wait_for(lambda: direction not in self._cut)
-            self._held.remove(data)
 
 
 class Proxy:
