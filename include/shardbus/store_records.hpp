@@ -189,7 +189,8 @@ struct Description {
   std::string location;  // without a password
   std::string identity;  // at most 40 bytes of text; the same for all who share the data
   std::uint32_t schema = 0;
-  bool shared = false;  // several nodes can use it
+  bool shared = false;               // several nodes can use it
+  std::vector<std::string> types{};  // that had stored entities when it was opened
 };
 
 struct Health {

@@ -106,6 +106,9 @@ void check_authority(std::string_view url, std::string_view rest) {
   if (rest.substr(0, rest.find('=', rest.find('?'))).find('@') != kNowhere) {
     refuse_url(url, "is ambiguous; write @ as %40 and / as %2F in a name or password");
   }
+  if (secret_parameter(rest.substr(0, rest.find('?'))) != kNowhere) {
+    refuse_url(url, "has a parameter in its host or database name; begin the parameters with ?");
+  }
   if (!ports_are_numbers(rest.substr(0, rest.find_first_of("/?")))) {
     refuse_url(url, "has an invalid port; use postgresql://USER:PASSWORD@HOST:PORT/DATABASE");
   }

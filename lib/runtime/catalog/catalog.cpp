@@ -86,14 +86,26 @@ Errc Catalog::host(TypeInfo& type, const HostedType& settings) {
     return Errc::ok;
   }
   if (std::exchange(type.local, true)) return Errc::invalid_argument;
-  type.placement = settings.placement;
+  set_placement(type, settings.placement);
   announce();
   return Errc::ok;
 }
 
 void Catalog::attach(TypeInfo& type, const HostedType& offered) {
-  if (!type.hosted()) type.placement = offered.placement;
+  if (!type.hosted()) set_placement(type, offered.placement);
   type.attached = true;
+}
+
+// Dropping persistence may be intended, so it is not refused.
+void Catalog::set_placement(TypeInfo& type, const PlacementSettings& settings) {
+  const bool was_durable = std::exchange(type.placement, settings).persistence != Persistence::none;
+  const std::shared_ptr<Store>& store = context_.config.store.custom;
+  if (settings.persistence != Persistence::none || store == nullptr) return;
+  if (!was_durable && std::ranges::count(store->describe().types, type.name) == 0) return;
+  context_.listener->log(
+      LogLevel::error, "host.not_durable",
+      "type=" + type.name +
+          " reason=it was durable, but now starts empty and stores nothing; set its persistence");
 }
 
 void Catalog::announce() {

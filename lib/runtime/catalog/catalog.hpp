@@ -86,6 +86,7 @@ class Catalog {
   [[nodiscard]] bool has_room(std::uint32_t shard_count) const {
     return types_.size() < wire::kTypesMax && shard_count <= wire::kShardsMax - shards_;
   }
+  void set_placement(TypeInfo& type, const PlacementSettings& settings);
   [[nodiscard]] bool may_run(const PlacementSettings& settings) const {
     return !context_.config.proxy && has_role(context_.config.traits, settings.role);
   }

@@ -17,6 +17,9 @@ BEGIN
   IF current_setting('synchronous_commit') = 'off' THEN
     SET LOCAL synchronous_commit = on;
   END IF;
+  IF current_setting('client_min_messages') = 'error' THEN
+    SET LOCAL client_min_messages = warning;  -- an unreplicated commit only warns
+  END IF;
   unused := set_config('lock_timeout', p_wait_ms::text, true);
 END $$;
 

@@ -34,11 +34,13 @@ std::string error_field(const PGresult* result, int field) {
 }
 
 // Also keeps libpq from printing notices.
-void receive_notice(void* announced, const PGresult* notice) {
+void receive_notice(void* into, const PGresult* notice) {
+  Notices& notices = *static_cast<Notices*>(into);
+  if (error_field(notice, PG_DIAG_SOURCE_FUNCTION) == "SyncRepWaitForLSN")
+    notices.unreplicated = true;
   if (error_field(notice, PG_DIAG_SQLSTATE) != "SB001") return;
   const std::string bytes = error_field(notice, PG_DIAG_MESSAGE_PRIMARY);
-  auto& time = *static_cast<milliseconds*>(announced);
-  time = std::max(time, work_time(std::strtoull(bytes.c_str(), nullptr, 10)));
+  notices.work = std::max(notices.work, work_time(std::strtoull(bytes.c_str(), nullptr, 10)));
 }
 
 bool in_classes(std::string_view state, std::initializer_list<std::string_view> classes) {
@@ -80,7 +82,7 @@ std::string_view Rows::view(int column) const {
 Connection::Connection(Handle handle, const DriverOptions& options, int stop_descriptor)
     : handle_(std::move(handle)), options_(options), stop_descriptor_(stop_descriptor) {
   PQsetnonblocking(handle_.get(), 1);
-  PQsetNoticeReceiver(handle_.get(), receive_notice, &announced_);
+  PQsetNoticeReceiver(handle_.get(), receive_notice, &notices_);
 }
 
 bool Connection::connected() {
@@ -165,14 +167,14 @@ const char* Connection::prepared_name(const char* sql) {
 // Returns the first error, or else the last result.
 ResultHandle Connection::exchange(int queued, milliseconds work) {
   state_.clear();
-  announced_ = {};
+  notices_ = {};
   PGconn* connection = handle_.get();
   int unsent = queued == 0 ? -1 : PQflush(connection);
   for (; unsent > 0; unsent = PQflush(connection)) wait(POLLIN | POLLOUT, {});
   if (unsent < 0) lose(one_line(PQerrorMessage(connection)));
   ResultHandle kept;
   while (true) {
-    while (PQisBusy(connection) != 0) wait(POLLIN, work + announced_);
+    while (PQisBusy(connection) != 0) wait(POLLIN, work + notices_.work);
     ResultHandle result(PQgetResult(connection));
     if (!result) return kept;
     if (!state_.empty()) continue;
@@ -204,6 +206,11 @@ void Connection::wait(short events, milliseconds work) {
 }
 
 void Connection::check(const PGresult* result) {
+  if (notices_.unreplicated) {
+    fail(Errc::unknown_outcome, options_.location +
+                                    ": no synchronous standby confirmed the commit; check "
+                                    "replication and statement_timeout");
+  }
   const ExecStatusType status = PQresultStatus(result);
   if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) return;
   const std::string text = options_.location + ": " + error_field(result, PG_DIAG_MESSAGE_PRIMARY) +

@@ -36,6 +36,12 @@ class Rows final : public SqlRow {
   int row_ = -1;
 };
 
+// What the server said while a statement ran.
+struct Notices {
+  milliseconds work{0};       // that it announced
+  bool unreplicated = false;  // it committed, and gave up waiting for a synchronous standby
+};
+
 // Threads: one at a time.
 class Connection {
  public:
@@ -72,7 +78,7 @@ class Connection {
   bool may_prepare_ = true;
   bool oversized_ = false;
   milliseconds grace_{0};
-  milliseconds announced_{0};
+  Notices notices_;
   std::string state_;
 };
 

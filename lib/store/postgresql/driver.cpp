@@ -21,6 +21,11 @@ class ServerSource final : public SessionSource {
     if (first) {
       connection->set_grace(limit);
       identity_ = prepare_database(*connection, options_, log_);
+      Rows rows = connection->query(
+          "SELECT name FROM shardbus.types t, LATERAL (SELECT FROM shardbus.entities WHERE type = "
+          "t.type ORDER BY id LIMIT 1) e WHERE cluster = $1",
+          {options_.cluster});
+      while (rows.next()) types_.push_back(rows.bytes(0));
     } else {
       verify_database(*connection, options_, identity_);
     }
@@ -35,7 +40,7 @@ class ServerSource final : public SessionSource {
   }
 
   [[nodiscard]] Description describe() const override {
-    return {"postgresql", options_.location, identity_, kSchemaVersion, true};
+    return {"postgresql", options_.location, identity_, kSchemaVersion, true, types_};
   }
 
  private:
@@ -44,6 +49,7 @@ class ServerSource final : public SessionSource {
   Dialer dialer_{options_};
   transport::Wakeup stop_;
   std::string identity_;
+  std::vector<std::string> types_;
 };
 
 }  // namespace
@@ -67,8 +73,13 @@ void check_postgresql_url(const std::string& url) {
 }
 
 std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log) {
-  const PoolOptions pool{
+  PoolOptions pool{
       {{options.connections - 1}, {1, {CallKind::renew}}}, options.timeout, options.read_only, log};
+  if (options.connections > 2 &&
+      !options.read_only) {  // slow queries of tools must not delay commits
+    --pool.lanes.front().threads;
+    pool.lanes.push_back({1, {CallKind::inspect, CallKind::prune}});
+  }
   return open_pooled(std::make_unique<postgresql::ServerSource>(std::move(options), std::move(log)),
                      pool);
 }

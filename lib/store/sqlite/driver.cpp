@@ -41,18 +41,26 @@ class FileSession final : public Session {
     return {{1},
             {1, {CallKind::renew, CallKind::check}},
             {1,
-             {CallKind::load, CallKind::find_operations, CallKind::find_due, CallKind::inspect,
-              CallKind::load_remembered}}};
+             {CallKind::load, CallKind::find_operations, CallKind::find_due,
+              CallKind::load_remembered}},
+            {1, {CallKind::inspect}}};
   }
 
-  explicit FileSession(DriverOptions options) : options_(std::move(options)) {}
+  explicit FileSession(DriverOptions options) : options_(std::move(options)) {
+    Rows rows = inspector_.query(
+        "SELECT name FROM types t WHERE cluster = CAST(? AS TEXT) AND EXISTS (SELECT 1 FROM "
+        "entities WHERE type = t.type)",
+        {options_.cluster});
+    while (rows.next()) types_.push_back(rows.bytes(0));
+  }
 
   [[nodiscard]] Description describe() const {
-    return {"sqlite", options_.location, identity_, kSchemaVersion, false};
+    return {"sqlite", options_.location, identity_, kSchemaVersion, false, types_};
   }
 
   void interrupt() {
-    for (Connection* connection : {&writer_, &checker_, &reader_}) connection->interrupt();
+    for (Connection* connection : {&writer_, &checker_, &reader_, &inspector_})
+      connection->interrupt();
   }
 
   // The file lock excludes other nodes, so a lease needs no expiry.
@@ -128,8 +136,8 @@ class FileSession final : public Session {
 
   std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
                             std::uint32_t limit) override {
-    Tables tables = reading(reader_);
-    Rows rows = reader_.query(
+    Tables tables = reading(inspector_);
+    Rows rows = inspector_.query(
         "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
         "WHERE type = ? AND id = ? AND revision > ? ORDER BY revision LIMIT ?",
         {tables.type(key.type).number, key.id, sql_bound(after_revision), limit});
@@ -141,7 +149,8 @@ class FileSession final : public Session {
   }
 
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override {
-    Rows rows = reader_.query(kDeadLettersSql, {options_.cluster, sql_bound(after_number), limit});
+    Rows rows =
+        inspector_.query(kDeadLettersSql, {options_.cluster, sql_bound(after_number), limit});
     std::vector<DeadLetter> page;
     for (std::size_t bytes = 0; bytes < kPageBytes && rows.next();) {
       bytes += page.emplace_back(read_dead_letter(rows)).message.payload.size();
@@ -157,7 +166,7 @@ class FileSession final : public Session {
   }
 
   std::vector<TypeSummary> summarize() override {
-    Rows rows = reader_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
+    Rows rows = inspector_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
     std::vector<TypeSummary> types;
     while (rows.next()) types.push_back(read_summary(rows));
     return types;
@@ -207,6 +216,8 @@ class FileSession final : public Session {
   std::string identity_ = prepare_file(writer_, options_);
   Connection checker_{options_};
   Connection reader_{options_};
+  Connection inspector_{options_};
+  std::vector<std::string> types_;
 };
 
 class FileSource final : public SessionSource {
