@@ -22,7 +22,7 @@ def test_a_password_in_the_database_name_is_not_shown(database):
 def test_a_commit_that_no_standby_confirmed_is_not_acknowledged():
     with Postgres() as database:
         url = database.url + "?options=-cstatement_timeout%3D700%20-cclient_min_messages%3Derror"
-        with Daemon("--store", url, "--builtin-persistence=state", "--builtin-shards=1",
+        with Daemon("--store", url, "--builtin-persistence=state",
                     "--store-timeout=2s", "--lease-time=60s") as daemon:
             assert ctl(*ADD, node=daemon.ready().address).stdout == "1\n"
             database.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
