@@ -5,7 +5,6 @@ import os
 import signal
 
 import pytest
-
 from cluster import Cluster, pause
 from daemons import ctl, ctl_json, run_daemon
 from network import CLIENTS, both_ways, open_network
