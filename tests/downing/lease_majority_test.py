@@ -6,7 +6,7 @@ import signal
 
 import pytest
 from cluster import Cluster, pause
-from daemons import ctl, ctl_json, run_daemon
+from daemons import Daemon, ctl, ctl_json, run_daemon
 from network import CLIENTS, both_ways, open_network
 from postgres import Postgres
 from raw_peer import wait_until
@@ -78,6 +78,15 @@ def test_the_policy_needs_a_shared_store(tmp_path):
         done = run_daemon("--listen", "tcp://127.0.0.1:0", "--downing", "lease-majority", *store)
         assert done.returncode == 2
         assert "postgresql" in done.stderr.lower()
+
+
+def test_a_node_on_another_database_cannot_join():
+    flags = ["--downing", "lease-majority", "--store"]
+    with Postgres() as db, Daemon("--name", "a", *flags, db.url) as first:
+        seeds = ["--seeds", first.ready().address]
+        with Daemon("--name", "b", *seeds, *flags, db.new_database()) as second:
+            second.wait_for_log("lease-majority database")
+            assert len(ctl_json("members", node=first.address)) == 1
 
 
 @pytest.fixture(name="wired")

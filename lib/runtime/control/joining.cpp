@@ -102,6 +102,9 @@ void ControlPlane::ask_to_join() {
   for (const std::string& feature : config_.traits.features) {
     request.settings.push_back({kFeatureSetting, feature});
   }
+  if (!config_.downing_store.empty()) {
+    request.settings.push_back({"downing_store", config_.downing_store});
+  }
   // Workers keep no node out: those that differ are sent away once the cluster is known here.
   std::erase_if(request.hosts, [](const HostedType& type) { return type.attached; });
   if (join_coordinator_ != kNoNode) send(join_coordinator_, request);
@@ -215,13 +218,20 @@ JoinRefused ControlPlane::check_join(const JoinRequest& request) const {
   // Two policies might each let their own side go on.
   const std::string mine = downing::to_text(config_.downing);
   std::string other = downing::to_text(downing::Rules{});
+  std::string other_store;
   for (const Setting& setting : request.settings) {
     if (setting.name == "downing") other = setting.value;
+    if (setting.name == "downing_store") other_store = setting.value;
   }
   if (other != mine) {
     return refuse(Errc::config_mismatch,
                   differing_setting("node '" + request.node.name + "'", "downing policy", mine,
                                     other, "downing, with quorum_size and down_if_alone,"));
+  }
+  if (other_store != config_.downing_store) {  // each side would win in its own database
+    return refuse(Errc::config_mismatch,
+                  differing_setting("node '" + request.node.name + "'", "lease-majority database",
+                                    config_.downing_store, other_store, "store"));
   }
   return check_types(request);
 }

@@ -12,7 +12,11 @@
 namespace shardbus::runtime {
 
 Driver::Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<Store> store)
-    : config_(std::move(config)), port_(port), store_(std::move(store)) {}
+    : config_(std::move(config)), port_(port), store_(std::move(store)) {
+  if (store_ != nullptr && config_.downing.policy == DowningPolicy::lease_majority) {
+    config_.downing_store = store_->describe().identity;
+  }
+}
 
 void Driver::start(Time now, bool bootstrap) {
   config_.bootstrap = bootstrap;
