@@ -25,9 +25,15 @@ def server():
         yield running
 
 
-@pytest.fixture
-def database(server):
+@pytest.fixture(scope="session")
+def shared_database(server):
     return Database(server)
+
+
+@pytest.fixture
+def database(shared_database):
+    shared_database.clear()
+    return shared_database
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""One test's PostgreSQL database, read with SQL so that no check relies on shardbus's own code."""
+"""A PostgreSQL database, read with SQL so that no check relies on shardbus's own code."""
 
 import collections
 
@@ -39,6 +39,9 @@ class Database:
     def _select(self, columns, table, type_name, rest=""):
         return self._sql(f"SELECT {columns} FROM {table} JOIN shardbus.types USING (type) "
                          f"WHERE name = '{type_name}' {rest}")
+
+    def clear(self):
+        self._sql("DROP SCHEMA IF EXISTS shardbus, public CASCADE; CREATE SCHEMA public")
 
     def count(self, table):
         return int(self._sql(f"SELECT count(*) FROM shardbus.{table}")[0][0])
