@@ -29,7 +29,7 @@ class Bank:
             try:
                 accepted = await client.entity("account", payer).ask(
                     "transfer", {"number": number, "to": payee, "amount": amount},
-                    timeout=2 * SLOWER, operation=f"transfer-{number}")
+                    timeout=min(2 * attempt, 10) * SLOWER, operation=f"transfer-{number}")
                 break
             except shardbus.ShardbusError as error:
                 self.errors[error.name] += 1

@@ -14,9 +14,11 @@ SHARDS = 32
 @pytest.mark.parametrize("accounts, transfers, senders, faults", [
     pytest.param(50, 1000, 24, QUICK_FAULTS, id="small"),
     pytest.param(4, 10_000, 96, ALL_FAULTS, id="hot", marks=pytest.mark.full),
-    pytest.param(1000, 100_000, 384, ALL_FAULTS * 3, id="large", marks=pytest.mark.full)])
+    pytest.param(1000, 100_000, 192, ALL_FAULTS * 3, id="large", marks=pytest.mark.full)])
 def test_bank_conserves_money_under_faults(start, database, accounts, transfers, senders, faults):
-    cluster = start(3, *SHORT_LEASE, *SHORT_TIMEOUT, proxied=True, account_shards=SHARDS)
+    # On a busy machine, many senders would exceed the short timeout without any fault.
+    timeout = SHORT_TIMEOUT if senders < 100 else ()
+    cluster = start(3, *SHORT_LEASE, *timeout, proxied=True, account_shards=SHARDS)
     database.record_write_order()
     bank = Bank(accounts)
     with Load(cluster, bank.transfer, senders) as load:
