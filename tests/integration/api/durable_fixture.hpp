@@ -88,6 +88,7 @@ struct Sum {
   }
   std::vector<int> handle(const std::vector<int>& amounts, Context& context) {
     std::vector<int> totals;
+    totals.reserve(amounts.size());
     for (const int amount : amounts) totals.push_back(handle(amount, context));
     return totals;
   }

@@ -146,6 +146,7 @@ TEST_P(Durable, AppliesEachOperationOnceAcrossRestarts) {
   constexpr int kOperations = 600;  // more than a load returns
   for (int round = 0; round < 2; ++round) {
     std::vector<std::future<Result<int>>> replies;
+    replies.reserve(std::size_t{2} * kOperations);
     for (int i = 0; i < 2 * kOperations; ++i)
       replies.push_back(
           start(sum().with_operation(std::to_string(i / 2)), i % 8 < 6 ? "batch" : "add", 1));

@@ -108,7 +108,8 @@ TEST(Validate, DowningNeedsWhatBelongsToIt) {
   EXPECT_THAT(validate(options).text(), HasSubstr("belongs to downing = static-quorum"));
   options.quorum_size = 0;
   options.downing = DowningPolicy::lease_majority;
-  EXPECT_THAT(validate(options).text(), HasSubstr("needs a lease store, not available yet"));
+  EXPECT_THAT(validate(options).text(),
+              HasSubstr("needs a lease store; set store to a PostgreSQL URL"));
   options.downing = DowningPolicy::down_all;
   options.min_members = 0;
   EXPECT_THAT(validate(options).text(), HasSubstr("min_members"));
