@@ -59,7 +59,8 @@ class Scope:
         if caller is context._worker and context.epoch == context._worker._protocol.epoch:
             if context._discarded:
                 raise StaleOwner(f"{context.type} {context.id!r} was discarded while this handler "
-                                 "ran; finish handlers within the node's handoff_timeout")
+                                 "ran; finish handlers within the node's handoff_timeout, or "
+                                 "look for lease.lost in its log")
             headers["$act"] = self.activation
         if waits and self._handler_waits_here():
             port = self.port
