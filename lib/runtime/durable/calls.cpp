@@ -50,7 +50,7 @@ bool Calls::begin(Record& record, Letter& letter) {
     case Verdict::run:
       break;
   }
-  const Call call = std::make_shared<DurableCall>();
+  const Call call = std::allocate_shared<DurableCall>(CachedAllocator<DurableCall>());
   call->caller = caller;
   call->is_tell = !caller.valid();
   call->from_outbox = headers.outbox;

@@ -71,6 +71,8 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
   if (record.write == Record::kNoWrite) {
     record.write = static_cast<std::uint32_t>(open.writes.size());
     ++record.uncommitted;
+    constexpr std::size_t kUsualWrites = 3;
+    open.writes.reserve(kUsualWrites);
     open.writes.push_back({record.id, record.stored.revision, record.stored.revision});
     open.records.push_back(record.weak_from_this());
     bytes += sizeof(store::EntityWrite) + record.id.size();

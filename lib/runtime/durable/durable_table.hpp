@@ -2,11 +2,12 @@
 // waits for the next commit. A record ends with its lease; all other references to it are weak.
 #pragma once
 
+#include <tsl/robin_map.h>
+
 #include <limits>
 #include <map>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "runtime/durable/operation_index.hpp"
@@ -77,12 +78,15 @@ struct Record : std::enable_shared_from_this<Record> {
 
 // One shard's part of a commit, and the output that waits for it.
 struct Batch {
+  template <class T>
+  using Cached = std::vector<T, CachedAllocator<T>>;
+
   Batch(DurableShard& of, Usage& total) : shard(of), usage(total) {}
 
   DurableShard& shard;
-  std::vector<store::EntityWrite> writes;      // until it is sent
-  std::vector<std::weak_ptr<Record>> records;  // of the writes
-  std::vector<std::shared_ptr<DurableCall>> calls;
+  std::vector<store::EntityWrite> writes;  // until it is sent
+  Cached<std::weak_ptr<Record>> records;   // of the writes
+  Cached<std::shared_ptr<DurableCall>> calls;
   std::vector<UniqueFunction<void(bool)>> actions;
   UsageShare usage;
 };
@@ -92,7 +96,9 @@ struct DurableShard {
     std::size_t operator()(std::string_view id) const { return quick_hash(id, secret); }
     std::uint64_t secret = 0;
   };
-  using Records = std::unordered_map<std::string_view, std::shared_ptr<Record>, Hash>;
+  using Records =
+      tsl::robin_map<std::string_view, std::shared_ptr<Record>, Hash, std::equal_to<>,
+                     std::allocator<std::pair<std::string_view, std::shared_ptr<Record>>>, true>;
 
   DurableShard(EntityShard& of, std::uint64_t secret) : entities(of), records(0, Hash{secret}) {}
   [[nodiscard]] const std::string& type() const { return entities.kind.info->name; }
