@@ -29,6 +29,7 @@ tests   python3-pytest      python:pytest
 postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
+chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
 tidy    clang-tidy          program:clang-tidy
 tidy    python3-venv        python:ensurepip

@@ -9,6 +9,7 @@
 
 #include "base/ids.hpp"
 #include "base/model/allocation.hpp"
+#include "base/model/cluster_side.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/cluster.hpp"
 
@@ -190,6 +191,7 @@ struct Here {  // answer to `who`: how to reach this node
   std::string cluster;
   std::uint64_t cluster_id = 0;
   NodeInfo node;
+  ClusterSide side = {};
   friend bool operator==(const Here&, const Here&) = default;
 };
 

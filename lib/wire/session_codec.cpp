@@ -33,6 +33,15 @@ void read_features(Cursor& in, bool& lifecycle, bool& durable) {
   durable = durable && lifecycle;
 }
 
+void read_side(Cursor& in, ClusterSide& out) {
+  read_array(in, 3, [&] {
+    read_keys(in, out.members, kMembersMax);
+    out.quorum = in.boolean();
+    out.oldest = in.uint();
+  });
+  if (out.members.empty() || !std::ranges::is_sorted(out.members)) in.fail();
+}
+
 struct HelloSeen {
   bool version = false, role = false, node = false;
 };
@@ -290,13 +299,19 @@ Errc decode(const Envelope& in, Reject& out) {
 void encode(std::string& out, const Here& here) {
   Writer to(out);
   to.envelope(Kind::here, 1);
-  to.map(3);
+  to.map(here.side.members.empty() ? 3 : 4);
   to.str("cluster");
   to.str(here.cluster);
   to.str("cluster_id");
   to.uint(here.cluster_id);
   to.str("node");
   write_node(to, here.node);
+  if (here.side.members.empty()) return;
+  to.str("side");
+  to.array(3);
+  write_keys(to, here.side.members);
+  to.boolean(here.side.quorum);
+  to.uint(here.side.oldest);
 }
 
 Errc decode(const Envelope& in, Here& out) {
@@ -311,6 +326,8 @@ Errc decode(const Envelope& in, Here& out) {
     } else if (key == "node") {
       seen_node = true;
       read_node(from, out.node);
+    } else if (key == "side") {
+      read_side(from, out.side);
     } else {
       return false;
     }

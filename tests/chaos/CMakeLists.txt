@@ -4,6 +4,7 @@ set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 foreach(suite IN ITEMS history answers command partition owners strict)
   shardbus_python_test(chaos ${suite} SCRIPT ${suite}_test.py TIMEOUT 300)
 endforeach()
+shardbus_python_test(chaos firewall SCRIPT firewall_test.py SLOTS 1)
 # Each keeps a cluster under load and has deadlines: one at a time, beside other tests. COST starts
 # them early, so that they do not run alone at the end.
 set_tests_properties(chaos.command chaos.partition chaos.owners chaos.strict

@@ -20,7 +20,7 @@ target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CL
 shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600 OPTIMISED
               NEEDS shardbus-sim)
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
-              waiting_test.cpp lease_majority_test.cpp LIBS shardbus_sim)
+              waiting_test.cpp lease_majority_test.cpp split_brain_test.cpp LIBS shardbus_sim)
 shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim)
 shardbus_command_test(sim durable_3000 COMMAND shardbus-sim --durable --seeds 3000 --jobs 2
                       TIMEOUT 900 SLOTS 4 FULL)

@@ -16,7 +16,7 @@ constexpr std::array<const char*, kKinds> kNames = {
     "drift",        "split",        "one_way",    "isolate",     "lossy",        "bad_link",
     "clog",         "reset",        "garble",     "leave",       "hosts",        "down",
     "stuck",        "moves",        "drain",      "front_reset", "client_reset", "worker_crash",
-    "worker_leave", "store_outage", "store_slow", "store_flaky"};
+    "worker_leave", "store_outage", "store_slow", "store_flaky", "firewall"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -27,10 +27,10 @@ constexpr std::array<Range, kKinds> kLasts = {
     {{5, 4000},   {0, 0},      {100, 5000}, {200, 6000}, {200, 6000},  {10, 2000},   {0, 0},
      {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},  {100, 12000}, {0, 0},
      {0, 0},      {0, 0},      {5, 4000},   {0, 0},      {2500, 7000}, {0, 60},      {5, 4000},
-     {0, 0},      {0, 0},      {0, 0},      {0, 0},      {20, 8000},   {100, 6000},  {100, 8000}}};
+     {0, 0},      {0, 0},      {0, 0},      {0, 0},      {20, 8000},   {100, 6000},  {100, 8000}, {100, 7000}}};
 
-// Drawn apart, see add_orders, add_peer_faults and add_store_faults.
-constexpr std::size_t kSeparateKinds = 9;
+// Drawn apart, see add_orders, add_peer_faults, add_store_faults and add_firewalls.
+constexpr std::size_t kSeparateKinds = 10;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -180,6 +180,15 @@ void add_store_faults(std::uint64_t seed, int machines, Duration until,
   }
 }
 
+void add_firewalls(std::uint64_t seed, int machines, Duration until,
+                   std::vector<PlannedFault>& plan) {
+  for (PlannedFault fault : draw_faults(seed, {.kinds = {Fault::firewall}}, machines, until)) {
+    if (!Random(~fault.seed).chance(0.25)) continue;
+    fault.index = static_cast<int>(plan.size());
+    plan.push_back(fault);
+  }
+}
+
 void FaultDriver::schedule(const std::vector<PlannedFault>& plan, const std::set<int>& without) {
   for (const PlannedFault& fault : plan) {
     if (without.contains(fault.index)) continue;
@@ -236,6 +245,8 @@ void FaultDriver::begin(const PlannedFault& fault) {
     case Fault::store_slow:
     case Fault::store_flaky:
       return of_store(fault);
+    case Fault::firewall:
+      return firewall(fault);
   }
 }
 
@@ -380,6 +391,23 @@ void FaultDriver::of_operator(const PlannedFault& fault) {
       if (!over_) order(OrderKind::move, to, shard);
     });
   }
+}
+
+// The side behind the firewall is always refused; the other one may see only silence.
+void FaultDriver::firewall(const PlannedFault& fault) {
+  Random random(fault.seed);
+  const std::uint64_t all = (std::uint64_t{1} << world_.machines()) - 1;
+  const std::uint64_t side =
+      random.chance(0.5) ? std::uint64_t{1} << fault.machine : 1 + random.below(all - 1);
+  const bool both_ways = random.chance(0.5);
+  for (int inside = 0; inside < world_.machines(); ++inside) {
+    for (int outside = 0; outside < world_.machines(); ++outside) {
+      if (((side >> inside) & 1U) == 0 || ((side >> outside) & 1U) != 0) continue;
+      world_.reject(inside, outside);
+      if (both_ways) world_.reject(outside, inside);
+    }
+  }
+  cut(side, fault.lasts);
 }
 
 void FaultDriver::cut(std::uint64_t side, Duration lasts) {

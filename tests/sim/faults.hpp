@@ -41,6 +41,7 @@ enum class Fault : std::uint8_t {
   store_outage,  // these three strike one machine or all
   store_slow,
   store_flaky,
+  firewall,  // a split in which connections are refused
   count_of_faults,
 };
 
@@ -84,6 +85,9 @@ void add_peer_faults(std::uint64_t seed, const FaultMix& mix, int machines, Dura
 void add_store_faults(std::uint64_t seed, int machines, Duration until,
                       std::vector<PlannedFault>& plan);
 
+void add_firewalls(std::uint64_t seed, int machines, Duration until,
+                   std::vector<PlannedFault>& plan);
+
 class FaultDriver {
  public:
   FaultDriver(World& world, std::vector<HostedType> types, bool lossless)
@@ -103,6 +107,7 @@ class FaultDriver {
   void of_cluster(const PlannedFault& fault);
   void of_operator(const PlannedFault& fault);
   void of_store(const PlannedFault& fault);
+  void firewall(const PlannedFault& fault);
   void cut(std::uint64_t side, Duration lasts);
 
   World& world_;

@@ -47,7 +47,12 @@ class Network {
 
   void gossip(int from, int to, const std::string& bytes);
   void block(int from, int to) { blocked_.insert({from, to}); }
-  bool unblock(int from, int to) { return blocked_.erase({from, to}) > 0; }
+  void reject(int from, int to) { rejected_.insert({from, to}); }  // until `unblock`
+  bool unblock(int from, int to) {
+    rejected_.erase({from, to});
+    return blocked_.erase({from, to}) > 0;
+  }
+  [[nodiscard]] bool rejected(int from, int to) const { return rejected_.contains({from, to}); }
   // Connections stand still, gossip goes on.
   void clog(int from, int to) { clogged_.insert({from, to}); }
   bool release(int from, int to) { return clogged_.erase({from, to}) > 0; }
@@ -76,6 +81,7 @@ class Network {
   Deliver deliver_;
   NetworkConfig config_;
   std::set<std::pair<int, int>> blocked_;
+  std::set<std::pair<int, int>> rejected_;
   std::set<std::pair<int, int>> clogged_;
   std::map<std::pair<int, int>, LinkWeather> links_;
 };

@@ -25,6 +25,7 @@ constexpr std::uint64_t kPeersSalt = 0x9ee25;
 constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
 constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
+constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
 constexpr std::uint64_t kStoreFaultsSalt = 0x5707e;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
@@ -50,6 +51,9 @@ class Scenario {
     add_peers();
     if (!mix_.lossless && (bank_ || options_.downing.policy == DowningPolicy::lease_majority)) {
       add_store_faults(options_.seed ^ kStoreFaultsSalt, world_.machines(), safety_phase(), plan_);
+    }
+    if (world_.config().false_refusals) {
+      add_firewalls(options_.seed ^ kFirewallSalt, world_.machines(), safety_phase(), plan_);
     }
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
@@ -90,6 +94,7 @@ class Scenario {
       draw_lifecycle(config);
       draw_peers(config);
     }
+    draw_firewall(config);
     config.types = types_;
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
@@ -102,6 +107,13 @@ class Scenario {
   }
 
   [[nodiscard]] Duration safety_phase() const { return bank_ ? kDurableSafetyPhase : kSafetyPhase; }
+
+  void draw_firewall(WorldConfig& config) const {
+    if (config.lossless || config.resets_only) return;
+    if (!Random(~options_.seed ^ kFirewallSalt).chance(0.25)) return;
+    config.false_refusals = config.overlap_allowed = true;
+    if (!config.durable) config.data.traits.features = {std::string(kHealingFeature)};
+  }
 
   void draw_durability(WorldConfig& config) {
     Random random(options_.seed ^ kDurableSalt);
@@ -203,7 +215,7 @@ class Scenario {
       for (int i = 0; i < world_.machines(); ++i) {
         world_.order({coordinator::OrderKind::uncordon, world_.node(i).name, {}, {}, {}});
       }
-      // Two sides that both went on by evidence do not find each other: bin/docs/failures.md.
+      // Two sides of one cluster heal by themselves; two clusters never merge.
       if (world_.now() - begin > kSidesAfter) {
         for (const int machine : world_.beside_the_largest()) {
           world_.crash(machine);

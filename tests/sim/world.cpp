@@ -57,7 +57,8 @@ LedgerConfig World::ledger_config() {
   ledger.entities = Workload::names(config_.workload, config_.types);
   ledger.overlap_allowed = config_.overlap_allowed;
   ledger.two_sides =
-      config_.downing.policy == DowningPolicy::keep_oldest && !config_.downing.down_if_alone;
+      config_.false_refusals ||
+      (config_.downing.policy == DowningPolicy::keep_oldest && !config_.downing.down_if_alone);
   ledger.hosts_survive = config_.resets_only;
   ledger.cycles = config_.workload.features.cycles;
   ledger.lossless = config_.lossless;
@@ -255,6 +256,17 @@ void World::block(int from, int to) {
   network_.block(from, to);
 }
 
+void World::reject(int from, int to) {
+  trace(node(from), "rejected on the way to " + node(to).name);
+  wires_.reset(from, to);
+  network_.block(from, to);
+  network_.reject(from, to);
+  if (!node(from).running() || !node(to).running()) return;
+  act(node(from), Side::control, [this, from, key = node(to).info.key] {
+    node(from).driver->on_link_lost(here(node(from)), key);
+  });
+}
+
 void World::unblock(int from, int to) {
   if (!network_.unblock(from, to)) return;
   trace(node(from), "unblocked to " + node(to).name);
@@ -315,16 +327,19 @@ bool World::anybody_in_cluster() const {
 // Members of the largest set, of equals the newest, that running nodes have.
 std::vector<int> World::beside_the_largest() const {
   const MemberSet* largest = nullptr;
+  std::uint64_t cluster_id = 0;
   for (const Node& node : nodes_) {
     if (!node.running() || !node.control().status().in_cluster) continue;
     const MemberSet& mine = node.control().members();
     const auto rank = [](const MemberSet& set) { return std::pair(set.members.size(), set.stamp); };
-    if (largest == nullptr || rank(*largest) < rank(mine)) largest = &mine;
+    if (largest != nullptr && rank(*largest) >= rank(mine)) continue;
+    largest = &mine;
+    cluster_id = node.control().cluster_id();
   }
   std::vector<int> beside;
   for (const Node& node : nodes_) {
     if (largest == nullptr || !node.running() || !node.control().status().in_cluster) continue;
-    if (find_member(*largest, node.info.key) == nullptr) beside.push_back(node.machine);
+    if (node.control().cluster_id() != cluster_id) beside.push_back(node.machine);
   }
   return beside;
 }

@@ -26,6 +26,7 @@ struct WorldConfig {
   bool overlap_allowed = false;
   bool lossless = false;     // nothing will be done to it that may lose a message
   bool resets_only = false;  // nothing but planned moves and connection resets
+  bool false_refusals = false;  // a firewall may make both sides of a split go on
   bool durable = false;      // the data planes have a store
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
@@ -65,6 +66,8 @@ class World : private WireEvents {
   void refuse(int at, int machine);  // `at` finds the port of the last life of `machine` closed
   void host(int machine, std::vector<HostedType> types);  // announces these only
   void block(int from, int to);
+  // As `block`, by a firewall that resets the connections of `from` and refuses new ones.
+  void reject(int from, int to);
   void unblock(int from, int to);
   void clog(int from, int to);
   void release(int from, int to);
@@ -97,6 +100,7 @@ class World : private WireEvents {
   }
   [[nodiscard]] int machines() const { return static_cast<int>(nodes_.size()); }
   [[nodiscard]] bool anybody_in_cluster() const;
+  // Members of a second cluster, which an operator bootstrapped beside the largest.
   [[nodiscard]] std::vector<int> beside_the_largest() const;
   [[nodiscard]] int decider() const;  // a machine that may decide now; -1: none
   // Where nothing may be lost: somebody else stays who can take over all that `machine` has.
@@ -158,6 +162,9 @@ class World : private WireEvents {
   void deliver_gossip(int from, int to, const std::string& bytes);
   void probe(Node& at, NodeKey node);
   void look_for_seeds(int machine, std::uint64_t starts);
+  void probe_former_members(int machine);
+  using HereInput = void (runtime::Driver::*)(Time, const wire::Here&);
+  void answer_who(const Node& from, int machine, HereInput input);
 
   // --- world_peers.cpp: clients and workers ---
   FrontWires::Nodes front_nodes();

@@ -57,7 +57,8 @@ void World::probe(Node& at, NodeKey dead) {
   events_.after(
       network_.delay() * 2, [this, observing = at.machine, starts = at.starts, dead, machine] {
         Node& observer = node(observing);
-        const bool refused = !node(machine).running() && !network_.apart(observing, machine);
+        const bool closed = !node(machine).running() && !network_.apart(observing, machine);
+        const bool refused = closed || network_.rejected(observing, machine);
         if (!observer.running() || observer.starts != starts || !refused) return;
         act(observer, Side::control, [&observer, dead, this] {
           observer.control().on_proof_of_death(here(observer), dead);
@@ -70,7 +71,7 @@ void World::look_for_seeds(int machine, std::uint64_t starts) {
   const Node& node = this->node(machine);
   if (!node.running() || node.starts != starts) return;
   events_.after(kSeedInterval, [this, machine, starts] { look_for_seeds(machine, starts); });
-  if (node.control().cluster_id() != 0) return;
+  if (node.control().cluster_id() != 0) return probe_former_members(machine);
   std::vector<int> others;
   for (const Node& other : nodes_) {
     if (!other.awake() || network_.apart(machine, other.machine)) continue;
@@ -78,13 +79,27 @@ void World::look_for_seeds(int machine, std::uint64_t starts) {
   }
   if (others.empty()) return;
   const Node& seed = this->node(others[random_.below(others.size())]);
-  const std::uint64_t cluster_id = seed.control().cluster_id();
-  events_.after(network_.delay() * 2, [this, machine, starts, info = seed.info, cluster_id] {
-    Node& joiner = this->node(machine);
-    if (!joiner.running() || joiner.starts != starts) return;
-    act(joiner, Side::control, [&joiner, info, cluster_id, this] {
-      joiner.control().on_seed(here(joiner), info, "sim", cluster_id);
-    });
+  answer_who(seed, machine, &runtime::Driver::on_seed);
+}
+
+void World::probe_former_members(int machine) {
+  const std::vector<std::string>& addresses = node(machine).driver->former_members();
+  if (!node(machine).awake()) return;
+  for (const Node& other : nodes_) {
+    if (!other.awake() || held(other) || network_.apart(machine, other.machine)) continue;
+    if (std::ranges::count(addresses, other.info.front) == 0) continue;
+    answer_who(other, machine, &runtime::Driver::on_former_member);
+  }
+}
+
+void World::answer_who(const Node& from, int machine, HereInput input) {
+  const wire::Here answer{"sim", from.control().cluster_id(), from.info,
+                          from.control().heard_side()};
+  events_.after(network_.delay() * 2, [this, machine, starts = node(machine).starts, answer, input] {
+    Node& caller = node(machine);
+    if (!caller.running() || caller.starts != starts) return;
+    act(caller, Side::control,
+        [&caller, answer, input, this] { (*caller.driver.*input)(here(caller), answer); });
   });
 }
 

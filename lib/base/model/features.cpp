@@ -27,6 +27,7 @@ std::string partitioner_in(const NodeFeatures& features, std::string_view type) 
 NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
                          const std::vector<CustomAllocation>& strategies) {
   NodeFeatures features{std::string(kLifecycleFeature), std::string(kDurableFeature)};
+  features.emplace_back(kHealingFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

@@ -13,6 +13,7 @@
 
 #include "base/marks.hpp"
 #include "base/model/allocation.hpp"
+#include "base/model/cluster_side.hpp"
 #include "base/model/gone_nodes.hpp"
 #include "base/model/keys.hpp"
 #include "base/random.hpp"
@@ -47,6 +48,7 @@ struct ControlConfig {
   std::uint32_t min_members = 1;  // up, before any shard is given out for the first time
   Duration handoff_timeout = std::chrono::seconds(7);
   Duration move_cooldown = std::chrono::seconds(10);
+  Duration probation{};  // after joining, other hosts keep their shards for so long
   failure::Config failure;
   Duration failure_timeout = std::chrono::milliseconds(1500);  // as set, for others to compare
   Planner planner;                                             // empty: as the types' settings say
@@ -66,6 +68,8 @@ class ControlPlane {
   void on_link_lost(Time now, NodeKey node);
   void on_proof_of_death(Time now, NodeKey node);
   void on_exclusion(Time now, const downing::Exclusion& exclusion);
+  // Another side of this cluster outranks this one, and has run beside it since `since`.
+  void on_outranked(Time now, Time since, const std::string& reason);
   void on_hosted_types(Time now, std::vector<HostedType> hosts);
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
@@ -91,6 +95,10 @@ class ControlPlane {
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
   [[nodiscard]] const downing::Side& side() const { return downing_.side(); }
+  // This node with the members heard in the last second, and with all that may be alive.
+  [[nodiscard]] ClusterSide heard_side() const;
+  [[nodiscard]] ClusterSide possible_side() const;
+  [[nodiscard]] Time joined_at() const { return joined_at_; }  // kNever: not a member yet
   [[nodiscard]] const Vote& vote() const { return election_.vote(); }
   [[nodiscard]] Authority authority() const { return election_.authority(); }
   [[nodiscard]] std::uint64_t cluster_id() const { return cluster_id_; }
@@ -123,6 +131,7 @@ class ControlPlane {
   bool enter(Time now);  // false: stopped
   void accept_digest(const Digest& digest);
   bool check_identity(const Digest& digest);
+  bool reject_minority(const Digest& digest);
   bool note_incarnation(const NodeInfo& node, bool admitted);
   bool known_cluster(const Digest& digest);
   void miss_set(const Digest& digest);
@@ -166,6 +175,7 @@ class ControlPlane {
   // features.cpp
   void announce_types();
   [[nodiscard]] std::string why_withheld(const HostedType& type) const;
+  [[nodiscard]] bool left_to_others(const HostedType& type) const;
   [[nodiscard]] std::string check_features(const JoinRequest& request) const;
 
   // decide.cpp
@@ -267,6 +277,8 @@ class ControlPlane {
   std::vector<HostedType> offered_;  // what this node could host, by name
   std::vector<HostedType> hosts_;    // those of them that it announces
   std::string withheld_;             // why one is not announced; empty: all are
+  bool on_probation_ = false;        // some are left to other hosts for now
+  Time joined_at_ = kNever;
   std::vector<HostedType> known_types_;
   std::vector<std::string> differences_;  // of members' types from the known ones, told last
   std::string own_differences_;           // the first of this node's

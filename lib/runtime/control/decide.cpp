@@ -30,7 +30,8 @@ void ControlPlane::settle() {
   }
   if (stopped_) return;
   note_doubted();
-  if (!withheld_.empty()) announce_types();
+  if (in_set()) joined_at_ = std::min(joined_at_, now_);
+  if (!withheld_.empty() || on_probation_) announce_types();
   learn_types();
   decide_shards();
   ask_to_join();

@@ -1,4 +1,5 @@
-// Keeps types with custom partitioners or strategies apart from nodes that lack the functions.
+// Which types a node announces: none that members lack the features for, and none that other
+// members can host while it is on probation.
 #include "base/model/features.hpp"
 
 #include <algorithm>
@@ -18,17 +19,42 @@ constexpr std::string_view kFeaturesUnknown = "the features of some members are 
 void ControlPlane::announce_types() {
   std::vector<HostedType> announced;
   std::string withheld;
+  const bool was_on_probation = std::exchange(on_probation_, false);
   for (const HostedType& type : offered_) {
-    std::string why = std::ranges::count(hosts_, type) > 0 ? std::string() : why_withheld(type);
+    const bool known = std::ranges::count(hosts_, type) > 0;
+    if (!known && left_to_others(type)) {
+      on_probation_ = true;
+      continue;
+    }
+    std::string why = known ? std::string() : why_withheld(type);
     if (why.empty()) announced.push_back(type);
     if (withheld.empty()) withheld = std::move(why);
   }
   if (!withheld.empty() && withheld != withheld_ && withheld != kFeaturesUnknown) {
     event(Severity::error, "placement.type_withheld", withheld);
   }
+  if (was_on_probation && !on_probation_) {
+    event(Severity::info, "membership.probation_ended", "this node takes shards again");
+  }
   withheld_ = std::move(withheld);
   types_changed_ = types_changed_ || announced != hosts_;
   hosts_ = std::move(announced);
+}
+
+// A type that nobody else can take is announced at once: a flapping host is better than none.
+bool ControlPlane::left_to_others(const HostedType& type) const {
+  if (config_.probation == Duration::zero()) return false;
+  if (joined_at_ == kNever) return true;
+  if (now_ >= joined_at_ + config_.probation) return false;
+  return std::ranges::any_of(membership_.set().members, [&](const Member& member) {
+    if (member.node.key == self_ || contains(dead_, member.node.key)) return false;
+    const auto heard = peers_.find(member.node.key);
+    if (heard == peers_.end()) return true;  // until its first digest says more
+    const Digest& digest = heard->second;
+    return !digest.leaving && find_hosted(digest.hosts, type.name) != nullptr &&
+           has_role(digest.traits, type.placement.role) &&
+           std::ranges::count(table_.orders.draining, member.node.name) == 0;
+  });
 }
 
 std::string ControlPlane::why_withheld(const HostedType& type) const {

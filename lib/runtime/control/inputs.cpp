@@ -2,14 +2,17 @@
 // Decisions are taken later, once per batch (decide.cpp).
 #include <algorithm>
 
+#include "base/model/features.hpp"
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
+#include "core/downing/split_healer.hpp"
 #include "runtime/control/control_plane.hpp"
 
 namespace shardbus::control {
 namespace {
 
 constexpr Duration kFirstTable = std::chrono::seconds(2);  // that a node waits for before it leaves
+constexpr Duration kHeardLately = std::chrono::seconds(1);  // several digests at any interval
 
 // Whether the sender has `self` in its set. Of a brief set other than `mine` nobody knows, so what
 // was known before stays. Returns whether `counting` changed.
@@ -67,6 +70,36 @@ void ControlPlane::on_exclusion(Time now, const downing::Exclusion& exclusion) {
   apply({downing::DownSelf{exclusion.reason}});
 }
 
+void ControlPlane::on_outranked(Time now, Time since, const std::string& reason) {
+  if (!enter(now)) return;
+  if (const std::uint64_t shards = own_available_shards(); shards > 0) {
+    // The other side may have taken over before this one noticed anything.
+    const Duration overlap = now - std::min(since, now) + config_.failure_timeout;
+    event(Severity::warn, "owner.overlap",
+          std::to_string(shards) + " shards may have had two owners for at most " +
+              shardbus::to_text(overlap + config_.stable_after) + ": " + reason);
+  }
+  down_self(reason);
+}
+
+ClusterSide ControlPlane::heard_side() const {
+  KeySet heard{self_};
+  for (const auto& [key, at] : heard_at_) {
+    if (now_ - at < kHeardLately && !contains(dead_, key)) insert(heard, key);
+  }
+  ClusterSide side = downing::side_of(membership_.set(), heard);
+  side.quorum = side.quorum && membership_.set().counted;
+  return side;
+}
+
+ClusterSide ControlPlane::possible_side() const {
+  KeySet possible{self_};
+  for (const NodeKey key : detector_.watched()) {
+    if (detector_.reach(key) == failure::Reach::reachable) insert(possible, key);
+  }
+  return downing::side_of(membership_.set(), possible);
+}
+
 void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
   if (!enter(now)) return;
   offered_ = std::move(hosts);
@@ -96,7 +129,7 @@ void ControlPlane::accept_digest(const Digest& digest) {
   if (!known_cluster(digest) || !check_identity(digest)) return;
   const bool joins = cluster_id_ == 0 || digest.cluster_id == 0;
   if (joins) note_peer(digest);  // which may let this node in
-  if (cluster_id_ == 0 || digest.cluster_id == 0) return;
+  if (cluster_id_ == 0 || digest.cluster_id == 0 || reject_minority(digest)) return;
   const auto changes = membership_.step(now_, membership::Seen{digest.from.key, digest.set});
   const bool missing =
       !changes.empty() && std::holds_alternative<membership::Missing>(changes.back());
@@ -127,6 +160,19 @@ void ControlPlane::accept_digest(const Digest& digest) {
                        digest.from.key == digest.table.claimant;
   if (digest.table > table_.version) pull_table(digest.from.key, table_.version);
   if (differs) pull_table(digest.from.key, TableVersion{});
+}
+
+// A firewall that rejects connections makes a minority take all others for dead. Believing it
+// would destroy the majority's state, so the minority is removed instead, and gives up when it
+// finds this side. One that cannot look for it is believed, or the split would last.
+bool ControlPlane::reject_minority(const Digest& digest) {
+  const MemberSet& set = membership_.set();
+  if (digest.dead.empty() && (is_brief(digest.set) || digest.set.stamp <= set.stamp)) return false;
+  if (leaving_ || config_.downing.policy == DowningPolicy::lease_majority) return false;
+  if (std::ranges::count(digest.traits.features, kHealingFeature) == 0) return false;
+  const KeySet minority = downing::mistaken_minority(digest, set, heard_side().members, self_);
+  for (const NodeKey key : minority) learn_dead(key, "it took the majority for dead");
+  return !minority.empty();
 }
 
 // What it says is of a set that this node does not know: it counts when it comes again with the

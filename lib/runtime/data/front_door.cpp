@@ -445,8 +445,8 @@ void FrontDoor::welcome(FrontSession& session) {
 
 void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
   std::string frame;
-  wire::encode(frame,
-               wire::Here{context_.config.cluster, context_.cluster_id, context_.config.self});
+  wire::encode(frame, wire::Here{context_.config.cluster, context_.cluster_id, context_.config.self,
+                                 context_.side});
   send_now(connection, delimited, frame);
 }
 

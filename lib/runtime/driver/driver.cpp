@@ -4,12 +4,25 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "base/model/text.hpp"
 #include "base/overloaded.hpp"
 #include "runtime/data/data_plane.hpp"
 #include "wire/codec.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+constexpr Duration kSideInterval = std::chrono::milliseconds(100);
+// By then the other members of a side that lost have found the winner too.
+constexpr Duration kLostSideShunned = std::chrono::seconds(3);
+
+std::string side_text(const ClusterSide& side) {
+  return std::to_string(side.members.size()) + (side.members.size() == 1 ? " member" : " members") +
+         (side.quorum ? " and a quorum" : "");
+}
+
+}  // namespace
 
 Driver::Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<Store> store)
     : config_(std::move(config)), port_(port), store_(std::move(store)) {
@@ -20,6 +33,7 @@ Driver::Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<
 
 void Driver::start(Time now, bool bootstrap) {
   config_.bootstrap = bootstrap;
+  if (bootstrap) config_.probation = {};
   downing_lease_.reset();
   control_ = std::make_unique<control::ControlPlane>(now, config_);
   table_ = std::make_shared<AllocationTable>();
@@ -48,6 +62,32 @@ void Driver::on_link_lost(Time now, NodeKey node) {
   if (found != connected_.end()) port_.probe(found->second);
 }
 
+void Driver::on_seed(Time now, const wire::Here& here) {
+  if (now < lost_side_until_ && contains(lost_side_, here.node.key)) return;
+  control_->on_seed(now, here.node, here.cluster, here.cluster_id);
+  on_former_member(now, here);
+}
+
+void Driver::on_former_member(Time now, const wire::Here& here) {
+  if (!in_cluster() || here.cluster != config_.cluster) return;
+  if (here.cluster_id != control_->cluster_id()) return;
+  // The store decides there, and a second judge could down the other side too.
+  if (config_.downing.policy == DowningPolicy::lease_majority) return;
+  control_->on_tick(now);
+  const ClusterSide ours = control_->possible_side();
+  const auto verdict = healer_.on_answer(now, ours, here.side);
+  if (verdict == downing::SplitHealer::Verdict::undecided) return;
+  const std::string sides = "the side of '" + here.node.name + "' has " + side_text(here.side) +
+                            ", this side " + side_text(ours);
+  if (verdict == downing::SplitHealer::Verdict::wins) {
+    return port_.observe(control::Event{control::Severity::warn, "downing.split_brain",
+                                        sides + "; this side goes on"});
+  }
+  lost_side_ = ours.members;
+  lost_side_until_ = now + kLostSideShunned;
+  control_->on_outranked(now, healer_.split_since(here.node.front), "split brain: " + sides);
+}
+
 void Driver::on_hosted_types(Time now, std::vector<HostedType> types) {
   config_.hosts = std::move(types);
   if (started()) control_->on_hosted_types(now, config_.hosts);
@@ -69,6 +109,7 @@ void Driver::step(Time now) {
   if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
   sync_members();
+  sync_side(now);
   sync_lease();
   send_workers_away();
 }
@@ -145,6 +186,10 @@ void Driver::connect(const NodeInfo& node) {
 }
 
 void Driver::disconnect(const control::DisconnectNode& output) {
+  const auto known = connected_.find(output.node);
+  if (output.how == control::Parting::dead && known != connected_.end()) {
+    departed_.push_back(known->second);
+  }
   connected_.erase(output.node);
   port_.unsubscribe(output.node);
   port_.run([output](DataPlane& plane) {
@@ -184,6 +229,24 @@ void Driver::sync_members() {
   port_.run([keys = std::move(keys)](DataPlane& plane) { plane.set_agreed_members(keys); });
 }
 
+void Driver::sync_side(Time now) {
+  if (now < synced_.side_due || !in_cluster()) return;
+  synced_.side_due = now + kSideInterval;
+  // Dead members stay in the set until a quorum removes them, and are probed meanwhile too.
+  for (const NodeInfo& node : std::exchange(departed_, {})) healer_.on_removed(now, node);
+  if (!healer_.addresses().empty()) {
+    MemberSet living = control_->members();
+    std::erase_if(living.members, [this](const Member& member) {
+      return member.node.key != config_.self.key && !connected_.contains(member.node.key);
+    });
+    healer_.prune(now, living);
+  }
+  ClusterSide side = control_->heard_side();
+  if (side == synced_.side) return;
+  synced_.side = side;
+  port_.run([side = std::move(side)](DataPlane& plane) { plane.set_side(side); });
+}
+
 // The lease changes with almost every digest, so nodes without strict types skip it.
 void Driver::sync_lease() {
   const bool strict = std::any_of(config_.hosts.begin(), config_.hosts.end(),
@@ -205,6 +268,17 @@ void Driver::send_workers_away() {
 }
 
 void Driver::rejoin(Time now, std::uint64_t seed) {
+  if (started() && control_->joined_at() != kNever) {
+    config_.probation = damper_.on_removed(control_->joined_at(), now);
+    if (config_.probation > Duration::zero() && !leaving_) {
+      port_.observe(control::Event{
+          control::Severity::warn, "membership.flapping",
+          "removed again; takes shards only after " + to_text(config_.probation) +
+              " as a member; check this node's network and pauses"});
+    }
+  }
+  // If this node joins the smaller side of a split, the other one is among its former members.
+  for (const auto& [key, node] : connected_) healer_.on_removed(now, node);
   for (const auto& [key, node] : connected_) port_.unsubscribe(key);
   connected_.clear();
   NodeInfo& self = config_.self;

@@ -11,10 +11,13 @@
 #include <string_view>
 #include <vector>
 
+#include "core/downing/flap_damper.hpp"
+#include "core/downing/split_healer.hpp"
 #include "runtime/control/control_plane.hpp"
 #include "runtime/driver/downing_lease.hpp"
 #include "runtime/driver/driver_port.hpp"
 #include "runtime/driver/incarnations.hpp"
+#include "wire/envelope.hpp"
 
 namespace shardbus::runtime {
 
@@ -37,6 +40,10 @@ class Driver {
   };
   Gossip on_gossip(Time now, std::string_view frame);
   void on_link_lost(Time now, NodeKey node);
+  // A seed answered WHO; only once started.
+  void on_seed(Time now, const wire::Here& here);
+  // One of `former_members` answered WHO.
+  void on_former_member(Time now, const wire::Here& here);
   void on_hosted_types(Time now, std::vector<HostedType> types);
   // Begins a graceful leave, which later incarnations continue. Ends in DriverPort::on_left.
   void leave(Time now);
@@ -54,6 +61,10 @@ class Driver {
   [[nodiscard]] const std::vector<HostedType>& hosts() const { return config_.hosts; }
   [[nodiscard]] const std::shared_ptr<const AllocationTable>& table() const { return table_; }
   [[nodiscard]] bool in_cluster() const { return started() && control_->cluster_id() != 0; }
+  // Addresses to send WHO to about twice a second: another side of the cluster may be there.
+  [[nodiscard]] const std::vector<std::string>& former_members() const {
+    return healer_.addresses();
+  }
   [[nodiscard]] bool leaving() const { return leaving_; }
   // The end of the lease for strict types, as last given to the data plane.
   [[nodiscard]] Time strict_until() const { return synced_.strict_until; }
@@ -64,6 +75,8 @@ class Driver {
     std::uint64_t cluster_id = 0;
     std::vector<HostedType> known_types;
     Stamp agreed;
+    ClusterSide side;
+    Time side_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
   };
@@ -76,6 +89,7 @@ class Driver {
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
   void sync_members();
+  void sync_side(Time now);
   void sync_lease();
   void send_workers_away();
 
@@ -88,6 +102,11 @@ class Driver {
   std::map<NodeKey, NodeInfo> connected_;
   Synced synced_;
   Incarnations incarnations_;
+  downing::SplitHealer healer_;
+  downing::FlapDamper damper_;
+  std::vector<NodeInfo> departed_;  // removed as dead, and perhaps still in the member set
+  KeySet lost_side_;                // not joined again before `lost_side_until_`
+  Time lost_side_until_{};
   std::string removal_reason_;
   bool removed_ = false;
   bool leaving_ = false;

@@ -133,6 +133,7 @@ void ControlLoop::loop() {
     take_inputs();
     read_gossip();
     read_probes();
+    probe_former_members();
     ask_seeds();
     read_seeds();
     decide_bootstrap();
@@ -148,6 +149,7 @@ void ControlLoop::loop() {
     link_.watch(now);
     if (caught_up(now)) judged_ = now;
   }
+  former_members_.close();
   seeds_.close();
   gossip_.close();
 }
@@ -294,6 +296,13 @@ void ControlLoop::read_probes() {
   }
 }
 
+void ControlLoop::probe_former_members() {
+  if (!driver_.in_cluster()) return;
+  for (const auto& answer : former_members_.poll(transport::now(), driver_.former_members())) {
+    driver_.on_former_member(transport::now(), answer.here);
+  }
+}
+
 // --- seeds ---
 
 void ControlLoop::ask_seeds() {
@@ -363,8 +372,7 @@ void ControlLoop::take(const Seeds::Answer& answer) {
   }
   refounding_.heard(here.node.name, here.cluster_id != 0, transport::now());
   if (!driver_.started() && here.cluster_id != 0 && !driver_.leaving()) begin_control(false);
-  if (driver_.started())
-    driver_.control().on_seed(transport::now(), here.node, here.cluster, here.cluster_id);
+  if (driver_.started()) driver_.on_seed(transport::now(), here);
 }
 
 // The first seed, or the node with `bootstrap`, makes a cluster only when no other seed is in one.

@@ -20,6 +20,7 @@
 #include "runtime/driver/driver.hpp"
 #include "runtime/node/admin_history.hpp"
 #include "runtime/node/admin_store.hpp"
+#include "runtime/node/former_members.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
 #include "runtime/node/refounding.hpp"
@@ -105,6 +106,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(Leave& input);
   void read_gossip();
   void read_probes();
+  void probe_former_members();
   void ask_seeds();
   void look_for_others();
   void report_waiting();
@@ -137,6 +139,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   Seeds seeds_;
   Time next_seed_report_{};
   Time next_seed_look_{};
+  FormerMembers former_members_{context_};
   AdminHistory history_;
   AdminStore admin_store_{link_};
   bool refused_ = false;  // since the last report on the seeds

@@ -157,6 +157,7 @@ struct DataContext {
   bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
   NodeKey slow_way;  // where a message had to wait behind many others; for who sends on to reset
   std::uint64_t cluster_id = 0;         // set by the control loop once known
+  ClusterSide side;                     // likewise, for HERE
   std::vector<NodeKey> agreed_members;  // of the last set that a full majority counted
   std::size_t parked_bytes = 0;         // of messages at shards that move
   bool in_user_code = false;  // or in the entity runtime: messages for entities are only queued
