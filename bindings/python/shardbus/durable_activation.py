@@ -35,7 +35,6 @@ class DurableActivation(Activation):
                  variables: contextvars.Context) -> None:
         super().__init__(kind, context, variables)
         context._journal = Journal(kind, 0, 0)
-        context._stores_state = kind.durability.persistence == "state"
         self._inactive = Failure(INACTIVE, "the node sent no stored data")
 
     def activate(self, scope: Scope | None = None) -> Job:

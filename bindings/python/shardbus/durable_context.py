@@ -40,7 +40,6 @@ class DurableContext(Context):
         self._open: dict[DurableTurn, None] = {}  # started and not reported; only reads overlap
         self._rolled_back = False
         self._stopped = False
-        self._stores_state = False
         self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
         self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
 
@@ -171,7 +170,7 @@ class DurableContext(Context):
             turn = self._turn()
             if turn is None or port not in turn.answers:
                 turn = next((other for other in self._open if port in other.answers), turn)
-            unsaved = self._stores_state and (turn is None or (turn.sealed and turn.writes))
+            unsaved = turn is None or (turn.sealed and turn.writes)
             if unsaved and not (answer[0] or self._rolled_back or self._discarded):
                 self._answer_after_save(port, answer)
             elif turn is not None:
@@ -183,7 +182,7 @@ class DurableContext(Context):
                 self._worker.answer(envelope_of(port, answer), self.epoch)
 
     def _answer_after_save(self, port: Port, answer: Answer) -> None:
-        """The code that replies from outside a handler may have changed the entity too."""
+        """A reply from outside a handler may reveal changes that are not committed yet."""
         self._late.append((port, answer))
         if self._stopped:
             self._fail_late_answers()

@@ -1,7 +1,10 @@
 """Durable Python entities on a real broker with SQLite."""
 
+import concurrent.futures
+import contextlib
 import re
 import signal
+import sqlite3
 import time
 
 import pytest
@@ -371,6 +374,17 @@ def test_a_reply_from_a_thread_waits_until_the_state_is_saved(lists):
         assert lists("add_later", delay) == delay
         assert lists("$passivate") is True
     assert lists("get") == [0, 1, 50]
+
+
+@once
+def test_a_reply_from_a_thread_waits_for_the_commit_that_it_reveals(lists, tmp_path):
+    waiting = lists.later("next_item")
+    assert lists("get") == []
+    with contextlib.closing(sqlite3.connect(tmp_path / "db", isolation_level=None)) as database:
+        database.execute("BEGIN IMMEDIATE")
+        added = lists.later("add_and_answer_later", "x")
+        assert not concurrent.futures.wait([waiting, added], 0.4).done
+    assert waiting.result() == 1 and added.result() is None
 
 
 def test_a_save_without_return_is_refused():

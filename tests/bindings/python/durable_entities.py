@@ -70,6 +70,10 @@ class Items:
     def add_later(self, item, reply: shardbus.ReplyPort):
         threading.Timer(item / 1000, lambda: (self.items.append(item), reply.send(item))).start()
 
+    def add_and_answer_later(self, item):
+        self.ctx.emit(Added(item))
+        threading.Timer(0.05, self.waiting.pop().send, [len(self.items)]).start()
+
     def add_and_die(self, item):
         self.add(item)
         os._exit(1)
