@@ -4,7 +4,7 @@ import signal
 
 import pytest
 import shardbus
-from daemons import PATIENCE, ctl_json
+from daemons import PATIENCE, Daemon, ctl_json
 from nemesis import wait_for_removal
 from nodes import DATABASE, LEASE, SHORT_LEASE
 from raw_peer import wait_until
@@ -102,6 +102,20 @@ def test_h128b_a_paused_owner_returns_under_a_higher_epoch(start, database):
     node.ask("kv", "key", "set", "second")
     first, second = database.events("kv")
     assert second.value == {"set": "second"} and second.epoch > first.epoch
+
+
+def test_a_node_that_rejoins_gets_its_sqlite_leases_back(tmp_path):
+    durable = ("--store", f"sqlite:{tmp_path}/db", "--builtin-persistence", "state",
+               "--builtin-reads", "leased")
+    with Daemon("--name", "a", "--builtin-types", "false").ready() as seed, \
+            Daemon("--name", "b", "--seeds", seed.address, *durable).ready() as host, \
+            shardbus.connect(seed.address, timeout=PATIENCE) as bus:
+        counter = bus.entity("counter", "c")
+        assert counter.ask("add", ONE, PATIENCE) == 1
+        ctl_json("down", "b", "--force", node=host.address)
+        wait_until(lambda: "joining again" in host.log(), "the host starts a new incarnation")
+        wait_until(lambda: counter.ask_future("get", timeout=1).exception() is None, "it answers")
+        assert counter.ask("add", ONE, PATIENCE) == 2
 
 
 @pytest.fixture

@@ -115,7 +115,8 @@ void Leases::acquire() {
       continue;
     }
     shard.acquiring = true;
-    shard.pinned = shard.entities.kind.behaviour.durability.reads == Reads::leased;
+    // The leases of an embedded store never expire, so a pin would lock out the next incarnation.
+    shard.pinned = shared_ && shard.entities.kind.behaviour.durability.reads == Reads::leased;
     asked.push_back(&shard);
     requests.push_back({shard.type(), shard.entities.id.value, layout_of(shard),
                         may_displace(shard.holder) ? shard.holder.key : 0, shard.pinned});
