@@ -14,12 +14,13 @@ namespace shardbus {
 
 namespace detail {
 
+struct PortHolder;
+
 // Shared by the copies of one port. The last copy that goes unanswered and was not packed into a
 // message answers `no_reply`, so that no ask is left to its timeout.
 class SHARDBUS_EXPORT PortState {
  public:
-  PortState(std::weak_ptr<Messenger> via, ReplyAddress address)
-      : via_(std::move(via)), address_(address) {}
+  PortState(std::weak_ptr<Messenger> via, ReplyAddress address);
   ~PortState();
   PortState(const PortState&) = delete;
   PortState& operator=(const PortState&) = delete;
@@ -35,6 +36,7 @@ class SHARDBUS_EXPORT PortState {
   std::weak_ptr<Messenger> via_;
   ReplyAddress address_;
   std::atomic<bool> settled_{false};
+  std::unique_ptr<PortHolder> holder_;  // set if the port was given to an entity that is saved
 };
 
 // The messenger of the handler that runs on this thread, or null; ports that it unpacks answer

@@ -6,6 +6,17 @@ namespace shardbus {
 
 namespace detail {
 
+struct PortHolder : runtime::ActivationName {};
+
+PortState::PortState(std::weak_ptr<Messenger> via, ReplyAddress address)
+    : via_(std::move(via)), address_(address) {
+  const runtime::DurableTurn* const turn = runtime::HandlerScope::durable_turn();
+  if (turn == nullptr || turn->stores_events) return;
+  const Context& context = runtime::HandlerScope::current()->context;
+  if (via_.lock() != context.messenger()) return;
+  holder_ = std::make_unique<PortHolder>(PortHolder{{std::string(context.id()), turn->activation}});
+}
+
 PortState::~PortState() {
   if (!settled_) (void)answer({Errc::no_reply, {}, {}});
 }
@@ -15,7 +26,9 @@ Status PortState::answer(const ReplyView& reply) {
   settled_ = true;
   const std::shared_ptr<Messenger> via = via_.lock();
   if (via == nullptr) return Status(Errc::stopped);
-  return via->answer(address_, reply);
+  auto* const saving = holder_ ? dynamic_cast<runtime::SavingMessenger*>(via.get()) : nullptr;
+  return saving != nullptr ? saving->answer_for(*holder_, address_, reply)
+                           : via->answer(address_, reply);
 }
 
 const std::weak_ptr<Messenger>* current_messenger() {

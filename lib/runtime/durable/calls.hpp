@@ -42,8 +42,6 @@ class Calls {
   bool is_settled(Record& record, const Letter& letter);
   bool begin(Record& record, Letter& letter);
 
-  // The entity of the shard that was given this port, if any.
-  std::optional<std::string_view> entity_of(const EntityShard& shard, const ReplyAddress& port);
   void fail_late(const std::vector<Changes::Reply>& replies);
 
   void set_reply(DurableCall& call, OwnedReply reply);
@@ -62,7 +60,7 @@ class Calls {
 
   Verdict judge(Record& record, const wire::Headers& headers);
   void repeat(Record& record, const Letter& letter, std::string_view operation);
-  bool open_slot(const Record& record, const Letter& letter, const Call& call);
+  bool open_slot(const Letter& letter, const Call& call);
   void on_reply(const Call& call, const ReplyView& reply);
   void store_operation(Record& record, DurableCall& call);
   void close(DurableCall& call);

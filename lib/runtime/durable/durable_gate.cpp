@@ -110,12 +110,21 @@ Status DurableGate::answer(const ReplyAddress& to, const ReplyView& reply) {
     return {};
   }
   completions_->post([self = shared_from_this(), late = Changes::Reply{to, std::move(owned)}] {
-    if (self->gate_->is_open() && self->port_.save_before(self->shard_, late)) return;
     self->port_.after_commit(self->shard_, [gate = self->gate_, late](bool committed) {
       (void)gate->answer(late.to, committed ? late.reply.view()
                                             : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
     });
   });
+  return {};
+}
+
+Status DurableGate::answer_for(const ActivationName& holder, const ReplyAddress& to,
+                               const ReplyView& reply) {
+  if (turn() != nullptr || !reply.ok()) return answer(to, reply);
+  completions_->post(
+      [self = shared_from_this(), holder, late = Changes::Reply{to, OwnedReply::of(reply)}] {
+        self->port_.save_before(self->shard_, holder, late);
+      });
   return {};
 }
 

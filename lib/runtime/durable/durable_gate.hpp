@@ -12,7 +12,7 @@
 namespace shardbus::runtime {
 
 // Threads: any.
-class DurableGate final : public Messenger, public std::enable_shared_from_this<DurableGate> {
+class DurableGate final : public SavingMessenger, public std::enable_shared_from_this<DurableGate> {
  public:
   // Shared by the gates of a node.
   using WaitingBytes = std::shared_ptr<std::atomic<std::size_t>>;
@@ -29,6 +29,8 @@ class DurableGate final : public Messenger, public std::enable_shared_from_this<
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
   Status answer(const ReplyAddress& to, const ReplyView& reply) override;
+  Status answer_for(const ActivationName& holder, const ReplyAddress& to,
+                    const ReplyView& reply) override;
 
  private:
   class Delayed;

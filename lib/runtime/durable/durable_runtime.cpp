@@ -97,16 +97,17 @@ void DurableRuntime::after_commit(EntityShard& shard, UniqueFunction<void(bool)>
   then(true);
 }
 
-bool DurableRuntime::save_before(EntityShard& shard, const Changes::Reply& late) {
-  if (shard.kind.behaviour.persistence != Persistence::state || late.reply.code != Errc::ok)
-    return false;
-  const std::optional<std::string_view> id = calls_.entity_of(shard, late.to);
-  const Cell* const cell = id ? shard.cells.find(*id) : nullptr;
-  if (cell == nullptr || cell->phase != core::Phase::active) return false;
-  std::vector<Changes::Reply>& waiting = shard.durable->late_replies[std::string(cell->id())];
-  waiting.push_back(late);
+void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holder,
+                                 Changes::Reply late) {
+  DurableShard& durable = table_.shard(shard);
+  const Cell* const cell = shard.cells.find(holder.id);
+  const auto record = durable.records.find(holder.id);
+  const bool alive = cell != nullptr && cell->phase == core::Phase::active &&
+                     record != durable.records.end() && record->second->activation == holder.number;
+  if (!alive) return calls_.fail_late({std::move(late)});
+  std::vector<Changes::Reply>& waiting = durable.late_replies[holder.id];
+  waiting.push_back(std::move(late));
   if (waiting.size() == 1) entities_.request_save(shard, *cell);
-  return true;
 }
 
 Pause DurableRuntime::check(EntityShard& shard) {
@@ -126,11 +127,15 @@ DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
 void DurableRuntime::open(Turn& turn) {
   Record& record = record_of(*turn.cell->work);
   const Behaviour& behaviour = turn.shard->kind.behaviour;
-  if (turn.activates) record.spoiled = false;
+  if (turn.activates) {
+    record.spoiled = false;
+    record.activation = turn.number;
+  }
   turn.state.reset();
   turn.durable = std::make_unique<DurableTurn>();
   turn.durable->before = {record.stored.revision, record.stored.state,
                           std::exchange(record.stored.events, {})};
+  turn.durable->activation = record.activation;
   turn.durable->changes.version = behaviour.durability.version;
   turn.durable->stores_events = behaviour.persistence == Persistence::events;
   turn.durable->read_only = turn.access == MethodAccess::read_only;

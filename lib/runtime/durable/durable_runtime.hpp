@@ -44,7 +44,7 @@ class DurableRuntime final : public DurablePort {
   bool vacate(EntityShard& shard) override;
   std::shared_ptr<Messenger> messenger(EntityShard& shard) override;
   void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) override;
-  bool save_before(EntityShard& shard, const Changes::Reply& late) override;
+  void save_before(EntityShard& shard, const ActivationName& holder, Changes::Reply late) override;
   Pause check(EntityShard& shard) override;
   Obstacle obstacle(EntityShard& shard) override;
   bool prepare(Work& work, const Letter* letter) override {

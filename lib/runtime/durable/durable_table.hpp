@@ -66,6 +66,7 @@ struct Record : std::enable_shared_from_this<Record> {
   const std::string id;
   Recovery stored;
   std::uint64_t committed_revision = 0;
+  std::uint64_t activation = 0;    // the latest; see ActivationName
   std::uint32_t write = kNoWrite;  // index in the shard's open batch
   std::uint8_t uncommitted = 0;    // writes
   bool loaded = false;

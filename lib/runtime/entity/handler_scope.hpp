@@ -20,6 +20,21 @@ class WaitingCaller {
   virtual Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) = 0;
 };
 
+// One activation of an entity of a known shard.
+struct ActivationName {
+  std::string id;
+  std::uint64_t number = 0;  // of the turn that began it
+};
+
+// The messenger of durable entities. Threads: any.
+class SavingMessenger : public Messenger {
+ public:
+  // As `answer`, for a port that `holder` was given. Code that answers outside a handler may have
+  // changed the entity, so the entity is saved first.
+  virtual Status answer_for(const ActivationName& holder, const ReplyAddress& to,
+                            const ReplyView& reply) = 0;
+};
+
 // The stored side of one turn of a durable entity.
 struct DurableTurn {
   Recovery before;
@@ -34,6 +49,7 @@ struct DurableTurn {
   bool applying = false;                     // an emitted event; it stays set if that throws
   bool rejected = false;                     // the handler answered its only message with an error
   std::vector<Changes::Reply> late_replies;  // given between turns; constant while it runs
+  std::uint64_t activation = 0;              // see ActivationName
   ReplyAddress outbox_port;                  // if its only message is from an outbox
   Entity* entity = nullptr;                  // once it has recovered
 };

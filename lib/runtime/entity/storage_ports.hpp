@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/output_gate.hpp"
 #include "runtime/entity/turn.hpp"
 
@@ -28,8 +29,9 @@ class DurablePort {
   virtual void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) = 0;
 
   // For a reply that an entity of this process gave outside its handlers, perhaps after changing
-  // itself. True: it is sent when the entity has been saved again.
-  virtual bool save_before(EntityShard& shard, const Changes::Reply& late) = 0;
+  // itself. It is sent when the entity has been saved again, and fails if that activation has ended.
+  virtual void save_before(EntityShard& shard, const ActivationName& holder,
+                           Changes::Reply late) = 0;
 
   virtual Pause check(EntityShard& shard) = 0;
   // The error text for Pause::no_store.

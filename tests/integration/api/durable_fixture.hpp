@@ -73,6 +73,11 @@ struct Next {
   MSGPACK_DEFINE(expected)
 };
 
+struct Passed {
+  ReplyPort<int> port;
+  MSGPACK_DEFINE(port)
+};
+
 struct Sum {
   using Saved = std::pair<int, std::vector<std::string>>;
   using StoredEvent = int;
@@ -100,6 +105,7 @@ struct Sum {
     return script(*this, context);
   }
   void handle(const Later& /*message*/, const ReplyPort<int>& port) { kept = port; }
+  void handle(const Passed& message) { kept = message.port; }
 
   int total = 0;
   std::vector<std::string> ballast;
@@ -131,7 +137,8 @@ class Durable : public testing::TestWithParam<std::tuple<Persistence, std::uint3
     node_.emplace(Node::start(options).value());
     node_
         ->host<Sum>("sum", options_, on<int>("add"), on_batch<int>("batch"), on<Next>("next"),
-                    on<Get>("get").read_only(), on<Scripted>("run"), on<Later>("later"))
+                    on<Get>("get").read_only(), on<Scripted>("run"), on<Later>("later"),
+                    on<Passed>("passed"))
         .check();
     node_->host<Plain>("plain", TypeOptions{.shard_count = 1}, on<int>("add")).check();
     node_->wait_ready(20s).check();

@@ -191,6 +191,41 @@ TEST_P(Durable, AReplyFromOutsideAHandlerWaitsUntilTheStateIsSaved) {
   EXPECT_EQ(get(), total);
 }
 
+TEST_P(Durable, ALateReplyThroughAPortOfAnotherEntityWaitsUntilTheStateIsSaved) {
+  std::atomic<Sum*> entity = nullptr;
+  script = [&entity](Sum& self, Context& context) -> Reply {
+    if (context.id() == "a") context.entity("sum", "b").tell("passed", Passed{self.kept}).check();
+    entity = &self;
+    co_return self.kept.valid() ? 1 : 0;
+  };
+  auto waiting = start(sum(), "later");
+  sum().ask<int>("run").value();
+  ASSERT_TRUE(eventually([&] { return sum("b").ask<int>("run").value() == 1; }));
+  const int total = options_.persistence == Persistence::state ? 7 : 0;
+  entity.load()->total = total;
+  entity.load()->kept.answer(total).check();
+  EXPECT_EQ(waiting.get().value(), total);
+  restart();
+  EXPECT_EQ(get("b"), total);
+}
+
+TEST_P(Durable, ALateReplyOfAnEndedActivationAcknowledgesNoChange) {
+  ReplyPort<int> port;
+  script = [&port](Sum& self, Context& context) -> Reply {
+    port = self.kept;
+    context.passivate();
+    co_return 0;
+  };
+  auto waiting = start(sum(), "later");
+  sum().ask<int>("run").value();
+  EXPECT_EQ(get(), 0);
+  port.answer(7).check();
+  const Result<int> reply = waiting.get();
+  // Only a handler can change an event-sourced entity, so its reply stays true.
+  const bool events = options_.persistence == Persistence::events;
+  EXPECT_EQ(reply ? Errc::ok : reply.error().code(), events ? Errc::ok : Errc::unknown_outcome);
+}
+
 TEST_P(Durable, FindsOutACommitWhoseAcknowledgementWasLost) {
   control_.next_commit = store::Failure::lost_response;
   EXPECT_EQ(sum().ask<int>("add", 1).value(), 1);
