@@ -125,6 +125,26 @@ Operations::Caller Operations::abort(const EntityShard& shard, const wire::Messa
   return pending.callers.front();
 }
 
+void Operations::on_handled(const EntityShard& shard, const Letter& letter) {
+  // A rejection from another thread or a worker may still be on its way.
+  constexpr Duration kGrace = std::chrono::milliseconds(50);
+  const ReplyAddress port = letter.reply_address(context_.self());
+  if (!of(shard).pending.contains(operation_key(shard, letter.message()))) return;
+  AskOrigin timer;
+  timer.admin = true;
+  timer.callback = [this, port](const ReplyView& ended) {
+    if (ended.error == Errc::timeout && asks_.slots().find(port.slot) != nullptr)
+      asks_.answer(port, {Errc::no_reply, {}, {}});
+  };
+  (void)asks_.open_relay(std::move(timer), context_.self(), context_.now + kGrace);
+}
+
+void Operations::on_abandoned(const EntityShard& shard, const Letter& letter,
+                              std::string_view why) {
+  const Caller caller = abort(shard, letter.message());
+  if (caller.address.valid()) asks_.answer(caller.address, {Errc::unknown_outcome, why, {}});
+}
+
 std::vector<SavedOperation> Operations::take(const EntityShard& shard) {
   OfType& type = of(shard);
   std::vector<SavedOperation> taken = type.finished.take_shard(shard.id, context_.now);

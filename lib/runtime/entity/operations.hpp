@@ -33,6 +33,12 @@ class Operations {
   };
   Caller abort(const EntityShard& shard, const wire::Message& message);
 
+  // For an outbox message, which its sender made as a tell. Once the handler has ended it is
+  // acknowledged, even if the handler kept the port.
+  void on_handled(const EntityShard& shard, const Letter& letter);
+  // Its handler was lost, so the outbox may deliver it again.
+  void on_abandoned(const EntityShard& shard, const Letter& letter, std::string_view why);
+
   // Operations without a reply so far are saved as unknown_outcome.
   std::vector<SavedOperation> take(const EntityShard& shard);
   void restore(const EntityShard& shard, std::vector<SavedOperation> operations);

@@ -86,7 +86,11 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     }
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
     if (!failed && !work.details.stop) cell.failures = 0;
-    while (!turn.letters.empty()) table_.recycle(turn.letters.pop());
+    while (!turn.letters.empty()) {
+      std::unique_ptr<Letter> letter = turn.letters.pop();
+      if (letter->traits.outbox && !turn.durable) operations_.on_handled(shard, *letter);
+      table_.recycle(std::move(letter));
+    }
     return;
   }
   if (turn.kind == Turn::Kind::activate) {
@@ -182,7 +186,9 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
       const ReplyAddress caller = letter.reply_address(context_.self());
-      if (!answered && (caller.valid() || !work.shard->local())) {
+      if (!turn->durable && letter.traits.outbox) {
+        operations_.on_abandoned(*work.shard, letter, why);
+      } else if (!answered && (caller.valid() || !work.shard->local())) {
         asks_.answer(caller, {Errc::unknown_outcome, why, {}});
       }
     }

@@ -11,7 +11,7 @@ import pytest
 import shardbus
 from conftest import ROOT
 from durable_cluster import Cluster
-from durable_entities import Added, Items, variant
+from durable_entities import Added, Items, Plain, variant
 from raw_peer import wait_until
 
 
@@ -200,6 +200,17 @@ def test_the_outbox_delivers_once_and_in_order_across_a_crash(lists):
     lists.restart().wait_items(list(range(200)), "b")
     wait_until(lambda: not lists.ctl("state", "list", "a")["outbox"], "an empty outbox")
     assert lists("get", at="b") == list(range(200))
+
+
+def test_the_outbox_delivers_again_after_a_plain_receivers_worker_died(tmp_path):
+    with Lists(tmp_path, Items) as lists:
+        dying = lists.start().worker_process(Plain)
+        assert lists.ask("plain", "p", "get") == []
+        lists.enter_context(shardbus.Worker(lists.node.address, [Plain]))
+        lists("send", {"to": "p", "items": [1, 2], "type_name": "plain"})
+        assert dying.wait(30) == 1
+        wait_until(lambda: lists.counter("outbox_messages") == 0, "the outbox is empty")
+        assert lists.ask("plain", "p", "get") == [1, 2]
 
 
 @once

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import os
+import sys
 import threading
 
 import shardbus
@@ -113,6 +114,22 @@ class Items:
 
     def answer(self, address):
         self.ctx.port(address).send(self.add("answered"))
+
+
+@shardbus.host("plain", shards=1)
+class Plain:
+    """Not durable. A worker process dies at its first message."""
+
+    def __init__(self, ctx):
+        self.items = []
+
+    def add(self, item):
+        if "pytest" not in sys.modules:
+            os._exit(1)
+        self.items.append(item)
+
+    def get(self):
+        return self.items
 
 
 def variant(persistence, base=Items, name="list", **options):

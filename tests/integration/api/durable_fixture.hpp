@@ -114,7 +114,9 @@ struct Sum {
 
 struct Plain {
   int handle(const int& amount) { return total += amount; }
+  void handle(const Later& /*message*/, const ReplyPort<int>& port) { kept = port; }
   int total = 0;
+  ReplyPort<int> kept;
 };
 
 // The parameters are the persistence and the number of handler threads.
@@ -140,7 +142,8 @@ class Durable : public testing::TestWithParam<std::tuple<Persistence, std::uint3
                     on<Get>("get").read_only(), on<Scripted>("run"), on<Later>("later"),
                     on<Passed>("passed"))
         .check();
-    node_->host<Plain>("plain", TypeOptions{.shard_count = 1}, on<int>("add")).check();
+    node_->host<Plain>("plain", TypeOptions{.shard_count = 1}, on<int>("add"), on<Later>("later"))
+        .check();
     node_->wait_ready(20s).check();
   }
 

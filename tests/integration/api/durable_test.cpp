@@ -90,6 +90,16 @@ TEST_P(Durable, AHandlersOwnTimeoutDoesNotBlockTheOutbox) {
   EXPECT_TRUE(eventually([&] { return get("b") == 1; }));
 }
 
+TEST_P(Durable, APlainReceiverThatKeepsThePortDoesNotBlockTheOutbox) {
+  script = [](Sum&, Context& context) -> Reply {
+    context.entity("plain", "p").tell("later").check();
+    context.entity("plain", "p").tell("add", 1).check();
+    co_return 0;
+  };
+  sum().ask<int>("run").value();
+  EXPECT_TRUE(eventually([&] { return plain() == 1; }));
+}
+
 TEST_P(Durable, AReceiverCanHaveAnOutboxMessageDeliveredAgain) {
   script = [](Sum&, Context& context) -> Reply {
     if (context.id() == "a") context.entity("sum", "b").tell("run").check();
