@@ -6,8 +6,7 @@ Time DueScan::next_deadline() const {
   constexpr std::size_t kQueuedLoadsMax = 1024;
   const Usage& outbox = parts_.table.outbox();
   if (busy_ || parts_.leases.held() == 0 || loader_.queued() > kQueuedLoadsMax ||
-      outbox.items >= Outbox::kNodeLimit.items / 2 ||
-      outbox.bytes >= Outbox::kNodeLimit.bytes / 2) {
+      outbox.items >= Outbox::kNodeLimit.items || outbox.bytes >= Outbox::kNodeLimit.bytes) {
     return kNever;
   }
   return !scans_.empty() || grants_ != parts_.leases.grants() ? context_.now : next_;

@@ -92,7 +92,8 @@ void Reminders::fire() {
       continue;
     record->mail->due_ms = Mail::kNotDue;
     table_.may_evict(*record);
-    if (!outbox_.has_room(*record, false)) continue;  // the next scan finds it again
+    // A stuck receiver may be waiting for a reminder, so those use the reserve too.
+    if (!outbox_.has_room(*record, true)) continue;  // the next scan finds it again
     fire_due(*record, link_.store_time(context_.now));
     watch(*record);
   }

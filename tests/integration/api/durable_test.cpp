@@ -293,6 +293,20 @@ TEST_P(Durable, RemindersWakeItAfterARestartUnlessCancelled) {
   EXPECT_EQ(get(), 1000000 + ticks);
 }
 
+TEST_P(Durable, RemindersFireWhileTheOutboxIsFull) {
+  script = [](Sum&, Context& context) -> Reply {
+    if (context.id() == "b") co_return Status(Errc::overloaded);
+    context.entity("sum", "b").tell("run").check();
+    const std::string megabyte(1'000'000, 'x');
+    for (int i = 0; i < 70; ++i) context.entity("sum", "b").tell("add", megabyte).check();
+    context.set_reminder("once", 1ms, "add", 5);
+    co_return 0;
+  };
+  sum().ask<int>("run", Scripted{}, 20s).value();
+  EXPECT_TRUE(eventually([&] { return get() == 5; }));
+  EXPECT_EQ(sum().ask<int>("run", Scripted{}, 20s).error().code(), Errc::overloaded);
+}
+
 TEST_P(Durable, EraseKeepsOnlyTheRevision) {
   script = [](Sum&, Context& context) -> Reply {
     context.set_reminder("r", 1h, "add", 1);
