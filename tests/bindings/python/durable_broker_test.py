@@ -1,14 +1,17 @@
 """Durable Python entities on a real broker with SQLite."""
 
+import concurrent.futures
+import contextlib
 import re
 import signal
+import sqlite3
 import time
 
 import pytest
 import shardbus
 from conftest import ROOT
 from durable_cluster import Cluster
-from durable_entities import Added, Items, variant
+from durable_entities import Added, Items, Plain, variant
 from raw_peer import wait_until
 
 
@@ -199,6 +202,17 @@ def test_the_outbox_delivers_once_and_in_order_across_a_crash(lists):
     assert lists("get", at="b") == list(range(200))
 
 
+def test_the_outbox_delivers_again_after_a_plain_receivers_worker_died(tmp_path):
+    with Lists(tmp_path, Items) as lists:
+        dying = lists.start().worker_process(Plain)
+        assert lists.ask("plain", "p", "get") == []
+        lists.enter_context(shardbus.Worker(lists.node.address, [Plain]))
+        lists("send", {"to": "p", "items": [1, 2], "type_name": "plain"})
+        assert dying.wait(30) == 1
+        wait_until(lambda: lists.counter("outbox_messages") == 0, "the outbox is empty")
+        assert lists.ask("plain", "p", "get") == [1, 2]
+
+
 @once
 def test_refused_tells_become_dead_letters(lists):
     lists("send", {"to": "b", "items": [0], "method": "nothing"})
@@ -371,6 +385,17 @@ def test_a_reply_from_a_thread_waits_until_the_state_is_saved(lists):
         assert lists("add_later", delay) == delay
         assert lists("$passivate") is True
     assert lists("get") == [0, 1, 50]
+
+
+@once
+def test_a_reply_from_a_thread_waits_for_the_commit_that_it_reveals(lists, tmp_path):
+    waiting = lists.later("next_item")
+    assert lists("get") == []
+    with contextlib.closing(sqlite3.connect(tmp_path / "db", isolation_level=None)) as database:
+        database.execute("BEGIN IMMEDIATE")
+        added = lists.later("add_and_answer_later", "x")
+        assert not concurrent.futures.wait([waiting, added], 0.4).done
+    assert waiting.result() == 1 and added.result() is None
 
 
 def test_a_save_without_return_is_refused():
