@@ -90,6 +90,21 @@ def test_who_sends_bad_frames_again_and_again_is_kicked(peer):
     peer.is_cut()
 
 
+@pytest.mark.parametrize("envelope, words", [
+    ([ASK, 0, 1, "echo", 42, "echo"], "`id` must be str or bin; found an integer"),
+    ([ASK, 0, 1, None, "x", "echo"], "`type` must be a non-empty UTF-8 str; found nil"),
+    ([ASK, 0, 1, "echo", "x"], "`method` is missing"),
+    ([ASK, 0, 1, "echo", "x", "echo", None, None, "5s"], "`time_left_ms` must be"),
+    ([ASK, 0, 1, "echo", "x", "echo", None, None, 0, 0, None, {"a": 1}], "`payload` must be"),
+    (["ask", 0, 1], "`kind` must be a non-negative integer; found a str"),
+    ({"kind": ASK}, "expected a MessagePack array; found a map"),
+])
+def test_the_error_names_the_field_and_the_expected_type(peer, envelope, words):
+    peer.send(msgpack.packb(envelope))
+    answer = peer.receive()
+    assert answer[3] == MALFORMED and words in answer[4]
+
+
 def test_both_shapes_are_answered_in_kind(peer):
     peer.send(b"", ask(1))
     assert peer.next_parts()[0] == b""

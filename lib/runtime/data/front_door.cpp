@@ -4,6 +4,7 @@
 
 #include "base/raised.hpp"
 #include "shardbus/version.hpp"
+#include "wire/diagnosis.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -33,6 +34,7 @@ void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_v
   wire::Envelope envelope;
   std::uint32_t count = 0;
   while (!frame.empty()) {
+    const std::string_view bytes = frame;
     const Errc outcome = wire::next_envelope(frame, envelope);
     if (outcome == Errc::ok && ++count <= wire::kBatchMax) {
       on_envelope(connection, delimited, session, envelope);
@@ -43,13 +45,13 @@ void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_v
       continue;
     }
     if (outcome == Errc::ok || outcome == Errc::malformed) frame = {};
-    refuse_bytes(connection, delimited, session, envelope, outcome);
+    refuse_bytes(connection, delimited, session, envelope, outcome, bytes);
   }
 }
 
 // `outcome`: why the envelope cannot be taken; ok where its frame has too many.
 void FrontDoor::refuse_bytes(std::uint32_t connection, bool delimited, FrontSession* session,
-                             const wire::Envelope& envelope, Errc outcome) {
+                             const wire::Envelope& envelope, Errc outcome, std::string_view bytes) {
   wire::Correlation to = envelope.correlation;
   if (outcome == Errc::unknown_kind) {
     context_.count(Count::unknown_kinds);
@@ -57,11 +59,11 @@ void FrontDoor::refuse_bytes(std::uint32_t connection, bool delimited, FrontSess
   } else {
     context_.count(Count::malformed_frames);
   }
-  std::string_view text;
+  std::string text;
   if (outcome == Errc::ok || outcome == Errc::malformed) {
     if (outcome == Errc::ok || envelope.kind != wire::Kind::ask) to = {};
+    text = outcome == Errc::ok ? "a frame may hold at most 1024 envelopes" : wire::diagnose(bytes);
     outcome = Errc::malformed;
-    text = "not a valid envelope";
   }
   if (session != nullptr) return send_error(*session, to, outcome, text);
   std::string answer;

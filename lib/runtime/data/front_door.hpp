@@ -56,7 +56,7 @@ class FrontDoor {
                    wire::Envelope& envelope);
   void on_session_envelope(FrontSession*& session, wire::Envelope& envelope);
   void refuse_bytes(std::uint32_t connection, bool delimited, FrontSession* session,
-                    const wire::Envelope& envelope, Errc outcome);
+                    const wire::Envelope& envelope, Errc outcome, std::string_view bytes);
   void on_stranger(std::uint32_t connection, bool delimited, FrontSession*& session,
                    wire::Envelope& envelope);
   void on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,
