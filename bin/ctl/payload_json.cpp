@@ -38,7 +38,7 @@ class Builder : public nlohmann::json_sax<Json> {
   bool end_object() override { return close(); }
   bool end_array() override { return close(); }
   bool key(string_t& key) override {
-    if (open_.back()->contains(key)) return refuse("the key \"" + key + "\" stands twice");
+    if (!keys_.back().insert(key).second) return refuse("the key \"" + key + "\" stands twice");
     key_ = std::move(key);
     return true;
   }
@@ -60,7 +60,10 @@ class Builder : public nlohmann::json_sax<Json> {
   Json* place(Json value) {
     if (open_.empty()) return &(root_ = std::move(value));
     if (open_.back()->is_array()) return &open_.back()->emplace_back(std::move(value));
-    return &((*open_.back())[key_] = std::move(value));
+    // The object's own insertion searches all its keys.
+    auto& members = open_.back()->get_ref<Json::object_t&>();
+    members.emplace_back(std::move(key_), std::move(value));
+    return &members.back().second;
   }
   bool add(Json value) {
     place(std::move(value));
@@ -70,16 +73,19 @@ class Builder : public nlohmann::json_sax<Json> {
     if (open_.size() == kMaxDepth)
       return refuse("nested more than " + std::to_string(kMaxDepth) + " deep");
     open_.push_back(place(std::move(value)));
+    keys_.emplace_back();
     return true;
   }
   bool close() {
     open_.pop_back();
+    keys_.pop_back();
     return true;
   }
 
   Json root_;
   // Into root_. A container grows only while it is the last one here, so the pointers stay good.
   std::vector<Json*> open_;
+  std::vector<std::set<std::string>> keys_;  // of each open container
   std::string key_;
   std::string problem_;
 };

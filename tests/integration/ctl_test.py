@@ -581,3 +581,11 @@ def test_bench_failover_checks_itself(kind):
     assert result["runs"] == 1 and result["asks"] > 0 and result["max_ms"] > 0
     assert result["unanswered"] == result["lost_acknowledged"] == 0
     assert isinstance(result["other_errors"], dict)
+
+
+def test_a_map_of_many_keys_goes_both_ways(node):
+    value = {f"key{number}": number for number in range(60_000)}
+    done = subprocess.run([BIN / "shardbusctl", "--node", node, "ask", "echo", "x", "echo", "-"],
+                          input=json.dumps(value), capture_output=True, text=True, check=True,
+                          env=environment())
+    assert list(json.loads(done.stdout).items()) == list(value.items())
