@@ -1,6 +1,7 @@
 // shardbusctl: looks at a cluster, calls entities, measures. bin/docs/shardbusctl.md is its manual.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cctype>
 #include <cstdio>
 #include <exception>
 #include <map>
@@ -84,6 +85,17 @@ std::string unknown_word(const CLI::App& program, const std::vector<std::string>
   return "";
 }
 
+// The parser reads "-hX3" as -h and more flags, though it is more likely an entity id.
+std::string dashed_argument(const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    if (word == "--") break;
+    const bool dashed = word.size() > 1 && word[0] == '-' && word[1] != '-' && word != "-h";
+    if (dashed && std::isdigit(static_cast<unsigned char>(word[1])) == 0)
+      return "'" + word + "' is no flag; put -- before arguments that start with a dash";
+  }
+  return "";
+}
+
 // The help of the command that was given, as far as it is known.
 std::string help_of(const CLI::App& program) {
   std::string text = "see shardbusctl";
@@ -124,8 +136,10 @@ int run(int count, char** arguments) {
     app.parse(count, arguments);  // Runs the command.
     return static_cast<int>(Exit::ok);
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return app.exit(error);  // --help, --version
-    std::string wrong = unknown_word(app, words);
+    std::string wrong = dashed_argument(words);
+    const bool asked = error.get_exit_code() == 0;  // --help, --version
+    if (asked && !wrong.starts_with("'-h")) return app.exit(error);
+    if (wrong.empty()) wrong = unknown_word(app, words);
     if (wrong.empty()) wrong = error.what();
     print_failure(without_passwords({Exit::usage, wrong + "; " + help_of(app), {}}, words),
                   globals.json);

@@ -589,3 +589,11 @@ def test_a_map_of_many_keys_goes_both_ways(node):
                           input=json.dumps(value), capture_output=True, text=True, check=True,
                           env=environment())
     assert list(json.loads(done.stdout).items()) == list(value.items())
+
+
+@pytest.mark.parametrize("entity", ["-hX3", "-x", "-help"])
+def test_an_id_that_starts_with_a_dash_needs_two_dashes(node, entity):
+    done = ctl("ask", "kv", entity, "set", "1", node=node)
+    assert (done.returncode, done.stdout) == (2, "") and "put -- before" in done.stderr
+    assert ctl("ask", "--", "kv", entity, "set", "1", node=node).returncode == 0
+    assert ctl("ask", "kv", "--", entity, "get", node=node).stdout == "1\n"
