@@ -9,9 +9,9 @@
 
 #include "base/ids.hpp"
 #include "base/model/allocation.hpp"
-#include "base/model/cluster_side.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/cluster.hpp"
+#include "base/model/cluster_side.hpp"
 
 namespace shardbus::wire {
 

@@ -24,10 +24,10 @@ struct WorldConfig {
   int machines = 3;
   std::vector<HostedType> types;  // at most one is `attached`: workers host it
   bool overlap_allowed = false;
-  bool lossless = false;     // nothing will be done to it that may lose a message
-  bool resets_only = false;  // nothing but planned moves and connection resets
+  bool lossless = false;        // nothing will be done to it that may lose a message
+  bool resets_only = false;     // nothing but planned moves and connection resets
   bool false_refusals = false;  // a firewall may make both sides of a split go on
-  bool durable = false;      // the data planes have a store
+  bool durable = false;         // the data planes have a store
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;

@@ -95,12 +95,13 @@ void World::probe_former_members(int machine) {
 void World::answer_who(const Node& from, int machine, HereInput input) {
   const wire::Here answer{"sim", from.control().cluster_id(), from.info,
                           from.control().heard_side()};
-  events_.after(network_.delay() * 2, [this, machine, starts = node(machine).starts, answer, input] {
-    Node& caller = node(machine);
-    if (!caller.running() || caller.starts != starts) return;
-    act(caller, Side::control,
-        [&caller, answer, input, this] { (*caller.driver.*input)(here(caller), answer); });
-  });
+  events_.after(
+      network_.delay() * 2, [this, machine, starts = node(machine).starts, answer, input] {
+        Node& caller = node(machine);
+        if (!caller.running() || caller.starts != starts) return;
+        act(caller, Side::control,
+            [&caller, answer, input, this] { (*caller.driver.*input)(here(caller), answer); });
+      });
 }
 
 // --- what happens at the sockets ---

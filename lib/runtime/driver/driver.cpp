@@ -271,10 +271,10 @@ void Driver::rejoin(Time now, std::uint64_t seed) {
   if (started() && control_->joined_at() != kNever) {
     config_.probation = damper_.on_removed(control_->joined_at(), now);
     if (config_.probation > Duration::zero() && !leaving_) {
-      port_.observe(control::Event{
-          control::Severity::warn, "membership.flapping",
-          "removed again; takes shards only after " + to_text(config_.probation) +
-              " as a member; check this node's network and pauses"});
+      port_.observe(control::Event{control::Severity::warn, "membership.flapping",
+                                   "removed again; takes shards only after " +
+                                       to_text(config_.probation) +
+                                       " as a member; check this node's network and pauses"});
     }
   }
   // If this node joins the smaller side of a split, the other one is among its former members.
