@@ -115,7 +115,8 @@ Database::Database(Config config, Events& events, Ledger& ledger)
 }
 
 void Database::set_weather(int machine, const StoreWeather& weather) {
-  if (config_.trace) {
+  const auto differs = [&](const StoreWeather& one) { return one != weather; };
+  if (config_.trace && std::ranges::any_of(weather_, differs)) {
     config_.trace("weather of machine " + std::to_string(machine) + ": outage " +
                   std::to_string(static_cast<int>(weather.outage)) + ", delay " +
                   to_text(weather.delay) + ", failures " + std::to_string(weather.failures));

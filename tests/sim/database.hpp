@@ -18,6 +18,7 @@ struct StoreWeather {
   Outage outage = Outage::none;
   Duration delay{};     // added to each direction, at most
   double failures = 0;  // share of calls that are refused, lost, unacknowledged or late
+  friend bool operator==(const StoreWeather&, const StoreWeather&) = default;
 };
 
 // Checks by its own account of the leases that no write lands under a stale epoch.

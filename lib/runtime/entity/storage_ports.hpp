@@ -29,7 +29,8 @@ class DurablePort {
   virtual void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) = 0;
 
   // For a reply that an entity of this process gave outside its handlers, perhaps after changing
-  // itself. It is sent when the entity has been saved again, and fails if that activation has ended.
+  // itself. It is sent when the entity has been saved again, and fails if that activation has
+  // ended.
   virtual void save_before(EntityShard& shard, const ActivationName& holder,
                            Changes::Reply late) = 0;
 
