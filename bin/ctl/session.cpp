@@ -53,7 +53,7 @@ std::string way_out(const Status& status) {
     case Errc::reply_evicted:
       return "the operation has run; read the entity's state instead of repeating it";
     case Errc::recovery_failed:
-      return "`shardbusctl state TYPE ID` shows what is stored";
+      return "unless it is damaged, `shardbusctl state TYPE ID` shows what is stored";
     case Errc::not_ready:
       return "`shardbusctl status` tells what the node waits for";
     default:
