@@ -12,6 +12,7 @@
 
 #include "base/marks.hpp"
 #include "base/model/cluster.hpp"
+#include "base/model/cluster_side.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "runtime/shared/backlog.hpp"
