@@ -65,12 +65,12 @@ std::optional<std::string> Checker::check_right(const Node& node) {
   if (decider.key == kNoNode) decider.key = node.info.key;
   // A side that lost its whole past with others may give a term again, but by evidence only, and
   // only where a partition kept it from hearing of it.
-  const bool again = decider.key != node.info.key;
-  if (again && ((full && decider.full && !confirmed_) || !overlap_allowed_)) {
-    return "two deciders in term " + std::to_string(term.value) + ": " + to_text(decider.key) +
-           " and " + to_text(node.info.key);
+  if (full && decider.full == kNoNode) decider.full = node.info.key;
+  const bool twice_full = full && decider.full != node.info.key && !confirmed_;
+  if (twice_full || (decider.key != node.info.key && !overlap_allowed_)) {
+    return "two deciders in term " + std::to_string(term.value) + ": " +
+           to_text(twice_full ? decider.full : decider.key) + " and " + to_text(node.info.key);
   }
-  decider.full = decider.full || full;
   return std::nullopt;
 }
 

@@ -56,7 +56,7 @@ class Checker {
  private:
   struct Decider {
     NodeKey key;  // the first one of the term
-    bool full = false;
+    NodeKey full;  // the first with full authority
   };
   struct Memory {
     Vote vote;
