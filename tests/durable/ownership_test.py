@@ -113,7 +113,7 @@ def test_a_node_that_rejoins_gets_its_sqlite_leases_back(tmp_path):
         counter = bus.entity("counter", "c")
         assert counter.ask("add", ONE, PATIENCE) == 1
         ctl_json("down", "b", "--force", node=host.address)
-        wait_until(lambda: "joining again" in host.log(), "the host starts a new incarnation")
+        host.wait_for_log("joining again")
         wait_until(lambda: counter.ask_future("get", timeout=1).exception() is None, "it answers")
         assert counter.ask("add", ONE, PATIENCE) == 2
 
