@@ -314,9 +314,11 @@ void ControlLoop::ask_seeds() {
 }
 
 // Somebody else may have founded a cluster of the same name at the same time: that is told, but not
-// mended.
+// mended. The coordinator looks too, because a side of a split brain whose processes were all
+// restarted has no former members.
 void ControlLoop::look_for_others() {
-  if (!founder_ || transport::now() < next_seed_look_) return;
+  const bool coordinates = driver_.control().authority() != Authority::none;
+  if (!(founder_ || coordinates) || transport::now() < next_seed_look_) return;
   next_seed_look_ = transport::now() + kSeedLook;
   seeds_.ask(transport::now());
 }
