@@ -47,6 +47,15 @@ KeySet mistaken_minority(const Digest& digest, const MemberSet& mine, const KeyS
   return 2 * written_off > std::ssize(mine.members) ? theirs : KeySet{};
 }
 
+bool is_rival_set(const MemberSet& theirs, const MemberSet& mine, NodeKey self) {
+  if (is_brief(theirs) || !theirs.counted || !theirs.evidence || theirs.stamp >= mine.stamp) {
+    return false;
+  }
+  // A version from before this node joined is merely old.
+  const Member* const member = find_member(mine, self);
+  return member != nullptr && member->age <= theirs.stamp.number && !takes_part(theirs, self);
+}
+
 void SplitHealer::on_removed(Time now, const NodeInfo& node) {
   if (std::ranges::count(addresses_, node.front) > 0) return;
   if (addresses_.size() == kAddressesMax) {

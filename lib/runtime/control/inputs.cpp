@@ -167,9 +167,13 @@ void ControlPlane::accept_digest(const Digest& digest) {
 // finds this side. One that cannot look for it is believed, or the split would last.
 bool ControlPlane::reject_minority(const Digest& digest) {
   const MemberSet& set = membership_.set();
-  if (digest.dead.empty() && (is_brief(digest.set) || digest.set.stamp <= set.stamp)) return false;
+  if (digest.dead.empty() && (is_brief(digest.set) || digest.set.stamp == set.stamp)) return false;
   if (leaving_ || config_.downing.policy == DowningPolicy::lease_majority) return false;
   if (std::ranges::count(digest.traits.features, kHealingFeature) == 0) return false;
+  if (downing::is_rival_set(digest.set, set, self_)) {
+    learn_dead(digest.from.key, "it went on without this node");
+    return true;
+  }
   const KeySet minority = downing::mistaken_minority(digest, set, heard_side().members, self_);
   for (const NodeKey key : minority) learn_dead(key, "it took the majority for dead");
   return !minority.empty();
