@@ -172,6 +172,8 @@ std::string Bank::undrained_store() const {
     if (!type.scheduled.empty()) {
       return *type.scheduled.begin() + " still has a stored outbox message or reminder";
     }
+    // An owner reads the ids once, so it misses those that the other side of a split adds later.
+    if (world_.config().false_refusals) continue;
     for (const auto& [shard, ids] : type.remembered) {
       for (const std::string& id : ids) {
         if (branch_.activations[Books::account_of(id)] == 0) return id + " is not restarted";
