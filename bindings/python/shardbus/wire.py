@@ -7,6 +7,8 @@ from typing import Any, Iterator, NamedTuple, Optional, Sequence, Union
 
 import msgpack
 
+from . import exact_values
+
 MAX_INTEGER = (1 << 53) - 1
 MAX_UINT64 = (1 << 64) - 1
 LIFECYCLE = "lifecycle"
@@ -238,8 +240,14 @@ def read_frame(frame: bytes) -> Iterator[Union[Envelope, Bad]]:
                 end = unpacker.tell()
                 item = Envelope(Kind.TABLE, 0, None, [], end - start, frame[start:end])
             else:
-                value = unpacker.unpack()
-                end = unpacker.tell()
+                try:
+                    value = unpacker.unpack()
+                    end = unpacker.tell()
+                except (TypeError, ValueError):  # valid msgpack, perhaps, but no Python value
+                    frame, start = frame[start:], 0
+                    value, end = exact_values.read(frame, _hashable_items, lambda *_: None)
+                    unpacker = _unpacker(frame)
+                    unpacker.read_bytes(end)
                 item = _common_envelope(value, end - start) or _envelope(value, frame[start:end])
         except Exception:  # msgpack raises its own, ValueError, TypeError, RecursionError ...
             item, end = Bad("malformed", None), len(frame)
@@ -247,6 +255,11 @@ def read_frame(frame: bytes) -> Iterator[Union[Envelope, Bad]]:
         if isinstance(item, Bad) and item.error == "malformed":
             return
         start = end
+
+
+def _hashable_items(pairs: list) -> dict:
+    """Nodes pass on any headers; no header that we read has such a key."""
+    return {key: value for key, value in pairs if not isinstance(key, (list, dict))}
 
 
 def _is_table(frame: bytes, start: int) -> bool:
@@ -637,7 +650,8 @@ def parse(envelope: Envelope) -> Any:
 
 
 def pack(value: Any) -> bytes:
-    return msgpack.Packer(use_bin_type=True).pack(value)
+    # As in `_unpacker`, so that a received header that is not UTF-8 can be packed again.
+    return msgpack.Packer(use_bin_type=True, unicode_errors="surrogateescape").pack(value)
 
 
 def envelope(kind: Kind, *body: Any, correlation: Correlation = None, flags: int = 0) -> bytes:
