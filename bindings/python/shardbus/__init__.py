@@ -23,6 +23,7 @@ from .hashing import shard_of
 from .marks import batch, on_activate, on_deactivate, read_only, reentrant
 from .placement import RebalancePolicy
 from .retry import RetryPolicy
+from .tell_ledger import Undelivered
 from .worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.1.0"
@@ -33,6 +34,6 @@ __all__ = [
     "RetryPolicy", "batch", "on_activate", "on_deactivate", "read_only", "reentrant",
     "ActiveEntity", "ActiveEntityPage", "AsyncControl", "AsyncEventSubscription", "ClusterEvent",
     "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
-    "RebalancePolicy", "ShardAllocation", "ShardHandoff",
+    "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -1,33 +1,61 @@
-"""Checks addresses of nodes before anything is opened, with the texts of the C++ library."""
+"""Parses addresses of nodes, with the grammar of the C++ programs."""
 
 from __future__ import annotations
 
-from typing import Sequence
+import ipaddress
+from typing import Sequence, Tuple, Union
 
 from .error_table import BadAddress
 
 
-def check(addresses: Sequence[str]) -> None:
-    """Raises BadAddress for the first one that no node can have, or if there is none."""
-    if not addresses:
+def listed(addresses: Union[str, Sequence[str]]) -> Tuple[str, ...]:
+    """Returns each address once, as tcp://HOST:PORT. Any item may be a comma-separated list.
+
+    Raises BadAddress for the first one that no node can have, or if there is none.
+    """
+    found = []
+    for item in [addresses] if isinstance(addresses, (str, bytes)) else addresses:
+        if not isinstance(item, str):
+            raise _bad(item, "is no text")
+        found += [join(*split(one)) for one in item.split(",") if one.strip()]
+    if not found:
         raise BadAddress("no address of a node is given; write tcp://HOST:PORT")
-    for address in addresses:
-        wrong = _what_is_wrong(address)
-        if wrong:
-            raise BadAddress(f"{address!r}: {wrong}; write tcp://HOST:PORT, for example "
-                             "tcp://127.0.0.1:7400")
+    return tuple(dict.fromkeys(found))
 
 
-def _what_is_wrong(address: object) -> str:
-    if not isinstance(address, str):
-        return "is no text"
-    if not address.startswith("tcp://"):
-        return "does not start with tcp://"
-    host, colon, port = address[len("tcp://"):].rpartition(":")
-    if not colon or not host:
-        return "has no host or no port"
-    if not host.strip("[]") or any(c in host.strip("[]") for c in "/[] "):
-        return "has a host that cannot be one"
-    if not (port.isascii() and port.isdigit()) or not 1 <= int(port) <= 65535:
-        return "has a port that is not a number from 1 to 65535"
-    return ""
+def join(host: str, port: int) -> str:
+    return f"tcp://[{host}]:{port}" if ":" in host else f"tcp://{host}:{port}"
+
+
+def split(address: str) -> Tuple[str, int]:
+    """Returns the host, without brackets, and the port. Raises BadAddress."""
+    address = address.strip()
+    scheme, separator, rest = address.partition("://")
+    if separator and scheme.lower() != "tcp":
+        raise _bad(address, "has a scheme other than tcp://")
+    host, colon, port = (rest if separator else address).rpartition(":")
+    if not colon or not host or port.endswith("]"):
+        raise _bad(address, "has no host or no port")
+    if host.startswith("[") and host.endswith("]"):
+        host = host[1:-1]
+    elif ":" in host and is_literal(host):
+        raise _bad(address, "has an IPv6 address without brackets, unlike tcp://[::1]:7400")
+    if (not host or not host.isprintable() or any(c in host for c in "/[] ")
+            or (":" in host and not is_literal(host))):
+        raise _bad(address, "has a host that cannot be one")
+    if not (port.isascii() and port.isdigit() and len(port) < 100 and 1 <= int(port) <= 65535):
+        raise _bad(address, "has a port that is not a number from 1 to 65535")
+    return host, int(port)
+
+
+def is_literal(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
+
+
+def _bad(address: object, wrong: str) -> BadAddress:
+    return BadAddress(f"{address!r}: {wrong}; write tcp://HOST:PORT, for example "
+                      "tcp://127.0.0.1:7400")

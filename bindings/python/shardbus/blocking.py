@@ -6,6 +6,7 @@ import asyncio
 import contextvars
 import logging
 import math
+import os
 import threading
 import time
 from collections.abc import Hashable
@@ -13,6 +14,7 @@ from concurrent.futures import Future
 from typing import Any
 
 from . import pool
+from .error_table import UnknownOutcome
 from .loop_relay import RELAYS, LoopRelay
 from .scope import held_gate
 
@@ -107,3 +109,25 @@ class AskFuture(Future[Any]):
             self.add_done_callback(lambda _: finished.set())
         self._finished.wait(timeout)
         return 0
+
+    def fail_in_child(self) -> None:
+        """The lock, waiters and callbacks belong to threads of the parent process."""
+        self._condition = threading.Condition()
+        self._waiters.clear()
+        self._done_callbacks: list[Any] = []
+        if not self.done():
+            self.set_exception(UnknownOutcome(
+                "the ask was made before a fork, so its reply goes to the parent process"))
+
+
+# Each open ask with its client, which must not be collected, and so closed, before the reply.
+OPEN_ASKS: dict[AskFuture, object] = {}
+
+
+def _fail_inherited_asks() -> None:
+    while OPEN_ASKS:
+        OPEN_ASKS.popitem()[0].fail_in_child()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_fail_inherited_asks)

@@ -4,31 +4,34 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import logging
+import os
 import random
+import sys
 import threading
+import weakref
 from concurrent.futures import Future
 from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
 
 import msgpack
 
-from . import checks, clock, convert, wire
+from . import blocking, checks, clock, convert, final_flush, wire
+from .addresses import listed
 from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
-from .blocking import AskFuture
+from .blocking import OPEN_ASKS, AskFuture
 from .control import AsyncControl, Control
-from .error_table import DecodeFailed, InvalidArgument, Overloaded, TooLarge, WouldDeadlock
+from .error_table import DecodeFailed, InvalidArgument, Stopped, TooLarge, WouldDeadlock
 from .errors import ShardbusError
-from .inbox import Inbox
+from .inbox import Inbox, LoopEvent
 from .link import Link
 from .owners import Owners
 from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
-from .session import Call, Session, Settings
+from .send_queue import WaitingTell
+from .session import MAX_WAITING_BYTES, Call, Session, Settings
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
-LOG = logging.getLogger("shardbus")
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
@@ -61,20 +64,16 @@ def _decode_reply(payload: bytes, reply_type: Any) -> Any:
     return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
 
 
-def listed(addresses: Union[str, Sequence[str]]) -> tuple:
-    """Gives each address once: all of them get the same number of attempts."""
-    return tuple(dict.fromkeys([addresses] if isinstance(addresses, str) else addresses))
-
-
 def new_sender() -> int:
     return random.SystemRandom().randint(1, wire.MAX_INTEGER)
 
 
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
-              operation: Optional[EntityId], **rest: Any) -> Call:
+              operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
+              **rest: Any) -> Call:
     checks.operation(operation)
     headers = None if operation is None else {"op": operation}
-    payload = convert.pack(value)
+    payload = pack(value)
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")
     return Call(type_name, entity_id, checks.text("method", method, 0, wire.METHOD_BYTES),
@@ -101,6 +100,42 @@ class Caller:
     def control_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> AsyncControl:
         return AsyncControl(Admin(self, checks.seconds(timeout)))
 
+    @_marks_errors
+    def flush(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> None:
+        """Waits until a node has confirmed every tell accepted so far; not until it is handled.
+
+        Raises Undelivered if some are still pending after `timeout` seconds (None: no limit), or
+        if any were lost since the last flush.
+        """
+        checks.seconds(timeout)
+        if threading.current_thread() is self.link:
+            raise WouldDeadlock("do not flush in callbacks")
+        tells, done = self._own_link().queue.tells, blocking.Event()
+        flush = tells.begin_flush(done.set)
+        try:
+            done.wait(timeout)
+            tells.end_flush(flush)
+        finally:
+            tells.cancel(flush)
+
+    async def flush_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> None:
+        """The awaitable form of `flush`."""
+        checks.seconds(timeout)
+        tells, done = self._own_link().queue.tells, LoopEvent()
+        flush = tells.begin_flush(done.set)
+        try:
+            await done.wait(timeout)
+            tells.end_flush(flush)
+        finally:
+            tells.cancel(flush)
+
+    def _own_link(self) -> Link:
+        link = self.link
+        return self._link_after_fork() if link.inherited else link
+
+    def _link_after_fork(self) -> Link:
+        raise Stopped("a worker does not run in a forked child; use shardbus.connect there")
+
     @staticmethod
     @_marks_errors
     def _address(type_name: str, entity_id: EntityId) -> tuple:
@@ -113,27 +148,14 @@ class Caller:
     def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
-            call = RetriedAsk(self.link, policy, call, result.cancelled).attempt()
+            call = RetriedAsk(self._own_link(), policy, call, result.cancelled).attempt()
         self.submit(call)
 
-    def submit(self, call: Call) -> None:
-        session = self.link.session
-        waiting = session.waiting + self.link.waiting
-        if waiting >= session.settings.max_waiting:
-            raise Overloaded(f"{waiting} messages wait to be sent already: wait for answers, or "
-                             "raise max_waiting")
-
-        def run() -> None:
-            try:
-                session.call(call, clock.now(), accepted=True)
-            except ShardbusError as error:
-                if call.done is None:
-                    session.counters["tells_refused"] += 1
-                    LOG.warning("a tell to %s could not be sent: %s", call.type, error)
-                else:
-                    call.done(None, error)
-
-        self.link.call(run)
+    def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
+        link = self._own_link()
+        link.queue.put(call, waiting)
+        if final_flush.exiting and call.done is None and not threading.current_thread().daemon:
+            final_flush.flush_for_exit(link)  # there may be no later chance
 
     @_marks_errors
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
@@ -144,19 +166,26 @@ class Caller:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 
         def done(payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
-            if not result.set_running_or_notify_cancel():
-                return
             try:
+                if not result.set_running_or_notify_cancel():
+                    return
                 if error is not None:
                     raise error
                 result.set_result(_decode_reply(payload, reply_type))
             except ShardbusError as failure:
                 failure._from_call = True
                 result.set_exception(failure)
+            finally:
+                OPEN_ASKS.pop(result, None)
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
         call = make_call(*address, method, value, operation, deadline=deadline, done=done)
-        self._submit_ask(self._stamped(call, waits), retry, result)
+        OPEN_ASKS[result] = self
+        try:
+            self._submit_ask(self._stamped(call, waits), retry, result)
+        except BaseException:
+            OPEN_ASKS.pop(result, None)
+            raise
         return result
 
     async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
@@ -197,13 +226,13 @@ class Caller:
             raise
 
     @_marks_errors
-    def tell(self, address: tuple, method: str, value: Any,
-             operation: Optional[EntityId]) -> None:
+    def tell(self, address: tuple, method: str, value: Any, operation: Optional[EntityId],
+             waiting: Optional[WaitingTell] = None) -> None:
         call, scope = make_call(*address, method, value, operation), SCOPE.get()
         if scope is None:
-            self.submit(call)
+            self.submit(call, waiting)
         elif not scope.holds(call, self):
-            self.submit(scope.stamp(call, self, False))
+            self.submit(scope.stamp(call, self, False), waiting)
 
 
 class Entity:
@@ -253,6 +282,29 @@ class Entity:
         """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
         self._caller.tell((self.type, self.id), method, payload, operation)
 
+    @_marks_errors
+    def tell_wait(self, method: str, payload: Any = None, timeout: Optional[float] = None,
+                  operation: Optional[EntityId] = None) -> None:
+        """Like `tell`, but waits for capacity, first come first served.
+
+        Raises Overloaded after `timeout` seconds, or Stopped; the tell was then not accepted.
+        """
+        checks.seconds(timeout)
+        if threading.current_thread() is self._caller.link:
+            raise WouldDeadlock("use tell in callbacks")
+        waiting = WaitingTell()
+        self._caller.tell((self.type, self.id), method, payload, operation, waiting)
+        waiting.wait(timeout)
+
+    async def tell_wait_async(self, method: str, payload: Any = None,
+                              timeout: Optional[float] = None,
+                              operation: Optional[EntityId] = None) -> None:
+        """The awaitable form. Cancelling it withdraws the tell unless it was just accepted."""
+        checks.seconds(timeout)
+        waiting = WaitingTell()
+        self._caller.tell((self.type, self.id), method, payload, operation, waiting)
+        await waiting.wait_async(timeout)
+
     def activate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
         """Starts the entity, in order with earlier messages. True if it was not active."""
         return self.ask("$activate", timeout=timeout)
@@ -279,12 +331,14 @@ class AsyncEntity(Entity):
     """The same for asyncio: `await entity.ask(...)`."""
 
     ask = Entity.ask_async
+    tell_wait = Entity.tell_wait_async
     activate = Entity.activate_async
     passivate = Entity.passivate_async
     shard_id = Entity.shard_id_async
 
 
 ROUTES = {"any": Session, "owners": Owners}
+_FORK_LOCKS: dict = {}  # by process id, because a child inherits a lock in any state
 
 
 class Client(Caller):
@@ -292,21 +346,43 @@ class Client(Caller):
 
     `route` is "any" (one node at a time, which forwards) or "owners" (straight to the node that
     runs the entity). Threads: safe from any. Use it as a context manager, or call `close`.
+    In a forked child it opens a connection of its own when it is first used.
     """
 
     def __init__(self, addresses: Union[str, Sequence[str]], cluster: str = "", name: str = "",
                  max_waiting: int = 4096, route: str = "any", *,
-                 retry: Optional[RetryPolicy] = None):
+                 retry: Optional[RetryPolicy] = None, max_waiting_bytes: int = MAX_WAITING_BYTES):
         checked_policy(retry)
+        checks.whole("max_waiting_bytes", max_waiting_bytes, 1, sys.maxsize)
         if route not in ROUTES:
             raise InvalidArgument(f"route {route!r} is none of {', '.join(ROUTES)}")
-        settings = Settings("client", new_sender(), name, cluster, max_waiting=max_waiting,
-                            addresses=listed(addresses))
-        super().__init__(Link(ROUTES[route](settings)), retry)
-        self.link.start()
+        self._route = ROUTES[route]
+        self._settings = Settings("client", 0, name, cluster, max_waiting=max_waiting,
+                                  addresses=listed(addresses), max_waiting_bytes=max_waiting_bytes)
+        self._closed = False
+        super().__init__(self._start_link(), retry)
+
+    def _start_link(self) -> Link:
+        link = Link(self._route(self._settings._replace(sender=new_sender())))
+        link.start()
+        weakref.finalize(self, link.release).atexit = False
+        return link
+
+    def _link_after_fork(self) -> Link:
+        with _FORK_LOCKS.setdefault(os.getpid(), threading.RLock()):
+            if self.link.inherited:
+                if self._closed:
+                    raise Stopped("the client is closed")
+                self._inbox = None
+                self.link = self._start_link()
+            return self.link
 
     def close(self) -> None:
-        """Sends what was handed over, says goodbye, and ends every open ask."""
+        """Sends what was handed over, says goodbye, and ends every open ask.
+
+        After three seconds without progress it gives up, and logs how many tells are undelivered.
+        """
+        self._closed = True
         self.link.stop()
 
     def __enter__(self) -> Client:
@@ -320,6 +396,7 @@ class AsyncClient(Client):
     """The same for asyncio. A thread owns the socket, so that a cancelled await loses nothing."""
 
     control = Caller.control_async
+    flush = Caller.flush_async
 
     def entity(self, type_name: str, entity_id: EntityId) -> AsyncEntity:
         return AsyncEntity(self, *self._address(type_name, entity_id))
@@ -337,10 +414,12 @@ class AsyncClient(Client):
 @_marks_errors
 def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, timeout: float = 5.0,
             cluster: str = "", name: str = "", route: str = "any",
-            retry: Optional[RetryPolicy] = None) -> Client:
+            retry: Optional[RetryPolicy] = None, max_waiting: int = 4096,
+            max_waiting_bytes: int = MAX_WAITING_BYTES) -> Client:
     """Connects to a node, the first of `addresses` that answers, and waits for its welcome."""
     checks.seconds(timeout)
-    client = Client(addresses, cluster, name, route=route, retry=retry)
+    client = Client(addresses, cluster, name, max_waiting, route, retry=retry,
+                    max_waiting_bytes=max_waiting_bytes)
     try:
         client.link.wait_welcome(timeout)
     except BaseException:
@@ -351,10 +430,13 @@ def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, ti
 
 async def connect_async(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *,
                         timeout: float = 5.0, cluster: str = "", name: str = "",
-                        route: str = "any", retry: Optional[RetryPolicy] = None) -> AsyncClient:
+                        route: str = "any", retry: Optional[RetryPolicy] = None,
+                        max_waiting: int = 4096,
+                        max_waiting_bytes: int = MAX_WAITING_BYTES) -> AsyncClient:
     """`connect` for asyncio."""
     checks.seconds(timeout)
-    client = AsyncClient(addresses, cluster, name, route=route, retry=retry)
+    client = AsyncClient(addresses, cluster, name, max_waiting, route, retry=retry,
+                         max_waiting_bytes=max_waiting_bytes)
     loop = asyncio.get_running_loop()
     try:
         await loop.run_in_executor(None, client.link.wait_welcome, timeout)

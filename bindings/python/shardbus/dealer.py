@@ -3,33 +3,39 @@
 from __future__ import annotations
 
 import collections
+import logging
 from typing import Optional
 
 import zmq
 from zmq.utils.monitor import recv_monitor_message
 
 from . import clock
+from .dialer import Dialer
+from .resolver import Resolver
 from .session import Session
+
+LOG = logging.getLogger("shardbus")
 
 MAX_MESSAGE_BYTES = 2 << 20
 TURN_SECONDS = 0.01  # of receiving, so that sending, timers and other sockets have their turn
 LAST_TURN_SECONDS = 1.0  # for what a connection that broke has left behind
 LINGER_MS = 1000
 # A connection ended, or an attempt to make one failed.
-BROKEN = zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED
+BROKEN = zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED | zmq.EVENT_CONNECT_RETRIED
 
 
 class Dealer:
     """Carries frames between a session and the node at one of its addresses.
 
-    It makes a new socket, to the next address, whenever the session wants one. Threads: its own.
+    It makes a new socket, to the next endpoint, whenever the session wants one. Threads: its own.
     """
 
-    def __init__(self, context: zmq.Context, poller: zmq.Poller, session: Session):
+    def __init__(self, context: zmq.Context, poller: zmq.Poller, session: Session,
+                 resolver: Resolver):
         self.session = session
         self._context = context
         self._poller = poller
-        self._next_address = session.settings.first
+        self._dialer = Dialer(resolver, session.settings.addresses, session.settings.first)
         self._frames: collections.deque = collections.deque()
         self._socket: Optional[zmq.Socket] = None
         self._monitor: Optional[zmq.Socket] = None
@@ -42,8 +48,15 @@ class Dealer:
     def receive(self, ready: dict) -> None:
         broken = self._monitor in ready and self._take_events()
         if self._socket in ready or broken:
+            rejection = self.session.rejection
             self._drain(LAST_TURN_SECONDS if broken else TURN_SECONDS)
-        if broken:
+            if self.session.state == "open":
+                self._dialer.succeeded()
+            elif self.session.rejection is not rejection:
+                self._dialer.rejected(clock.now())
+        if broken and self.session.state == "greeting" and self._dialer.has_more_records:
+            self._rebuild(clock.now())  # the address has not failed until all its records have
+        elif broken:
             self.session.disconnected(clock.now())
 
     def send(self) -> None:
@@ -56,22 +69,41 @@ class Dealer:
             self._frames.popleft()
 
     def rebuild_if_due(self, now: float) -> None:
-        if self.session.rebuild_at is None or now < self.session.rebuild_at:
-            return
+        due = self.session.rebuild_at
+        if due is not None:
+            if now >= due or self._dialer.waits_until is not None:
+                self._rebuild(now)
+        elif now >= self._dialer.move_on_at and self.session.state == "greeting":
+            self._rebuild(now)
+
+    def _rebuild(self, now: float) -> None:
         self.close(0)
         self._frames.clear()
-        addresses = self.session.settings.addresses
-        address = addresses[self._next_address % len(addresses)]
-        self._next_address += 1
+        endpoint = self._dialer.next_endpoint(now)
+        while endpoint is not None and not self._connect(endpoint):
+            endpoint = self._dialer.next_endpoint(now) if self._dialer.has_more_records else None
+        if self._dialer.waits_until is not None:
+            self.session.rebuild_at = self._dialer.waits_until
+            return
+        self.session.connected(now, self._dialer.address, self._dialer.has_more_records)
+        if endpoint is None:
+            self.session.disconnected(now)
+
+    def _connect(self, endpoint: str) -> bool:
         self._socket = self._context.socket(zmq.DEALER)
         self._socket.setsockopt(zmq.LINGER, LINGER_MS)
         self._socket.setsockopt(zmq.MAXMSGSIZE, MAX_MESSAGE_BYTES)
         self._socket.setsockopt(zmq.RCVHWM, 0)
+        self._socket.setsockopt(zmq.IPV6, "[" in endpoint)
         self._monitor = self._socket.get_monitor_socket(BROKEN)
-        self._socket.connect(address)
         self._poller.register(self._socket, zmq.POLLIN)
         self._poller.register(self._monitor, zmq.POLLIN)
-        self.session.connected(now, address)
+        try:
+            self._socket.connect(endpoint)
+        except zmq.ZMQError as error:
+            LOG.info("cannot connect to %s: %s", endpoint, error)
+            self.close(0)
+        return self._socket is not None
 
     def finish(self) -> None:
         """Closes the socket for good, once what was sent to a node that greeted us is out."""

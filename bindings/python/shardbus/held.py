@@ -8,20 +8,22 @@ from typing import Callable, Collection, Optional
 from .error_table import Expired
 from .errors import ShardbusError
 from .lane import Lane
-from .session import GRACE, Call
+from .open_asks import GRACE, STALE_DEADLINES
+from .session import Call
 
 
 class _Item:
     __slots__ = ("call", "lane")
 
     def __init__(self, call: Call, lane: Lane):
-        self.call = call
+        self.call: Optional[Call] = call  # None once it has left, to free the payload
         self.lane: Optional[Lane] = lane  # None: it does not wait any more
 
 
 class Held:
     def __init__(self) -> None:
         self._count = 0
+        self.bytes = 0  # of payloads
         self._deadlines: list = []  # heap of (time, number, item)
         self._number = 0
 
@@ -31,19 +33,18 @@ class Held:
     def append(self, lane: Lane, call: Call) -> None:
         lane.held.append(_Item(call, lane))
         self._count += 1
+        self.bytes += len(call.payload)
 
     def put_back(self, lane: Lane, call: Call) -> None:
         """Puts a call that was not sent before those that came after it."""
         item = _Item(call, lane)
         lane.held.appendleft(item)
         self._count += 1
+        self.bytes += len(call.payload)
         self._watch(item)
 
     def pop(self, lane: Lane) -> Call:
-        item = lane.held.popleft()
-        item.lane = None
-        self._count -= 1
-        return item.call
+        return self._release(lane.held.popleft())
 
     def move(self, lane: Lane, lane_of: Callable[[Call], Lane]) -> None:
         """Puts what a lane holds, in order, into the lanes that `lane_of` gives."""
@@ -61,6 +62,8 @@ class Held:
         if item.call.deadline is not None:
             self._number += 1
             heapq.heappush(self._deadlines, (item.call.deadline, self._number, item))
+            if len(self._deadlines) > 2 * self._count + STALE_DEADLINES:
+                self._deadlines = sorted(one for one in self._deadlines if one[2].lane is not None)
 
     def next_deadline(self) -> Optional[float]:
         return self._deadlines[0][0] + GRACE if self._deadlines else None
@@ -77,12 +80,18 @@ class Held:
         items = [item for lane in lanes for item in lane.held]
         for lane in lanes:
             lane.held.clear()
+        tells = sum(item.call.done is None for item in items)
         for item in items:
             self._end(item, error)
-        return sum(item.call.done is None for item in items)
+        return tells
+
+    def _release(self, item: _Item) -> Call:
+        call, item.call, item.lane = item.call, None, None
+        self._count -= 1
+        self.bytes -= len(call.payload)
+        return call
 
     def _end(self, item: _Item, error: ShardbusError) -> None:
-        item.lane = None
-        self._count -= 1
-        if item.call.done is not None:
-            item.call.done(None, error)
+        call = self._release(item)
+        if call.done is not None:
+            call.done(None, error)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import contextvars
 from collections.abc import Callable
 from typing import Any
@@ -42,3 +43,18 @@ class Inbox:
             self._scheduled = False
             if self._calls:
                 self._schedule()
+
+
+class LoopEvent:
+    """An event that any thread may set and one task of the running loop awaits."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._future: asyncio.Future[None] = self._loop.create_future()
+
+    def set(self) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(self._future.cancel)  # unlike set_result, repeatable
+
+    async def wait(self, timeout: float | None) -> None:
+        await asyncio.wait([self._future], timeout=timeout)

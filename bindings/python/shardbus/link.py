@@ -7,22 +7,24 @@ import heapq
 import itertools
 import logging
 import math
+import os
 import socket
 import threading
 from typing import Callable, Optional, Union
 
 import zmq
 
-from . import addresses, clock
+from . import clock, final_flush
 from .dealer import Dealer
 from .error_table import Stopped, Unreachable
 from .owners import Owners
+from .resolver import Resolver
+from .send_queue import SendQueue
 from .session import Session
 
 LOG = logging.getLogger("shardbus")
 
 IDLE_WAIT = 60.0
-LAST_WORDS = 3.0  # seconds in which a client that stops may send what it has accepted
 
 
 class Link(threading.Thread):
@@ -32,27 +34,41 @@ class Link(threading.Thread):
     """
 
     def __init__(self, session: Union[Session, Owners]):
-        addresses.check(session.settings.addresses)  # here, where the caller sees it
         super().__init__(name="shardbus-link", daemon=True)
         self.session = session
+        self.queue = SendQueue(self)
+        self.timer_bytes = 0  # payloads that timers hold
+        self._pid: Optional[int] = None  # of the process that started it
         self._settled = threading.Event()
         self._opened = self._closed = False
         self._calls: collections.deque = collections.deque()
-        self._timers: list = []  # heap of (time, number, function)
+        self._timers: list = []  # heap of (time, number, function, bytes)
         self._timer_numbers = itertools.count()
-        self._wake_in, self._wake_out = socket.socketpair()
-        self._wake_in.setblocking(False)
-        self._wake_out.setblocking(False)
         self._awake = self._looping = False
         self._stopping = False
-        self._stop_by: Optional[float] = None  # told to stop: until then what waits may go
-        self._last_words = False
+        self._final: Optional[final_flush.FinalFlush] = None  # exists once it is told to stop
+        self._last_words = self._released = False
         self._over = threading.Event()  # see `runs`
-        self._context = zmq.Context()  # of our own: a shared one could be terminated by others
+        self._resolver = Resolver(self.call)
         self._poller = zmq.Poller()
         self._dealers: dict = {}  # by session
 
     # --- from any thread ---
+
+    def start(self) -> None:
+        # Only now, so that a worker may be created before a fork and started after it.
+        self._wake_in, self._wake_out = socket.socketpair()
+        self._wake_in.setblocking(False)
+        self._wake_out.setblocking(False)
+        self._zmq = zmq.Context()  # of our own: a shared one could be terminated by others
+        self._pid = os.getpid()
+        final_flush.LINKS.add(self)
+        super().start()
+
+    @property
+    def inherited(self) -> bool:
+        """True in a forked child, which lacks the thread and must not touch the sockets."""
+        return self._pid != os.getpid() and self._pid is not None
 
     def runs(self) -> bool:
         """Whether it was started and has not ended.
@@ -60,7 +76,7 @@ class Link(threading.Thread):
         `is_alive` gives the wrong answer once a signal has interrupted a `join` with a timeout:
         Python then takes the thread for ended.
         """
-        return self.ident is not None and not self._over.is_set()
+        return self.ident is not None and not self._over.is_set() and not self.inherited
 
     def wait_over(self, timeout: float) -> bool:
         """Whether it has ended, waiting so many seconds for it. A signal may interrupt it."""
@@ -71,13 +87,21 @@ class Link(threading.Thread):
         """Gives how much was handed over and not begun."""
         return len(self._calls) + len(self._timers)
 
-    def call(self, function: Callable[[], None]) -> None:
-        """Runs `function` on this thread, after what was handed over before."""
+    def check_started(self) -> None:
         if not self._looping and not self.runs() and not self._closed:
             raise Stopped("not started")
+
+    def call(self, function: Callable[[], None]) -> None:
+        """Runs `function` on this thread, after what was handed over before."""
+        if not self._looping:
+            self.check_started()
         self._calls.append(function)
         if self._closed:
             self._run_calls()  # nobody else does any more; the stopped session refuses it
+        if not self._awake:
+            self.wake()
+
+    def wake(self) -> None:
         if not self._awake:
             self._awake = True
             try:
@@ -89,29 +113,53 @@ class Link(threading.Thread):
         """Waits for the first session. Raises the node's rejection or Unreachable."""
         self._settled.wait(timeout)
         if not self._opened:
-            nobody = f"no node answers at {', '.join(self.session.settings.addresses)}"
-            raise self.session.rejection or Unreachable(nobody)
+            tried = ", ".join(map(self._resolver.describe, self.session.settings.addresses))
+            raise self.session.rejection or Unreachable(f"no node answers at {tried}")
 
     def stop_waiting(self) -> None:
         """Ends `wait_welcome` as if its timeout had passed."""
         self._settled.set()
 
     def stop(self, timeout: float = 5.0) -> None:
-        """Says goodbye and ends the thread. Repeating it does no harm."""
-        if self.runs() and threading.current_thread() is not self:
-            self.call(self._begin_stop)
+        """Says goodbye and ends the thread. Repeating it does no harm.
+
+        It waits for as long as a tell is confirmed every `timeout` seconds.
+        """
+        if not self.runs():
+            return
+        self.call(self._begin_stop)
+        confirmed = None
+        while threading.current_thread() is not self and confirmed != self.queue.tells.confirmed:
+            confirmed = self.queue.tells.confirmed
             if self.wait_over(timeout):
                 self.join(timeout)
+                return
+
+    def release(self) -> None:
+        """Its client was collected: stops once the tells are delivered. Takes no lock."""
+        if self.runs():
+            self.call(self._begin_release)
+
+    def abort(self) -> None:
+        """Stops without sending what is left, and does not wait."""
+        self._stopping = True
+        self.wake()
 
     # --- this thread ---
 
-    def call_at(self, when: float, function: Callable[[], None]) -> None:
-        """Runs `function` at that time, or once the session has stopped if that is sooner."""
-        heapq.heappush(self._timers, (when, next(self._timer_numbers), function))
+    def call_at(self, when: float, function: Callable[[], None], size: int = 0) -> None:
+        """Runs `function` at that time, or once the session has stopped if that is sooner.
+
+        Until then, `size` bytes count against the send queue.
+        """
+        heapq.heappush(self._timers, (when, next(self._timer_numbers), function, size))
+        self.timer_bytes += size
 
     def _queue_timers(self, now: float) -> None:
         while self._timers and self._timers[0][0] <= now:
-            self._calls.append(heapq.heappop(self._timers)[2])
+            _, _, function, size = heapq.heappop(self._timers)
+            self.timer_bytes -= size
+            self._calls.append(function)
 
     def run(self) -> None:
         self._looping = True
@@ -121,33 +169,46 @@ class Link(threading.Thread):
                 self._turn()
             self._send()
         finally:
+            self.queue.close()
             self.session.stop()
             self._queue_timers(math.inf)
             self._closed = True
             try:
                 self._run_calls()
+                self.queue.tells.abandon(f"the {self.session.settings.role} stopped")
                 for dealer in self._dealers.values():
                     dealer.finish()
-                self._context.term()
+                self._zmq.term()
                 self._wake_in.close()
                 self._wake_out.close()
             finally:
+                final_flush.LINKS.discard(self)
                 self._over.set()
 
+    def _begin_release(self) -> None:
+        self._released = True
+
     def _begin_stop(self) -> None:
-        self._stop_by = clock.now() + LAST_WORDS
+        if self._final is None:
+            self.queue.close()
+            self._final = final_flush.FinalFlush(self.queue.tells)
 
     def _stop_if_read(self) -> None:
         """Stops once the nodes have read everything: what a closed socket leaves may be lost."""
-        now = clock.now()
-        if self._stop_by is None or (self.session.waiting and now < self._stop_by):
+        # Nobody waits for a released link, so it outlasts any backpressure.
+        if self._released and (not self.queue.tells.pending or self.session.state != "open"):
+            self._begin_stop()
+        if self._final is None:
+            return
+        now, stalled = clock.now(), self._final.stalled()
+        if self.session.waiting and not stalled:
             return
         sessions = self.session.sessions
         if not self._last_words:
             self._last_words = True
             for session in sessions:
                 session.ask_last_word(now)
-        if now >= self._stop_by or not any(session.owes_word for session in sessions):
+        if stalled or not any(session.owes_word for session in sessions):
             self.session.stop()
             self._stopping = True
 
@@ -164,7 +225,10 @@ class Link(threading.Thread):
         self.session.tick(now)
         self._keep_dealers(now)
         self._settle()
+        self.queue.admit_blocked()
         self._stop_if_read()
+        for session in self._dealers:
+            session.confirm_tells(now)
         self._send()
 
     def _keep_dealers(self, now: float) -> None:
@@ -173,7 +237,7 @@ class Link(threading.Thread):
             self._dealers.pop(session).close(0)
         for session in wanted:
             if session not in self._dealers:
-                self._dealers[session] = Dealer(self._context, self._poller, session)
+                self._dealers[session] = Dealer(self._zmq, self._poller, session, self._resolver)
             self._dealers[session].rebuild_if_due(now)
 
     def _settle(self) -> None:
@@ -190,7 +254,7 @@ class Link(threading.Thread):
         wait = IDLE_WAIT if deadline is None else max(0.0, deadline - clock.now())
         if self._timers:
             wait = min(wait, max(0.0, self._timers[0][0] - clock.now()))
-        if self._stop_by is not None or any(dealer.blocked for dealer in self._dealers.values()):
+        if self._final is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
         return int(min(wait, IDLE_WAIT) * 1000) + (1 if wait > 0 else 0)
 

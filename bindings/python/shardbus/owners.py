@@ -18,6 +18,7 @@ from .held import Held
 from .lane import Fence, Lane, Step
 from .routing import Entry
 from .session import Call, Settings
+from .tell_ledger import refuse
 from .ways import Way, WayEvents, Ways
 from .wire import Kind
 
@@ -76,6 +77,10 @@ class Owners(WayEvents):
     def waiting(self) -> int:
         return len(self._held) + sum(session.waiting for session in self.sessions)
 
+    @property
+    def waiting_bytes(self) -> int:
+        return self._held.bytes + sum(session.waiting_bytes for session in self.sessions)
+
     def call(self, call: Call, now: float, accepted: bool = False) -> None:
         """Sends a tell or an ask as soon as its way is open, in the order of calls.
 
@@ -112,6 +117,8 @@ class Owners(WayEvents):
                 self._send_fence(lane, now)
 
     def next_deadline(self) -> Optional[float]:
+        if self._changed:  # since the last tick, for example by an address that has no records
+            return 0.0
         times = [session.next_deadline() for session in self.sessions]
         times += [self._held.next_deadline(), self._table_due]
         times += [lane.fence.due for lane in self._open_fences]
@@ -122,10 +129,8 @@ class Owners(WayEvents):
         self._stopped = True
         for session in self.sessions:
             session.stop()
-        tells = self._held.end_all(self._lanes.values(), Stopped())
-        if tells:
-            self.counters["tells_refused"] += tells
-            LOG.warning("stopped before %s tells could be sent", tells)
+        # The link's ledger reports the tells.
+        self.counters["tells_refused"] += self._held.end_all(self._lanes.values(), Stopped())
 
     # --- lanes ---
 
@@ -181,11 +186,7 @@ class Owners(WayEvents):
         try:
             lane.way.session.call(call._replace(generation=lane.generation), now)
         except ShardbusError as error:
-            if call.done is None:
-                self.counters["tells_refused"] += 1
-                LOG.warning("a tell to %s could not be sent: %s", call.type, error)
-            else:
-                call.done(None, error)
+            refuse(call, error, self.counters)
 
     def _send_fence(self, lane: Lane, now: float) -> None:
         fence, session = lane.fence, lane.way.session
@@ -263,9 +264,12 @@ class Owners(WayEvents):
         news, self._news = self._news, None
         if news is None:
             return
+        # A lower version was accepted only from another cluster, whose generations start anew.
+        anew = self._seen is not None and news.version < self._seen.version
         try:
             table = routing.Table(news)
-            types = {name: table.entries(name, known or (), None if known is None else self._table)
+            types = {name: table.entries(name) if anew or known is None
+                     else table.entries(name, known, self._table)
                      for name, known in self._types.items()}
         except (wire.Malformed, wire.TooLarge) as error:
             self._refused(error, "a table")
@@ -273,6 +277,8 @@ class Owners(WayEvents):
         self.counters["tables_read"] += 1
         self._table, self._seen, self._table_due = table, news, None
         self._ways.know(table.fronts)
+        if anew:
+            self._forget_owners(types)
         self._types.update({name: entries for name, entries in types.items() if entries})
         for lane in list(self._lanes.values()):
             entries = self._types.get(lane.type)
@@ -283,6 +289,19 @@ class Owners(WayEvents):
                 if entry is not lane.entry:
                     self._learn(lane, entry, table)
         self._wake_all()
+
+    def _forget_owners(self, types: dict) -> None:
+        """Lanes keep their ways, and so their order, unless the type's shards are different now."""
+        before, self._types = self._types, types
+        changed = {name for name in types if len(before[name] or ()) != len(types[name] or ())}
+        dropped = [self._lanes.pop(key) for key in list(self._lanes)
+                   if key[0] in changed and key[1] is not None]
+        for lane in self._lanes.values():
+            lane.entry = Entry()
+        for lane in dropped:
+            self._open_fences.pop(lane, None)
+            self._changed.pop(lane, None)
+            self._held.move(lane, self._lane_of)
 
     def _learn(self, lane: Lane, entry: Entry, table: Optional[routing.Table] = None) -> None:
         if lane.learn(entry, table) and (lane.held or lane.way is not None):

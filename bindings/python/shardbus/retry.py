@@ -81,7 +81,7 @@ class RetriedAsk:
         transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
         if (transient and self._link.session.state != "stopped"
                 and self._attempts_left > 0 and due < self._deadline):
-            self._link.call_at(due, self._retry)
+            self._link.call_at(due, self._retry, len(self._call.payload))
         else:
             self._give_up(error)
 

@@ -8,15 +8,17 @@ socket when `rebuild_at` is reached, and wakes up at `next_deadline`. Rules: PRO
 from __future__ import annotations
 
 import collections
-import heapq
 import logging
 import math
 from typing import Any, Callable, NamedTuple, Optional
 
 from . import wire
-from .error_table import (ConfigMismatch, Expired, Malformed, Overloaded, Stopped, Timeout,
-                          TooLarge, UnknownOutcome)
+from .error_table import (ConfigMismatch, Expired, Malformed, Overloaded, Stopped, TooLarge,
+                          UnknownOutcome)
 from .errors import ShardbusError, error_from_code
+from .open_asks import OpenAsks
+from .rejections import RECONNECT_PAUSE, Rejections
+from .tell_ledger import Batch, SentTells
 from .wire import Kind
 
 LOG = logging.getLogger("shardbus")
@@ -24,13 +26,11 @@ LOG = logging.getLogger("shardbus")
 HELLO_INTERVAL = 1.0
 HELLO_PATIENCE = 3.0
 REJECTED_PAUSE = 5.0  # where the node does not say when trying again makes sense
-RECONNECT_PAUSE = 0.1
 LEAVE_PATIENCE = 2.0  # seconds in which a node that said goodbye answers what it has
 SILENT_PINGS = 4
 LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew it
-# How much longer we wait than the node was told, so that its own `timeout` can arrive.
-GRACE = 0.1
 FLUSH_BYTES = 64 << 10
+MAX_WAITING_BYTES = 256 << 20
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
@@ -57,6 +57,7 @@ class Settings(NamedTuple):
     behaviours: Optional[dict] = None  # by type name
     needs_lifecycle: str = ""  # the settings that rule out a node without the feature
     needs_durable: str = ""
+    max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
 
 
 class Call(NamedTuple):
@@ -71,19 +72,12 @@ class Call(NamedTuple):
     headers: Optional[dict] = None
     generation: Optional[tuple] = None  # of the shard's owner that it is sent to, if known
     repeats: bool = False  # an earlier attempt may have taken effect
+    batch: Optional[Batch] = None  # that counts this tell until a node confirms it
 
 
 def cannot_deduplicate(who: str) -> ShardbusError:
     return ConfigMismatch(f"{who} lacks the lifecycle feature and could apply the ask twice; "
                           "upgrade all nodes")
-
-
-class _Ask:
-    __slots__ = ("call", "sent")
-
-    def __init__(self, call: Call):
-        self.call = call
-        self.sent = False
 
 
 class _Free(bytes):
@@ -121,25 +115,25 @@ class Session:
         self.rejection: Optional[ShardbusError] = None
         self.rebuild_at: Optional[float] = 0.0
         self.address = ""  # of the node that this is, or will be, a session with
-        self.refused = False  # by every address, for good, since the last session
-        self._refused_by: set = set()  # addresses that did so
-        self._rejected_by: set = set()  # that were asked in this round
-        self._was_open = False
+        self._more_records = False  # the address has some that were not tried yet
+        self._rejections = Rejections(settings.addresses)
         self.counters: collections.Counter = collections.Counter()
         self.flushed = 0  # messages that left the queue, ever
-        self._asks: dict = {}
-        self._deadlines: list = []  # heap of (time, correlation)
-        self._next_correlation = 1
+        self._asks = OpenAsks()
+        self._tells = SentTells()
+        self._tell_bytes = 0  # payloads of those that wait
         # Correlations of asks, tells as Call, answers of a worker as bytes.
         self._waiting: collections.deque = collections.deque()
         self._out: collections.deque = collections.deque()
         self._granted = (0, 0)
         self._spent = (0, 0)
         self._leaves_at: Optional[float] = None  # the node said goodbye: until then for answers
+        self._only_confirming = False  # after that goodbye, nothing but tells is outstanding
         self._giving_back = False
         # Of a worker: until then nobody else has its entities, should the node stand still.
         self._lease_until = math.inf
-        self._pings: collections.deque = collections.deque()  # times of those without an answer
+        # Those without an answer, as (time, tells sent before it).
+        self._pings: collections.deque = collections.deque()
         self._hello_at = self._patience_ends = 0.0
         self._heard_at = self._sent_at = self._pinged_at = self._ticked_at = 0.0
 
@@ -154,6 +148,15 @@ class Session:
     @property
     def waiting(self) -> int:
         return len(self._waiting)
+
+    @property
+    def waiting_bytes(self) -> int:
+        return self._tell_bytes + self._asks.unsent_bytes
+
+    @property
+    def refused(self) -> bool:
+        """True if every address has rejected us permanently since the last session."""
+        return self._rejections.final
 
     @property
     def sessions(self) -> tuple:
@@ -175,13 +178,9 @@ class Session:
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
         if call.done is None:
             self._waiting.append(call)
+            self._tell_bytes += len(call.payload)
         else:
-            correlation = self._next_correlation
-            self._next_correlation = correlation % wire.MAX_INTEGER + 1
-            self._asks[correlation] = _Ask(call)
-            if call.deadline is not None:
-                heapq.heappush(self._deadlines, (call.deadline, correlation))
-            self._waiting.append(correlation)
+            self._waiting.append(self._asks.add(call))
         self._flush(now)
 
     def answer(self, envelope: bytes, now: float) -> None:
@@ -224,29 +223,30 @@ class Session:
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
-        items = [self._asks.pop(item, None) if isinstance(item, int) else item
+        items = [self._asks.pop(item) if isinstance(item, int) else item
                  for item in self._waiting if not isinstance(item, bytes)]
         self._waiting.clear()
-        return [item.call if isinstance(item, _Ask) else item for item in items if item]
+        self._tell_bytes = 0
+        return [item if isinstance(item, Call) else item.call for item in items if item]
 
     def end_sent(self, which: Callable[[Call], bool], error: ShardbusError) -> None:
         """Ends asks that were sent and have no answer."""
-        self._end_asks(lambda ask: error if ask.sent and which(ask.call) else None)
+        self._asks.fail_each(lambda ask: error if ask.sent and which(ask.call) else None)
 
     def stop(self) -> None:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
         self.state = "stopped"
-        self._end_asks(lambda ask: UnknownOutcome("stopped") if ask.sent else Stopped())
-        self._waiting.clear()
+        self._asks.fail_each(lambda ask: UnknownOutcome("stopped") if ask.sent else Stopped())
+        self.take_back()  # the link's ledger reports the tells
 
     # --- from the driver ---
 
-    def connected(self, now: float, address: str = "") -> None:
+    def connected(self, now: float, address: str = "", more_records: bool = False) -> None:
         """There is a new socket, to `address`: greet."""
         if self.state == "stopped":
             return
-        self.address = address
+        self.address, self._more_records = address, more_records
         self.rebuild_at = None
         self._greet(now)
 
@@ -266,10 +266,11 @@ class Session:
         elif self.state == "open":
             self._watch(now, slept)
             self._leave_if_done(now)
-        self._expire(now)
+        self._asks.expire(now, self.rejection)
 
     def next_deadline(self) -> Optional[float]:
-        times = [self._deadlines[0][0] + GRACE] if self._deadlines else []
+        expiry = self._asks.next_deadline()
+        times = [] if expiry is None else [expiry]
         if self.rebuild_at is not None and self.state != "stopped":
             times.append(self.rebuild_at)
         if self.state == "greeting":
@@ -286,6 +287,11 @@ class Session:
         """Asks the node for an answer that comes once it has read all that was sent."""
         if self.state == "open":
             self._ping(now)
+
+    def confirm_tells(self, now: float) -> None:
+        """Sends a PING whose PONG confirms the tells before it; one per round trip at most."""
+        if not self._pings and self._tells.unconfirmed:
+            self.ask_last_word(now)
 
     @property
     def owes_word(self) -> bool:
@@ -327,7 +333,7 @@ class Session:
     def _greet(self, now: float) -> None:
         self.state = "greeting"
         self.welcome = None
-        self._leaves_at = None
+        self._leaves_at, self._only_confirming = None, False
         self._out.clear()
         self._patience_ends = now + HELLO_PATIENCE
         self._hello_at = now
@@ -369,9 +375,7 @@ class Session:
         self.state = "open"
         self.welcome = welcome
         self.rejection = None
-        self.refused, self._was_open = False, True
-        self._rejected_by.clear()
-        self._refused_by.clear()
+        self._rejections.session_opened()
         self.rebuild_at = None
         self._granted, self._spent = welcome.credit, (0, 0)
         self._ticked_at = self._pinged_at = self._sent_at = now
@@ -395,29 +399,12 @@ class Session:
         if self.state != "greeting":
             return
         self.rejection = error_from_code(refusal.code, refusal.text)
-        pause, what_next = self._after_reject(refusal.retry_after_ms / 1000 or REJECTED_PAUSE)
+        pause, what_next = RECONNECT_PAUSE, "going on with its next record"
+        if not self._more_records:
+            pause, what_next = self._rejections.add(self.address, self.rejection.retry == "no",
+                                                    refusal.retry_after_ms / 1000 or REJECTED_PAUSE)
         LOG.warning("rejected by %s: %s; %s", self.address or "the node", self.rejection, what_next)
         self._close(now + pause)
-
-    def _after_reject(self, pause: float) -> tuple:
-        """Another node may take us at once, whatever this one has against us."""
-        addresses = set(self.settings.addresses)
-        if self.rejection.retry == "no":
-            self._refused_by.add(self.address)
-        else:
-            self._refused_by.discard(self.address)
-        self.refused = self._refused_by >= addresses
-        if self.refused and not self._was_open:
-            return pause, "no address is left"  # who waits for the start gives up now
-        if len(addresses) <= 1:
-            return pause, f"trying again in {pause:g} s"
-        # Who answers twice in a round does so because others do not answer at all.
-        asked = self.address in self._rejected_by
-        self._rejected_by.add(self.address)
-        if not asked and len(self._rejected_by) < len(addresses):
-            return RECONNECT_PAUSE, "going on with the next address"
-        self._rejected_by.clear()
-        return pause, f"going on with the next address in {pause:g} s"
 
     # --- the end of a session ---
 
@@ -433,7 +420,8 @@ class Session:
         """What was sent and has no answer may have happened; what was not sent stays."""
         self.counters["sessions_lost"] += 1
         LOG.info("session with %s lost: %s", self.peer, why)
-        self._end_asks(lambda ask: UnknownOutcome(why) if ask.sent else None)
+        self._tells.lose(self.peer, why)
+        self._asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
         self._waiting = collections.deque(
             item for item in self._waiting if not isinstance(item, bytes))
         self.handler.session_lost()
@@ -460,7 +448,12 @@ class Session:
     def _leave_if_done(self, now: float) -> None:
         if self._leaves_at is None or self.state != "open":
             return
-        if now >= self._leaves_at or not any(ask.sent for ask in self._asks.values()):
+        if now < self._leaves_at and self._asks.any_sent():
+            return
+        if now < self._leaves_at and self._tells.unconfirmed:  # closing could discard them
+            self._only_confirming = True
+            self.confirm_tells(now)
+        else:
             self._lose("the node said goodbye")
             self._close(now + RECONNECT_PAUSE)
 
@@ -470,11 +463,12 @@ class Session:
 
     def _ping(self, now: float) -> None:
         self._pinged_at = now
-        self._pings.append(now)
+        self._pings.append((now, self._tells.total))
         self.send(wire.envelope(Kind.PING))
 
     def _take_pong(self) -> None:
-        sent = self._pings.popleft() if self._pings else None
+        sent, tells = self._pings.popleft() if self._pings else (None, 0)
+        self._tells.confirm(tells)
         if sent is not None and self._lease:
             self._lease_until = sent + self._lease
             self.handler.lease_renewed()
@@ -533,13 +527,15 @@ class Session:
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
         correlation = answer.correlation
-        ask = self._asks.pop(correlation, None) if isinstance(correlation, int) else None
+        ask = self._asks.pop(correlation)
         if ask is None:
             self.counters["late_answers"] += 1
             if correlation is None and answer.code:
                 LOG.warning("the node refused something: %s",
                             error_from_code(answer.code, answer.text))
-        elif answer.code:
+            return
+        self._tells.confirm(ask.tells_before)
+        if answer.code:
             ask.call.done(None, error_from_code(answer.code, answer.text))
         else:
             ask.call.done(answer.payload, None)
@@ -547,9 +543,9 @@ class Session:
     def _refuse(self, item: wire.Bad) -> None:
         self.counters[item.error] += 1
         correlation = item.correlation
-        if isinstance(correlation, int) and correlation in self._asks:
-            self._asks.pop(correlation).call.done(None, UnknownOutcome("an unreadable answer"))
-        elif correlation is not None and self.settings.role == "worker":
+        if self._asks.fail(correlation, UnknownOutcome("an unreadable answer")):
+            return
+        if correlation is not None and self.settings.role == "worker":
             code = TooLarge.code if item.error == "too_large" else Malformed.code
             self._waiting.append(wire.error(correlation, code))
 
@@ -559,7 +555,8 @@ class Session:
         # With a table the routes say what still goes through this node, and in which order; a
         # worker has answers to give.
         own = self.settings
-        if self._leaves_at is not None and own.role == "client" and not own.table:
+        if self._leaves_at is not None and (
+                self._only_confirming or own.role == "client" and not own.table):
             return
         while self._waiting and self.state == "open":
             item = self._waiting[0]
@@ -572,7 +569,10 @@ class Session:
             if envelope is None:
                 continue
             if isinstance(item, int):
-                self._asks[item].sent = True
+                self._asks.mark_sent(item, self._tells.total)
+            elif isinstance(item, Call):
+                self._tells.add(item.batch)
+                self._tell_bytes -= len(item.payload)
             self._out.append(envelope)
 
     def _encoded(self, item: Any, now: float) -> Optional[bytes]:
@@ -582,17 +582,18 @@ class Session:
         if isinstance(item, Call):
             return wire.tell(item.type, item.id, item.method, item.payload, item.headers,
                              generation=item.generation)
-        if item not in self._asks:
+        ask = self._asks.get(item)
+        if ask is None:
             return None
-        call = self._asks[item].call
+        call = ask.call
         if call.repeats and not self.welcome.lifecycle:
-            self._end(item, cannot_deduplicate(f"node {self.peer}"))
+            self._asks.fail(item, cannot_deduplicate(f"node {self.peer}"))
             return None
         left = 0
         if call.deadline is not None:
             left = int((call.deadline - now) * 1000)
             if left <= 0:
-                self._end(item, Expired())
+                self._asks.fail(item, Expired())
                 return None
         return wire.ask(item, call.type, call.id, call.method, call.payload,
                         min(left, wire.TIME_LEFT_MS), call.headers, generation=call.generation)
@@ -604,22 +605,3 @@ class Session:
             return False
         self._spent = spent
         return True
-
-    # --- the end of asks ---
-
-    def _end(self, correlation: int, error: ShardbusError) -> None:
-        self._asks.pop(correlation).call.done(None, error)
-
-    def _end_asks(self, error_of: Callable[[_Ask], Optional[ShardbusError]]) -> None:
-        for correlation, ask in list(self._asks.items()):
-            error = error_of(ask)
-            if error is not None:
-                self._end(correlation, error)
-
-    def _expire(self, now: float) -> None:
-        while self._deadlines and self._deadlines[0][0] + GRACE <= now:
-            _, correlation = heapq.heappop(self._deadlines)
-            ask = self._asks.get(correlation)
-            if ask is None:
-                continue
-            self._end(correlation, Timeout() if ask.sent else self.rejection or Expired())

@@ -315,7 +315,9 @@ def test_a_refused_address_is_passed_over_at_once():
 
 
 @pytest.mark.parametrize("address, wrong", [
-    ("127.0.0.1:7400", "does not start with tcp://"), ("tcp://127.0.0.1", "no host or no port"),
+    ("udp://127.0.0.1:7400", "scheme other than"), ("tcp://127.0.0.1", "no host or no port"),
+    ("tcp://[::1]", "no host or no port"), ("::1:7400", "without brackets"),
+    ("[::x]:7400", "host that cannot be one"), ("localhost", "no host or no port"),
     ("tcp://:7400", "no host or no port"), ("tcp://a b:7400", "host that cannot be one"),
     ("tcp://127.0.0.1:x", "not a number"), ("tcp://127.0.0.1:70000", "not a number"),
     ("tcp://127.0.0.1:0", "not a number")])

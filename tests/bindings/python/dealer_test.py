@@ -27,6 +27,7 @@ class Slow:
 
     def __init__(self, monkeypatch):
         self.settings = Settings("client", 7)
+        self.state, self.rejection = "open", None
         self.now, self.received, self.ended = 100.0, 0, False
         monkeypatch.setattr(clock, "now", lambda: self.now)
 
@@ -41,7 +42,7 @@ class Slow:
 
 def test_a_socket_that_never_runs_dry_has_a_turn_of_ten_milliseconds(monkeypatch):
     session = Slow(monkeypatch)
-    one = dealer.Dealer(None, None, session)
+    one = dealer.Dealer(None, None, session, None)
     one._socket, one._monitor = Endless(), Endless()
     one.receive({one._socket: zmq.POLLIN})
     first = session.received
@@ -52,7 +53,7 @@ def test_a_socket_that_never_runs_dry_has_a_turn_of_ten_milliseconds(monkeypatch
 
 def test_what_a_broken_connection_left_behind_is_read_before_the_session_ends(monkeypatch):
     session = Slow(monkeypatch)
-    one = dealer.Dealer(None, None, session)
+    one = dealer.Dealer(None, None, session, None)
     one._socket, one._monitor = Endless(left=100), Endless()
     monkeypatch.setattr(one, "_take_events", lambda: True)
     one.receive({one._monitor: zmq.POLLIN})
@@ -78,7 +79,7 @@ class Closing:
 def test_only_a_node_that_has_greeted_us_is_waited_for_at_the_end(greeted):
     session = Session(Settings("client", 7))
     session.welcome = object() if greeted else None
-    one = dealer.Dealer(None, Closing(), session)
+    one = dealer.Dealer(None, Closing(), session, None)
     one._socket = socket = Closing()
     one._monitor = Closing()
     one.finish()

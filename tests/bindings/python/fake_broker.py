@@ -39,12 +39,13 @@ class Session:
 class FakeBroker(threading.Thread):
     """Use it as a context manager. Attributes may be set at any time from the test."""
 
-    def __init__(self, ping_ms=0, credit=(1024, 4 << 20), reject=None):
+    def __init__(self, ping_ms=0, credit=(1024, 4 << 20), reject=None, host="127.0.0.1"):
         super().__init__(daemon=True)
         self.ping_ms = ping_ms
         self.credit = list(credit)
         self.grants = True  # whether used credit is given back
         self.reject = reject  # the map of a REJECT
+        self.pongs = True  # whether a PING is answered
         self.silent = False  # reads, but does and says nothing
         self.seen = collections.Counter()  # kinds received
         self.welcomed = 0
@@ -60,7 +61,9 @@ class FakeBroker(threading.Thread):
         self._router.setsockopt(zmq.LINGER, 0)
         self._router.setsockopt(zmq.RCVHWM, 0)
         self._router.setsockopt(zmq.SNDHWM, 0)  # a full ROUTER drops without a word
-        self.address = f"tcp://127.0.0.1:{self._router.bind_to_random_port('tcp://127.0.0.1')}"
+        self._router.setsockopt(zmq.IPV6, ":" in host)
+        self.port = self._router.bind_to_random_port(f"tcp://{host}")
+        self.address = f"tcp://{host}:{self.port}"
         self._wake = self._context.socket(zmq.PULL)
         self._wake.bind("inproc://wake")
         self._sessions = {}  # routing id -> Session
@@ -112,6 +115,14 @@ class FakeBroker(threading.Thread):
             for peer in list(self._sessions):
                 self._send(peer, [GOODBYE, 0, None])
             self._sessions.clear()
+        self.do(run)
+
+    def grant(self, envelopes):
+        """Lets every session send so many more."""
+        def run():
+            for peer, session in self._sessions.items():
+                session.credit = [session.credit[0] + envelopes, session.credit[1] + (1 << 30)]
+                self._send(peer, [CREDIT, 0, None, *session.credit])
         self.do(run)
 
     def send_to_all(self, *raw):
@@ -190,7 +201,7 @@ class FakeBroker(threading.Thread):
             self._send(peer, [NO_SESSION, 0, None, refusal], empty)
         elif kind in (TELL, ASK, REPLY, ERROR):
             self._take_counted(peer, session, envelope, size, empty)
-        elif kind == PING:
+        elif kind == PING and self.pongs:
             self._send(peer, [PONG, 0, None])
         elif kind == GOODBYE:
             del self._sessions[peer]

@@ -219,6 +219,58 @@ def test_what_was_sent_before_a_goodbye_is_still_answered():
     assert driver.session.state == "closed"
 
 
+def test_a_goodbye_waits_until_the_tells_before_it_are_confirmed(caplog):
+    driver = opened()
+    driver.tell("before")
+    driver.receive(wire.envelope(Kind.GOODBYE))
+    driver.tell("after")
+    assert driver.sent_kinds() == [Kind.TELL, Kind.PING]
+    driver.receive(wire.envelope(Kind.PONG))
+    assert driver.session.state == "closed" and not caplog.records
+    assert [call.method for call in driver.session.take_back()] == ["after"]
+
+
+def test_a_pong_or_an_answer_confirms_only_the_tells_sent_before(caplog):
+    driver = opened()
+    driver.tell()
+    driver.session.confirm_tells(driver.now)
+    driver.tell()
+    driver.session.confirm_tells(driver.now)
+    driver.ask("a")
+    for _ in range(3):
+        driver.tell()
+    assert driver.sent_kinds().count(Kind.PING) == 1
+    driver.receive(wire.envelope(Kind.PONG), wire.reply(1, b""))
+    driver.session.disconnected(driver.now)
+    assert caplog.messages == ["3 tells sent to node-a may be lost: the connection broke"]
+
+
+def test_waiting_bytes_follow_what_is_sent_expired_or_taken_back():
+    driver = opened(credit=(1, 100000))
+    driver.tell(payload=bytes(1))
+    driver.ask("expires", timeout=0.1, payload=bytes(10))
+    driver.ask("sent later", payload=bytes(100))
+    driver.tell(payload=bytes(1000))
+    assert driver.session.waiting_bytes == 1110
+    driver.wait(0.5)
+    assert driver.session.waiting_bytes == 1100
+    driver.receive(wire.envelope(Kind.CREDIT, 2, 100000))
+    assert driver.session.waiting_bytes == 1000
+    driver.session.take_back()
+    assert driver.session.waiting_bytes == 0
+
+
+def test_deadlines_of_answered_asks_do_not_accumulate():
+    driver = opened(credit=(1 << 20, 1 << 30), ping_ms=0)
+    driver.ask("open", timeout=1800)
+    for number in range(2, 3000):
+        driver.ask(str(number), timeout=3600)
+        driver.receive(wire.reply(number, b""))
+    assert len(driver.session._asks._deadlines) < 1100
+    driver.wait(1801)
+    assert driver.ended["open"] is errors.Timeout
+
+
 def test_reject_waits_as_told_and_names_the_reason():
     driver = Driver()
     driver.ask("a", timeout=1.0)

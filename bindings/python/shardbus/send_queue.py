@@ -1,0 +1,153 @@
+"""Admits calls from any thread to a link, within limits on their count and bytes."""
+
+from __future__ import annotations
+
+import collections
+import functools
+import threading
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from . import blocking, clock
+from .error_table import Overloaded, Stopped
+from .errors import ShardbusError
+from .inbox import LoopEvent
+from .session import Call
+from .tell_ledger import TellLedger, refuse
+
+if TYPE_CHECKING:
+    from .link import Link
+
+
+class WaitingTell:
+    """Passed with a tell that waits for capacity instead of raising Overloaded."""
+
+    __slots__ = ("queue", "wake", "ended", "error")
+
+    def __init__(self) -> None:
+        self.queue: SendQueue | None = None  # set only if the tell has to wait
+        self.wake: Callable[[], None] | None = None
+        self.ended = False
+        self.error: ShardbusError | None = None
+
+    def end(self, error: ShardbusError | None) -> None:
+        self.error, self.ended = error, True
+        if self.wake is not None:
+            self.wake()
+
+    def wait(self, timeout: float | None) -> None:
+        if self.queue is not None:
+            try:
+                event = blocking.Event()
+                self.wake = event.set
+                if not self.ended:
+                    event.wait(timeout)
+            finally:
+                self.queue.withdraw(self)
+            self._raise_error()
+
+    async def wait_async(self, timeout: float | None) -> None:
+        if self.queue is not None:
+            try:
+                event = LoopEvent()
+                self.wake = event.set
+                if not self.ended:
+                    await event.wait(timeout)
+            finally:
+                self.queue.withdraw(self)
+            self._raise_error()
+
+    def _raise_error(self) -> None:
+        if self.error is not None:
+            self.error._from_call = True
+            raise self.error
+
+
+class SendQueue:
+    """Thread-safe. The calls themselves wait in the link and then in its session."""
+
+    def __init__(self, link: Link) -> None:
+        self.tells = TellLedger()
+        self._link = link
+        self._session = link.session
+        self._lock = threading.RLock()  # a signal handler or a finalizer may tell
+        # Payload bytes handed to the link, and those that it has passed on to the session.
+        self._bytes_in = self._bytes_out = 0
+        # Not accepted yet. Each entry is a thread or task that waits, oldest first.
+        self._blocked: collections.OrderedDict[WaitingTell, Call] = collections.OrderedDict()
+        self._closed = False
+
+    def put(self, call: Call, waiting: WaitingTell | None = None) -> None:
+        """Accepts the call or raises Overloaded. With `waiting`, it is put in line instead."""
+        self._link.check_started()
+        with self._lock:
+            full = self._is_full(call)
+            if waiting is not None:
+                if self._closed:
+                    raise Stopped("the client is closed")
+                if full or self._blocked:
+                    waiting.queue = self
+                    self._blocked[waiting] = call
+                    self._link.wake()
+                    return
+            if full:
+                raise self._overloaded()
+            hand_over = self._accept(call)
+        self._link.call(hand_over)
+
+    def admit_blocked(self) -> None:
+        """Called by the link whenever capacity may have become free."""
+        while self._blocked:
+            with self._lock:
+                first = next(iter(self._blocked.items()), None)
+                if first is None or self._is_full(first[1]):
+                    return
+                del self._blocked[first[0]]
+                self._link.call(self._accept(first[1]))
+                first[0].end(None)
+
+    def withdraw(self, waiting: WaitingTell) -> None:
+        """Ends it with Overloaded, unless it has ended already."""
+        with self._lock:
+            if self._blocked.pop(waiting, None) is not None:
+                waiting.end(self._overloaded())
+                self._link.wake()  # a smaller one behind it may fit
+
+    def close(self) -> None:
+        """Refuses the tells that wait for capacity, now and later."""
+        with self._lock:
+            self._closed = True
+            while self._blocked:
+                self._blocked.popitem()[0].end(Stopped("the client is closed"))
+
+    def _bytes(self) -> int:
+        handed_over = self._bytes_in - self._bytes_out
+        return handed_over + self._link.timer_bytes + self._session.waiting_bytes
+
+    def _count(self) -> int:
+        return self._link.waiting + self._session.waiting
+
+    def _is_full(self, call: Call) -> bool:
+        limits, size = self._session.settings, self._bytes()
+        # An empty queue takes any message, so that a low byte limit cannot block one for good.
+        return (self._count() >= limits.max_waiting
+                or (size > 0 and size + len(call.payload) > limits.max_waiting_bytes))
+
+    def _overloaded(self) -> Overloaded:
+        return Overloaded(f"{self._count()} messages of {self._bytes()} bytes wait to be sent "
+                          "already: wait for answers, use tell_wait, or raise max_waiting or "
+                          "max_waiting_bytes")
+
+    def _accept(self, call: Call) -> Callable[[], None]:
+        if call.done is None:
+            call = call._replace(batch=self.tells.accept())
+        self._bytes_in += len(call.payload)
+        return functools.partial(self._pass_on, call)
+
+    def _pass_on(self, call: Call) -> None:
+        try:
+            self._session.call(call, clock.now(), accepted=True)
+        except ShardbusError as error:
+            refuse(call, error, self._session.counters)
+        finally:
+            self._bytes_out += len(call.payload)
