@@ -24,11 +24,14 @@ class Entry(NamedTuple):
 
         A next owner answers fences before the shard is its own. If it dies, and with it the
         coordinator that knew of the move, the old owner goes on under its older generation.
+        After a split brain, the side that is gone may have used the term of the one that remains.
         """
         if self.generation is None or self.is_older(new.generation):
             return self.is_older(new.generation)
         died = self.owner is not None and self.owner not in table.fronts
-        return died and new.owner is not None and self.generation[0] < table.term
+        term, claimant, _ = self.generation
+        superseded = term < table.term or (term == table.term and claimant != table.claimant)
+        return died and new.owner is not None and superseded
 
 
 class TableNews:
@@ -54,9 +57,17 @@ class TableNews:
 
     def overtakes(self, other: Optional[TableNews]) -> bool:
         if other is None or self.version != other.version:
-            return other is None or self.version > other.version
+            return other is None or self.version > other.version or self._of_new_cluster(other)
         # At one version there may be news of nodes that are gone.
         return self._nodes != other._nodes and not other.keys() <= self.keys()
+
+    def _of_new_cluster(self, other: TableNews) -> bool:
+        """A re-bootstrapped cluster numbers its tables from the start again.
+
+        A node that merely lags behind `other` still lists the coordinator that wrote it.
+        """
+        author, known = self.version[1], other.version[1]
+        return author not in (0, known) and known not in self.keys()
 
 
 class Table:
@@ -64,7 +75,7 @@ class Table:
 
     def __init__(self, news: TableNews):
         keys, types = table_types(news.raw)
-        self.term = news.version[0]
+        self.term, self.claimant, _ = news.version
         self.fronts = news.fronts()  # node key -> address
         self._keys = [as_int(key) for key in as_list(keys, 0)]
         self._counts = {name: count for name, count, _ in types}
@@ -87,8 +98,9 @@ class Table:
         """
         if name not in self._raw:
             return None
-        alike = before is not None and (before.term, before.fronts, before._keys) == (
-            self.term, self.fronts, self._keys)
+        alike = before is not None and (
+            (before.term, before.claimant, before.fronts, before._keys)
+            == (self.term, self.claimant, self.fronts, self._keys))
         # The same row says the same, and most rows are: this is what makes many moves cheap.
         if alike and before._raw.get(name) == self._raw[name]:
             self._rows[name] = before._rows[name]

@@ -400,7 +400,61 @@ def test_when_all_are_gone_it_begins_anew_and_takes_any_table():
     assert world.a.methods() == ["held"]
 
 
+@pytest.mark.parametrize("shards", [4, 2, 8, 0])
+def test_a_rebootstrapped_cluster_is_followed_without_losing_every_session(shards):
+    world = World()
+    world.tell("m0")
+    world.a.send(world.table_by(world.b, 5, "b", world.b))
+    world.run()
+    world.tell("held")
+    assert world.a.methods() == ["m0", "FENCE"]
+    world.a.send(world.table_by(world.a, 2, "a", world.a, shards))
+    world.run()
+    if world.a.fences():
+        assert world.a.fences()[-1][4:6] == [[2, world.a.key, 1], world.a.key]
+        world.a.answer_fence()
+    world.tell("next")
+    assert [one for one in world.a.methods() if one != "FENCE"] == ["held", "next"]
+
+
+def test_a_node_that_lags_is_not_taken_for_a_new_cluster():
+    world = World()
+    world.a.send(world.table_by(world.b, 2, "ab", world.b))
+    world.run()
+    world.a.send(world.table_by(world.a, 1, "ab", world.a))
+    world.tell("m0")
+    assert (world.a.methods(), world.b.methods()) == ([], ["m0"])
+
+
+def test_a_route_from_the_lost_side_of_a_split_is_forgotten():
+    world = World()
+    world.tell("m0")
+    # The same term as in the table, and a generation above all of the table's.
+    world.a.moved(0, world.c, (1, world.a.key + 1, 1))
+    world.tell("held")
+    assert world.a.methods() == ["m0", "FENCE"]
+    world.a.send(world.make_table("ab"))
+    world.run()
+    assert world.a.fences()[-1][5] == world.a.key
+    world.a.answer_fence()
+    world.run()
+    assert world.a.methods()[-1] == "held"
+
+
 # --- bounds ---
+
+
+def test_held_payloads_count_as_waiting_bytes():
+    world = used(World())
+    move(world, 0, world.c, 3)
+    world.tell("m1")
+    world.ask("expires", timeout=0.1)
+    assert world.client.waiting_bytes == 2
+    world.run(0.3)
+    assert world.client.waiting_bytes == 1
+    world.c.answer_fence(via=world.b)
+    world.run()
+    assert world.client.waiting_bytes == 0
 
 
 def test_deadlines_are_expired_if_held_and_timeout_if_sent():

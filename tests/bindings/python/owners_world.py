@@ -102,6 +102,14 @@ class World:
                                    [["t", SHARDS, entries]])
         return self.table
 
+    def table_by(self, claimant, term, nodes, owner, shards=SHARDS):
+        """The first table of a coordinator that gives every shard to `owner`."""
+        rows = [[1, term, 0, 1]] * shards
+        self.table = wire.envelope(Kind.TABLE, [self.nodes[name].info for name in nodes],
+                                   [term, claimant.key, 1], [claimant.key, owner.key],
+                                   [["t", shards, rows]] if shards else [])
+        return self.table
+
     def generation(self, counter):
         return (1, self.nodes["a"].key, counter)
 
