@@ -1,13 +1,14 @@
 # Packages for other languages: each against the conformance vectors and a node that speaks the
-# protocol. Except for durable entities, what needs a real shardbusd is in tests/integration.
+# protocol. Except for the last three, what needs a real shardbusd is in tests/integration.
 
 foreach(part IN ITEMS wire session dealer client owners owners_order owners_ends pool worker shell
                      readme raw_client replies binding execution turns retry durable_turns
-                     durable_values)
+                     durable_values flush process_end names)
   shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py)
 endforeach()
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(bindings python_broker SCRIPT python/broker_test.py)
 shardbus_python_test(bindings python_durable_broker SCRIPT python/durable_broker_test.py
                      TIMEOUT 300 SLOTS 1)
 # It may have to build the released broker.

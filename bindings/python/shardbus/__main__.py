@@ -4,23 +4,35 @@ from __future__ import annotations
 
 import argparse
 import importlib
-import json
 import logging
 import os
 import sys
+from concurrent.futures import Future
 
-from .client import connect
+from . import checks, clock, durations, payload_json
+from .client import Client, connect, make_call
 from .errors import ShardbusError
 from .worker import Worker
 
 DEFAULT_NODE = "tcp://127.0.0.1:7400"
 
 
+class UsageError(Exception):
+    """A mistake on the command line."""
+
+
+def duration(text: str) -> float:
+    try:
+        return durations.seconds(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
 def arguments() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python3 -m shardbus", description=__doc__)
     parser.add_argument("--connect", action="append", metavar="ADDRESS",
-                        help="address of a node; repeat it for more (default: the variable "
-                             f"SHARDBUS_NODE, with commas between, else {DEFAULT_NODE})")
+                        help="HOST:PORT of a node; repeat it or use commas for more (default: the "
+                             f"variable SHARDBUS_NODE, else {DEFAULT_NODE})")
     commands = parser.add_subparsers(dest="command", required=True)
     for name, about in (("ask", "call a method and print its reply as JSON"),
                         ("tell", "send a message without an answer")):
@@ -28,8 +40,10 @@ def arguments() -> argparse.ArgumentParser:
         command.add_argument("type")
         command.add_argument("id")
         command.add_argument("method")
-        command.add_argument("payload", nargs="?", default="null", help="JSON (default null)")
-    commands.choices["ask"].add_argument("--timeout", type=float, default=5.0)
+        command.add_argument("payload", nargs="?", default="null",
+                             help="JSON as for shardbusctl; - reads it from stdin (default null)")
+        command.add_argument("--timeout", type=duration, default=5.0, metavar="DURATION",
+                             help="such as 2, 1.5s or 1m30s (default 5s)")
     worker = commands.add_parser("worker", help="run entity classes until Ctrl-C or SIGTERM")
     worker.add_argument("classes", nargs="+", metavar="MODULE:CLASS")
     worker.add_argument("--threads", type=int, default=4)
@@ -43,25 +57,42 @@ def load_class(name: str) -> type:
     return getattr(importlib.import_module(module), attribute)
 
 
-def printable(value: object) -> str:
-    return json.dumps(value, default=lambda raw: raw.hex() if isinstance(raw, bytes) else str(raw))
+def read_payload(text: str) -> bytes:
+    try:
+        return payload_json.to_msgpack(sys.stdin.read() if text == "-" else text)
+    except ValueError as error:
+        raise UsageError(f"JSON: {error}") from None
+
+
+def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
+    """Payload and reply stay packed, because Python values cannot hold all that msgpack can."""
+    entity = bus.entity(options.type, options.id.encode("utf-8", "surrogateescape"))
+    call = make_call(entity.type, entity.id, options.method, payload, None, pack=bytes)
+    timeout = checks.seconds(options.timeout)
+    if options.command == "tell":
+        bus.submit(call)
+        bus.flush(timeout)
+        return
+    outcome: Future = Future()
+    bus.submit(call._replace(deadline=clock.now() + timeout,
+                             done=lambda *ended: outcome.set_result(ended)))
+    reply, error = outcome.result()
+    if error is not None:
+        raise error
+    print(payload_json.to_json(reply))
 
 
 def run(options: argparse.Namespace) -> None:
-    named = [one.strip() for one in os.environ.get("SHARDBUS_NODE", "").split(",") if one.strip()]
-    addresses = options.connect or named or [DEFAULT_NODE]
+    named = os.environ.get("SHARDBUS_NODE", "")
+    addresses = options.connect or (named if named.replace(",", "").strip() else DEFAULT_NODE)
     if options.command == "worker":
         sys.path.insert(0, os.getcwd())
         classes = [load_class(name) for name in options.classes]
         Worker(addresses, classes, threads=options.threads).run()
         return
+    payload = read_payload(options.payload)
     with connect(addresses) as bus:
-        entity = bus.entity(options.type, options.id)
-        payload = json.loads(options.payload)
-        if options.command == "ask":
-            print(printable(entity.ask(options.method, payload, timeout=options.timeout)))
-        else:
-            entity.tell(options.method, payload)
+        send(bus, options, payload)
 
 
 def main() -> int:
@@ -71,7 +102,7 @@ def main() -> int:
     except ShardbusError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1
-    except (ImportError, AttributeError, json.JSONDecodeError) as error:
+    except (ImportError, AttributeError, UsageError) as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
     return 0
