@@ -8,6 +8,7 @@ from fake_broker import FakeBroker
 
 BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "bindings/python/README.md").read_text(), re.S)
 del BLOCKS[0]  # needs a store; durable_broker_test.py runs it
+MANY_TELLS = BLOCKS.pop(2)
 ADDRESS = "tcp://127.0.0.1:7400"
 
 
@@ -21,6 +22,12 @@ def test_asyncio(capsys):
     with FakeBroker() as broker:
         exec(BLOCKS[1].replace(ADDRESS, broker.address), {})
     assert capsys.readouterr().out == "0\n"
+
+
+def test_many_tells():
+    with FakeBroker() as broker:
+        exec(MANY_TELLS.replace(ADDRESS, broker.address), {})
+        assert broker.seen[1] == 10_000
 
 
 def test_host():
