@@ -70,16 +70,20 @@ class SendQueue:
         self.tells = TellLedger()
         self._link = link
         self._session = link.session
+        self._max_count = link.session.settings.max_waiting
+        self._max_bytes = link.session.settings.max_waiting_bytes
         self._lock = threading.RLock()  # a signal handler or a finalizer may tell
         # Payload bytes handed to the link, and those that it has passed on to the session.
         self._bytes_in = self._bytes_out = 0
         # Not accepted yet. Each entry is a thread or task that waits, oldest first.
         self._blocked: collections.OrderedDict[WaitingTell, Call] = collections.OrderedDict()
-        self._closed = False
+        self._started = self._closed = False
 
     def put(self, call: Call, waiting: WaitingTell | None = None) -> None:
         """Accepts the call or raises Overloaded. With `waiting`, it is put in line instead."""
-        self._link.check_started()
+        if not self._started:
+            self._link.check_started()
+            self._started = True
         with self._lock:
             full = self._is_full(call)
             if waiting is not None:
@@ -128,10 +132,10 @@ class SendQueue:
         return self._link.waiting + self._session.waiting
 
     def _is_full(self, call: Call) -> bool:
-        limits, size = self._session.settings, self._bytes()
+        size = self._bytes()
         # An empty queue takes any message, so that a low byte limit cannot block one for good.
-        return (self._count() >= limits.max_waiting
-                or (size > 0 and size + len(call.payload) > limits.max_waiting_bytes))
+        return (self._count() >= self._max_count
+                or (size > 0 and size + len(call.payload) > self._max_bytes))
 
     def _overloaded(self) -> Overloaded:
         return Overloaded(f"{self._count()} messages of {self._bytes()} bytes wait to be sent "
@@ -140,7 +144,7 @@ class SendQueue:
 
     def _accept(self, call: Call) -> Callable[[], None]:
         if call.done is None:
-            call = call._replace(batch=self.tells.accept())
+            call = call.in_batch(self.tells.accept())
         self._bytes_in += len(call.payload)
         return functools.partial(self._pass_on, call)
 

@@ -74,6 +74,9 @@ class Call(NamedTuple):
     repeats: bool = False  # an earlier attempt may have taken effect
     batch: Optional[Batch] = None  # that counts this tell until a node confirms it
 
+    def in_batch(self, batch: Batch) -> Call:
+        return tuple.__new__(Call, (*self[:-1], batch))  # several times faster than `_replace`
+
 
 def cannot_deduplicate(who: str) -> ShardbusError:
     return ConfigMismatch(f"{who} lacks the lifecycle feature and could apply the ask twice; "

@@ -175,7 +175,7 @@ class SentTells:
     def __init__(self) -> None:
         self.total = 0  # sent, ever
         self._settled = 0
-        # Each run is a batch and the value of `total` after its last tell.
+        # Each run is a batch and the value of `total` before its first tell.
         self._runs: collections.deque[tuple[Batch | None, int]] = collections.deque()
 
     @property
@@ -183,10 +183,9 @@ class SentTells:
         return self.total - self._settled
 
     def add(self, batch: Batch | None) -> None:
+        if not self._runs or self._runs[-1][0] is not batch:
+            self._runs.append((batch, self.total))
         self.total += 1
-        if self._runs and self._runs[-1][0] is batch:
-            self._runs.pop()
-        self._runs.append((batch, self.total))
 
     def confirm(self, total: int) -> None:
         """The node has read the first `total` tells."""
@@ -200,7 +199,8 @@ class SentTells:
 
     def _settle(self, total: int, lost: bool) -> None:
         while self._settled < total:
-            batch, end = self._runs[0]
+            batch = self._runs[0][0]
+            end = self._runs[1][1] if len(self._runs) > 1 else self.total
             if end <= total:
                 self._runs.popleft()
             count = min(end, total) - self._settled
