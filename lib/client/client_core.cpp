@@ -9,6 +9,7 @@
 #include "core/delivery/refusals.hpp"
 #include "transport/blocking_ask.hpp"
 #include "transport/endpoint.hpp"
+#include "transport/ip_address.hpp"
 #include "transport/now.hpp"
 #include "transport/validate.hpp"
 #include "wire/limits.hpp"
@@ -27,17 +28,41 @@ PlaneSettings settings_of(const ClientOptions& options) {
           (std::uint64_t{entropy()} << 32) | entropy()};
 }
 
+// Each element of ClientOptions::nodes may be a comma-separated list.
+Result<std::vector<std::string>> normal_addresses(const std::vector<std::string>& lists) {
+  std::vector<std::string> addresses;
+  for (const std::string& list : lists) {
+    for (const std::string& item : transport::split_list(list)) {
+      const auto parsed = transport::parse_destination(item);
+      if (!parsed) return parsed.error();
+      addresses.push_back(parsed->text());
+    }
+  }
+  if (addresses.empty()) return Status(Errc::invalid_argument, "nodes is empty");
+  return addresses;
+}
+
+std::string why_unusable(const std::string& address, const Status& trouble,
+                         const transport::Resolver& resolver) {
+  if (!trouble.ok()) return address + " " + trouble.message();
+  const auto parsed = transport::parse_endpoint(address);
+  if (parsed && !transport::is_literal(parsed->host)) {
+    const transport::Records records = resolver.find(parsed->host);
+    if (records.hosts.empty()) return address + ": " + transport::unresolved(parsed->host, records);
+  }
+  return address + " did not answer";
+}
+
 }  // namespace
 
 Result<std::shared_ptr<ClientCore>> ClientCore::connect(const ClientOptions& options) {
-  if (options.nodes.empty()) return Status(Errc::invalid_argument, "nodes is empty");
   if (!options.cluster.empty() && !transport::is_text(options.cluster, wire::kNodeNameBytesMax))
     return Status(Errc::invalid_argument, "cluster is not 1 to 64 bytes of UTF-8");
-  for (const std::string& address : options.nodes) {
-    auto parsed = transport::parse_endpoint(address);
-    if (!parsed) return parsed.error();
-  }
-  auto core = std::make_shared<ClientCore>(options);
+  const auto addresses = normal_addresses(options.nodes);
+  if (!addresses) return addresses.error();
+  ClientOptions normal = options;
+  normal.nodes = *addresses;
+  auto core = std::make_shared<ClientCore>(normal);
   Status usable = core->wait_usable(options.connect_timeout);
   if (!usable) return usable;
   return core;
@@ -71,8 +96,7 @@ Status ClientCore::wait_usable(milliseconds timeout) {
   Errc code = Errc::unreachable;
   std::string text;
   for (const auto& [address, trouble] : troubles) {
-    text += (text.empty() ? "" : "; ") + address + " " +
-            (trouble.ok() ? "did not answer" : trouble.message());
+    text += (text.empty() ? "" : "; ") + why_unusable(address, trouble, context_.resolver());
     if (!trouble.ok() && trouble.code() != Errc::unreachable) code = trouble.code();
   }
   if (text.empty()) text = "connected, but the node is in no cluster that has a table yet";

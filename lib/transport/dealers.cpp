@@ -12,8 +12,6 @@ namespace {
 constexpr int kEvents = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED |
                         ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
                         ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
-constexpr int kReconnectMs = 100;
-constexpr int kDayMs = 86'400'000;
 constexpr Duration kBackoffMax = std::chrono::seconds(5);
 // ZeroMQ tries again after most losses and says so at once. After a breach of its protocol, such as
 // a frame over the limit, it never does and says nothing.
@@ -36,15 +34,14 @@ void Dealers::close_all() {
 
 Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
   close(peer);
+  const Result<Endpoint> parsed = parse_endpoint(endpoint);
+  if (!parsed) return parsed.error();
   Result<Socket> socket = open_socket(context_, SocketKind::dealer, IoThread::data, frame_limit_);
   if (!socket) return socket.error();
   Result<Socket> events = open_socket(context_, SocketKind::pair, IoThread::data, frame_limit_);
   if (!events) return events.error();
-  Dealer dealer;
-  dealer.peer = peer;
-  dealer.endpoint = endpoint;
-  dealer.socket = std::move(*socket);
-  dealer.events = std::move(*events);
+  Dealer dealer{peer, AddressPicker(context_.resolver(), *parsed), std::move(*socket),
+                std::move(*events)};
   const std::string monitor = "inproc://monitor-" + std::to_string(++monitors_);
   // zmq::monitor_t keeps its socket private, so it cannot be polled with the others.
   zmq_socket_monitor(dealer.socket.handle(), monitor.c_str(), kEvents);
@@ -141,14 +138,15 @@ bool Dealers::drain_events(Dealer& dealer, DealerHandler& handler) {
     std::uint16_t kind = 0;
     if (event.size() >= sizeof kind) std::memcpy(&kind, event.data(), sizeof kind);
     if (event.more()) drop_rest(dealer.events);
-    const bool by_tcp = dealer.way == dealer.endpoint;
+    const bool by_tcp = dealer.way == dealer.picker.address();
     if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-      if (by_tcp && nearest(dealer.endpoint) != dealer.way) {  // a new process at a known address
+      if (by_tcp && nearest(dealer.way) != dealer.way) {  // a new process at a known address
         connect_again(dealer);
         continue;
       }
       dealer.backoff = std::chrono::milliseconds(200);
       dealer.reconnect = kNever;
+      dealer.picker.on_connected();
       handler.on_dealer_connected(peer);
     } else {
       if (!by_tcp) {  // the next process there may have no Unix socket: look again soon
@@ -161,6 +159,7 @@ bool Dealers::drain_events(Dealer& dealer, DealerHandler& handler) {
         // A failed handshake leaves the endpoint dead for good; only a new connect revives it.
         dealer.reconnect = now_ + dealer.backoff;
       }
+      dealer.picker.on_lost();
       handler.on_dealer_disconnected(peer);
     }
     if (!dealers_.contains(peer)) return true;
@@ -180,7 +179,7 @@ bool Dealers::input_left() {
 void Dealers::tick(Time now) {
   now_ = now;
   for (auto& [peer, dealer] : dealers_) {
-    if (dealer.reconnect > now) continue;
+    if (!dealer.picker.poll(now) && dealer.reconnect > now) continue;
     dealer.reconnect = kNever;
     dealer.backoff = std::min(2 * dealer.backoff, kBackoffMax);
     connect_again(dealer);
@@ -189,21 +188,23 @@ void Dealers::tick(Time now) {
 
 void Dealers::connect_again(Dealer& dealer) {
   dealer.touched = any_touched_ = true;
-  try_disconnect(dealer.socket, dealer.way);
+  if (!dealer.way.empty()) try_disconnect(dealer.socket, dealer.way);
   (void)connect(dealer);
 }
 
 // By itself ZeroMQ comes back only to a port: another user may have got the name of a Unix socket.
 Status Dealers::connect(Dealer& dealer) {
-  dealer.way = nearest(dealer.endpoint);
-  dealer.socket.set(zmq::sockopt::reconnect_ivl,
-                    dealer.way == dealer.endpoint ? kReconnectMs : kDayMs);
+  const std::string& address = dealer.picker.address();
+  if (address.empty()) return {};
+  dealer.way = nearest(address);
+  set_redial(dealer.socket, dealer.way == address);
   return try_connect(dealer.socket, dealer.way);
 }
 
 Time Dealers::next_deadline() const {
   Time next = kNever;
-  for (const auto& [peer, dealer] : dealers_) next = std::min(next, dealer.reconnect);
+  for (const auto& [peer, dealer] : dealers_)
+    next = std::min({next, dealer.reconnect, dealer.picker.next_deadline()});
   return next;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "transport/address_picker.hpp"
 #include "transport/poll_set.hpp"
 #include "transport/socket.hpp"
 
@@ -40,6 +41,7 @@ class Dealers {
   Dealers(const Dealers&) = delete;
   Dealers& operator=(const Dealers&) = delete;
 
+  // A host name is resolved in the background, and again whenever the connection is lost.
   // Errors: bad_address, exhausted.
   Status open(std::uint64_t peer, const std::string& endpoint);
   void close(std::uint64_t peer);
@@ -50,17 +52,17 @@ class Dealers {
   ReadOutcome drain(DealerHandler& handler, const Ready& ready, std::size_t budget);
   // Whether a socket has something to read though its descriptor may not say so.
   bool input_left();
-  // Connects again what ZeroMQ has given up.
+  // Connects again what ZeroMQ has given up, and what has a new address.
   void tick(Time now);
   [[nodiscard]] Time next_deadline() const;
 
  private:
   struct Dealer {
     std::uint64_t peer = 0;
-    std::string endpoint;
-    std::string way;  // the endpoint, or the Unix socket beside it
+    AddressPicker picker;
     Socket socket;
     Socket events;
+    std::string way{};  // the picker's address, or the Unix socket beside it; empty: none yet
     int descriptor = -1;
     int events_descriptor = -1;
     bool touched = true;  // its descriptor cannot be relied on

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "transport/ip_address.hpp"
 #include "transport/probe.hpp"
 
 namespace shardbus::transport {
@@ -15,6 +16,10 @@ namespace {
 constexpr Duration kPatience = std::chrono::seconds(1);
 constexpr Duration kPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kPauseMax = std::chrono::milliseconds(64);
+// Without an answer by then, the addresses that are already known decide.
+constexpr Duration kRecordsPatience = std::chrono::milliseconds(250);
+constexpr Duration kRecordsLook = std::chrono::milliseconds(2);
+constexpr std::size_t kTargetsMax = 256;
 
 bool signalled(int descriptor, short events) {
   pollfd item{descriptor, events, 0};
@@ -34,83 +39,129 @@ bool ended(int descriptor) {
 }  // namespace
 
 DeathProbe::~DeathProbe() {
-  for (Watch& watch : watches_) close_connection(watch);
+  for (auto& [peer, watch] : watches_) {
+    for (auto& [host, target] : watch.targets) close_connection(target);
+  }
+}
+
+void DeathProbe::track(std::uint64_t peer, const std::string& endpoint) {
+  const Result<Endpoint> parsed = parse_endpoint(endpoint);
+  if (!parsed || is_literal(parsed->host) || names_.contains(peer)) return;
+  names_.emplace(peer, Name{parsed->host, resolver_.refresh(parsed->host)});
 }
 
 void DeathProbe::start(std::uint64_t peer, const std::string& endpoint, Time now) {
   const Result<Endpoint> parsed = parse_endpoint(endpoint);
   if (!parsed) return;
-  auto watch = std::find_if(watches_.begin(), watches_.end(),
-                            [peer](const Watch& one) { return one.peer == peer; });
-  if (watch == watches_.end()) {
-    watches_.push_back({peer, *parsed});
-    watch = std::prev(watches_.end());
+  const auto [place, fresh] = watches_.try_emplace(peer);
+  Watch& watch = place->second;
+  watch.port = parsed->port;
+  watch.until = now + kPatience;
+  if (is_literal(parsed->host)) {
+    watch.targets.try_emplace(parsed->host);
+  } else if (fresh) {
+    track(peer, endpoint);
+    watch.lookup = resolver_.refresh(parsed->host);
+    watch.lookup_until = now + kRecordsPatience;
+    watch.next_look = now;
   }
-  watch->until = now + kPatience;
-  watch->next_try = now;
-  watch->pause = kPauseMin;
+  for (auto& [host, target] : watch.targets) {
+    target.next_try = now;
+    target.pause = kPauseMin;
+  }
 }
 
 std::vector<std::uint64_t> DeathProbe::collect(Time now) {
+  read_records();
   std::vector<std::uint64_t> dead;
-  std::erase_if(watches_, [&](Watch& watch) {
-    const Step step = look(watch, now);
-    if (step == Step::proven) dead.push_back(watch.peer);
-    if (step == Step::waits && now < watch.until) return false;
-    close_connection(watch);
-    return true;
-  });
+  for (auto entry = watches_.begin(); entry != watches_.end();) {
+    auto& [peer, watch] = *entry;
+    const bool proven = is_proven(peer, watch, now);
+    if (proven) dead.push_back(peer);
+    if (!proven && now < watch.until) {
+      ++entry;
+      continue;
+    }
+    for (auto& [host, target] : watch.targets) close_connection(target);
+    entry = watches_.erase(entry);
+  }
   return dead;
 }
 
-DeathProbe::Step DeathProbe::look(Watch& watch, Time now) {
-  switch (watch.state) {
-    case State::pausing:
-      if (now < watch.next_try) return Step::waits;
-      return judge(watch, begin_connect(watch.descriptor, watch.endpoint), now);
-    case State::connecting: {
-      if (!signalled(watch.descriptor, POLLOUT)) return Step::waits;
-      int error = ETIMEDOUT;
-      socklen_t size = sizeof error;
-      getsockopt(watch.descriptor, SOL_SOCKET, SO_ERROR, &error, &size);
-      return judge(watch, error, now);
-    }
-    case State::connected:
-      return ended(watch.descriptor) ? judge(watch, ECONNRESET, now) : Step::waits;
+void DeathProbe::read_records() {
+  const std::uint64_t version = resolver_.version();
+  if (std::exchange(resolver_version_, version) == version) return;
+  for (auto& [peer, name] : names_) {
+    const Records records = resolver_.find(name.host);
+    name.finished = records.finished;
+    if (records.found_by >= name.since && name.hosts.size() <= kTargetsMax)
+      name.hosts.insert(records.hosts.begin(), records.hosts.end());
   }
-  return Step::waits;
 }
 
-DeathProbe::Step DeathProbe::judge(Watch& watch, int error, Time now) {
-  if (error == ECONNREFUSED) return Step::proven;
-  if (error == EINVAL) return Step::vain;
+bool DeathProbe::is_proven(std::uint64_t peer, Watch& watch, Time now) {
+  watch.next_look = kNever;
+  if (watch.lookup != 0) {
+    const auto found = names_.find(peer);
+    if (found == names_.end() || found->second.hosts.size() > kTargetsMax) return false;
+    const Name& name = found->second;
+    for (const std::string& host : name.hosts)
+      watch.targets.try_emplace(host, Target{.pause = kPauseMin});
+    if (name.finished < watch.lookup && now < watch.lookup_until)
+      watch.next_look = now + kRecordsLook;
+  }
+  bool all_refuse = !watch.targets.empty();
+  for (auto& [host, target] : watch.targets) {
+    look(target, {host, watch.port}, now);
+    all_refuse = all_refuse && target.state == State::refused;
+  }
+  return all_refuse && watch.next_look == kNever;
+}
+
+void DeathProbe::look(Target& target, const Endpoint& endpoint, Time now) {
+  if (target.state == State::pausing && now >= target.next_try) {
+    judge(target, begin_connect(target.descriptor, endpoint), now);
+  } else if (target.state == State::connecting && signalled(target.descriptor, POLLOUT)) {
+    int error = ETIMEDOUT;
+    socklen_t size = sizeof error;
+    getsockopt(target.descriptor, SOL_SOCKET, SO_ERROR, &error, &size);
+    judge(target, error, now);
+  } else if (target.state == State::connected && ended(target.descriptor)) {
+    judge(target, ECONNRESET, now);
+  }
+}
+
+void DeathProbe::judge(Target& target, int error, Time now) {
   if (error == 0 || error == EINPROGRESS) {
-    watch.state = error == 0 ? State::connected : State::connecting;
-    return Step::waits;
+    target.state = error == 0 ? State::connected : State::connecting;
+    return;
   }
-  close_connection(watch);
-  watch.state = State::pausing;
-  watch.next_try = now + watch.pause;
-  watch.pause = std::min(2 * watch.pause, kPauseMax);
-  return Step::waits;
+  close_connection(target);
+  target.state = error == ECONNREFUSED ? State::refused : State::pausing;
+  target.next_try = now + target.pause;
+  target.pause = std::min(2 * target.pause, kPauseMax);
 }
 
-void DeathProbe::close_connection(Watch& watch) {
-  if (watch.descriptor >= 0) ::close(std::exchange(watch.descriptor, -1));
+void DeathProbe::close_connection(Target& target) {
+  if (target.descriptor >= 0) ::close(std::exchange(target.descriptor, -1));
 }
 
 void DeathProbe::add_waits(std::vector<pollfd>& items) const {
-  for (const Watch& watch : watches_) {
-    if (watch.state == State::connecting) items.push_back({watch.descriptor, POLLOUT, 0});
-    if (watch.state == State::connected) items.push_back({watch.descriptor, POLLIN, 0});
+  for (const auto& [peer, watch] : watches_) {
+    for (const auto& [host, target] : watch.targets) {
+      if (target.state == State::connecting) items.push_back({target.descriptor, POLLOUT, 0});
+      if (target.state == State::connected) items.push_back({target.descriptor, POLLIN, 0});
+    }
   }
 }
 
 Time DeathProbe::next_deadline() const {
   Time next = kNever;
-  for (const Watch& watch : watches_) {
-    next = std::min(next, watch.until);
-    if (watch.state == State::pausing) next = std::min(next, watch.next_try);
+  for (const auto& [peer, watch] : watches_) {
+    next = std::min({next, watch.until, watch.next_look});
+    for (const auto& [host, target] : watch.targets) {
+      if (target.state == State::pausing) next = std::min(next, target.next_try);
+    }
   }
   return next;
 }

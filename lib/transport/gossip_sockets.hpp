@@ -4,9 +4,11 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "transport/address_picker.hpp"
 #include "transport/socket.hpp"
 
 namespace shardbus::transport {
@@ -22,6 +24,11 @@ class GossipSockets {
   void heard(NodeKey node, Time now);
   // Connects anew to nodes that were silent for long: after a failed handshake nothing else does.
   void revive(Time now, Duration silence);
+  // Resolves the names of new nodes and of those that were silent for `silence`, and moves their
+  // connections. Returns what has newly gone wrong with that.
+  std::vector<std::string> follow_names(Time now, Duration silence);
+  // When `follow_names` is due.
+  [[nodiscard]] Time next_deadline() const;
   void publish(std::string_view frame) { (void)try_send(pub_, frame); }
   // False: nothing there. Messages of several frames are dropped.
   bool receive(Frame& frame);
@@ -36,11 +43,14 @@ class GossipSockets {
   [[nodiscard]] bool readable() const { return has_input(sub_); }
 
  private:
+  void release(const std::string& address);
+
+  Resolver* resolver_ = nullptr;
   Socket pub_;
   Socket sub_;
   std::string endpoint_;
   struct Connected {
-    std::string endpoint;
+    AddressPicker picker;
     Time alive{};  // last connect or digest
   };
   std::map<NodeKey, Connected> connected_;

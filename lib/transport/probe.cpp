@@ -1,11 +1,11 @@
 #include "transport/probe.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <cerrno>
+
+#include "transport/ip_address.hpp"
 
 namespace shardbus::transport {
 namespace {
@@ -20,24 +20,11 @@ Prober::Outcome outcome_of(int error) {
 }  // namespace
 
 int begin_connect(int& descriptor, const Endpoint& endpoint) {
-  sockaddr_storage address{};
-  socklen_t size = 0;
-  auto* v4 = reinterpret_cast<sockaddr_in*>(&address);
-  auto* v6 = reinterpret_cast<sockaddr_in6*>(&address);
-  if (inet_pton(AF_INET, endpoint.host.c_str(), &v4->sin_addr) == 1) {
-    v4->sin_family = AF_INET;
-    v4->sin_port = htons(endpoint.port);
-    size = sizeof *v4;
-  } else if (inet_pton(AF_INET6, endpoint.host.c_str(), &v6->sin6_addr) == 1) {
-    v6->sin6_family = AF_INET6;
-    v6->sin6_port = htons(endpoint.port);
-    size = sizeof *v6;
-  } else {
-    return EINVAL;
-  }
-  descriptor = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const std::optional<SocketAddress> address = socket_address(endpoint.host, endpoint.port);
+  if (!address) return EINVAL;
+  descriptor = socket(address->family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0) return errno;
-  return connect(descriptor, reinterpret_cast<sockaddr*>(&address), size) == 0 ? 0 : errno;
+  return connect(descriptor, address->get(), address->size) == 0 ? 0 : errno;
 }
 
 Prober::~Prober() {

@@ -26,7 +26,7 @@ class Prober {
     std::uint64_t peer = 0;
     Outcome outcome = Outcome::unknown;
   };
-  // Literal IPv4 and IPv6 hosts only: a name that has to be resolved proves nothing quickly.
+  // Literal IPv4 and IPv6 hosts only; the outcome for a name is unknown.
   void start(std::uint64_t peer, const std::string& endpoint, Time now);
   // What is known by now.
   std::vector<Finding> collect(Time now);

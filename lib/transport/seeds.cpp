@@ -1,152 +1,122 @@
 #include "transport/seeds.hpp"
 
-#include <arpa/inet.h>
-#include <netdb.h>
-#include <sys/socket.h>
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <memory>
+#include <iterator>
+#include <set>
+
+#include "transport/ip_address.hpp"
 
 namespace shardbus::transport {
 namespace {
 
 constexpr std::string_view kName = "dns://";
 constexpr std::string_view kFile = "file://";
-constexpr std::size_t kAddressesMax = 256;
-
-bool is_literal(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> bytes{};
-  return host == "*" || inet_pton(AF_INET, host.c_str(), bytes.data()) == 1 ||
-         inet_pton(AF_INET6, host.c_str(), bytes.data()) == 1;
-}
-
-std::vector<std::string> in_order(std::vector<std::string> addresses) {
-  std::sort(addresses.begin(), addresses.end());
-  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
-  addresses.resize(std::min(addresses.size(), kAddressesMax));
-  return addresses;
-}
-
-Result<std::vector<std::string>> resolve(const Endpoint& endpoint) {
-  addrinfo hints{};
-  hints.ai_family = AF_INET;  // as the sockets are
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* list = nullptr;
-  const int error = getaddrinfo(endpoint.host.c_str(), nullptr, &hints, &list);
-  // A name may come to life with the first node that stands behind it.
-  if (error == EAI_NONAME || error == EAI_NODATA) return std::vector<std::string>{};
-  if (error != 0) {
-    return Status(Errc::bad_address, endpoint.host + ": " + gai_strerror(error));
-  }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(list, &freeaddrinfo);
-  std::vector<std::string> addresses;
-  for (const addrinfo* one = list; one != nullptr; one = one->ai_next) {
-    std::array<char, NI_MAXHOST> host{};
-    const int named = getnameinfo(one->ai_addr, one->ai_addrlen, host.data(), host.size(), nullptr,
-                                  0, NI_NUMERICHOST);
-    if (named == 0) addresses.push_back(Endpoint{host.data(), endpoint.port}.text());
-  }
-  return in_order(std::move(addresses));
-}
-
-std::string_view trimmed(std::string_view line) {
-  const std::size_t begin = line.find_first_not_of(" \t\r");
-  if (begin == std::string_view::npos) return {};
-  return line.substr(begin, line.find_last_not_of(" \t\r") - begin + 1);
-}
+constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+constexpr std::size_t kEntriesMax = 256;
+constexpr std::size_t kSeedFileBytesMax = 1U << 20;
+constexpr std::size_t kTroubleBytesMax = 2048;
 
 // A comment begins the line, or stands behind the address and a space.
 std::string_view without_comment(std::string_view line) {
   for (std::size_t i = 0; i < line.size(); ++i) {
     const bool starts = i == 0 || line[i - 1] == ' ' || line[i - 1] == '\t';
-    if (line[i] == '#' && starts) return trimmed(line.substr(0, i));
+    if (line[i] == '#' && starts) return line.substr(0, i);
   }
-  return trimmed(line);
+  return line;
 }
 
-// The addresses of one line, or what is wrong with it.
-Result<std::vector<std::string>> read_line(std::string_view text) {
-  const auto parsed = parse_seed(text);
-  if (!parsed) return parsed.error();
-  if (parsed->kind == SeedKind::file) {
+// Removes the first line from `text`, whether LF, CRLF or CR ends it.
+std::string_view take_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
+  return line;
+}
+
+Result<SeedSource> parse_entry(std::string_view text) {
+  Result<SeedSource> parsed = parse_seed(text);
+  if (parsed && parsed->kind == SeedKind::file)
     return Status(Errc::bad_address, "a file of seeds names no other file");
-  }
-  if (parsed->kind == SeedKind::address) return std::vector<std::string>{parsed->text};
-  return resolve(parsed->endpoint);
+  return parsed;
 }
 
-// A line that is wrong costs that line alone.
-LookedUp read_lines(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return {false, {}, path + ": " + std::strerror(errno)};
-  LookedUp found{true, {}, {}};
-  std::string line;
-  for (int number = 1; std::getline(file, line); ++number) {
-    const std::string_view text = without_comment(line);
-    if (text.empty()) continue;
-    const auto addresses = read_line(text);
-    if (addresses) {
-      found.addresses.insert(found.addresses.end(), addresses->begin(), addresses->end());
-      continue;
+// An entry that is wrong costs that entry alone.
+SeedFile parse_seed_file(const std::string& path, std::string_view text) {
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  SeedFile file;
+  std::set<std::string> seen;
+  for (int number = 1; !text.empty(); ++number) {
+    for (const std::string& item : split_list(without_comment(take_line(text)))) {
+      const Result<SeedSource> entry = parse_entry(item);
+      if (entry && seen.size() < kEntriesMax && seen.insert(entry->text).second)
+        file.entries.push_back(*entry);
+      if (entry || file.trouble.size() > kTroubleBytesMax) continue;
+      file.trouble += (file.trouble.empty() ? "" : "; ") + path + ":" + std::to_string(number) +
+                      ": " + entry.error().text();
     }
-    found.trouble += (found.trouble.empty() ? "" : "; ") + path + ":" + std::to_string(number) +
-                     ": " + addresses.error().text();
   }
-  found.known = found.trouble.empty();
-  found.addresses = in_order(std::move(found.addresses));
-  return found;
+  return file;
 }
 
 }  // namespace
 
 Result<SeedSource> parse_seed(std::string_view text) {
-  SeedSource source;
-  source.text = text;
-  if (text.starts_with(kFile)) {
-    source.kind = SeedKind::file;
-    source.path = text.substr(kFile.size());
-    if (source.path.size() > 1 && source.path.front() == '/') return source;
-    return Status(Errc::bad_address,
-                  "\"" + source.text + "\": a file is written as file:///PATH, from the root");
+  std::string_view rest = trimmed(text);
+  if (take_scheme(rest, kFile)) {
+    const std::string path(rest);
+    if (path.size() > 1 && path.front() == '/')
+      return SeedSource{SeedKind::file, std::string(kFile) + path, {}, path};
+    return Status(Errc::bad_address, "\"" + std::string(text) +
+                                         "\": a file is written as file:///PATH, from the root");
   }
-  const bool name = text.starts_with(kName);
-  const std::string address =
-      name ? "tcp://" + std::string(text.substr(kName.size())) : std::string(text);
-  const auto parsed = parse_endpoint(address);
+  const bool name = take_scheme(rest, kName);
+  const auto parsed = parse_destination(name ? "tcp://" + std::string(rest) : std::string(rest));
   if (!parsed) return parsed.error();
-  if (parsed->port == 0) {
-    return Status(Errc::bad_address, "\"" + source.text + "\": nobody can be reached at port 0");
-  }
-  source.endpoint = *parsed;
-  source.kind = name                       ? SeedKind::name
-                : is_literal(parsed->host) ? SeedKind::address
-                                           : SeedKind::host;
-  return source;
+  std::string normal = parsed->text();
+  if (name) return SeedSource{SeedKind::name, normal.replace(0, kName.size(), kName), *parsed};
+  return SeedSource{is_literal(parsed->host) ? SeedKind::address : SeedKind::host, normal, *parsed};
 }
 
-LookedUp look_up(const SeedSource& source) {
-  switch (source.kind) {
-    case SeedKind::address:
-      return {true, {source.text}, {}};
-    case SeedKind::file:
-      return read_lines(source.path);
-    case SeedKind::host:
-    case SeedKind::name:
-      break;
+Result<std::vector<std::string>> normal_seeds(const std::vector<std::string>& configured) {
+  std::vector<std::string> seeds;
+  for (const std::string& list : configured) {
+    std::vector<std::string> items = split_list(list);
+    const auto valid = [](const std::string& item) { return parse_seed(item).has_value(); };
+    // The path of a file may have commas.
+    if (!std::ranges::all_of(items, valid) && valid(list)) items = {list};
+    for (const std::string& item : items) {
+      const Result<SeedSource> seed = parse_seed(item);
+      if (!seed) return seed.error();
+      seeds.push_back(seed->text);
+    }
   }
-  const auto addresses = resolve(source.endpoint);
-  if (!addresses) return {false, {}, addresses.error().text()};
-  return {true, *addresses, {}};
+  return seeds;
+}
+
+SeedFile read_seed_file(const std::string& path) {
+  std::ifstream stream(path, std::ios::binary);
+  if (!stream) return {{}, path + ": " + std::strerror(errno)};
+  std::string text(kSeedFileBytesMax + 1, '\0');
+  stream.read(text.data(), std::ssize(text));
+  if (stream.bad()) return {{}, path + ": " + std::strerror(errno)};
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  if (text.size() > kSeedFileBytesMax) return {{}, path + ": is larger than 1 MiB; check the path"};
+  if (text.find('\0') != std::string::npos)
+    return {{}, path + ": has NUL bytes, as UTF-16 does; save it as UTF-8"};
+  return parse_seed_file(path, text);
 }
 
 bool names_one_node(const std::vector<std::string>& addresses) {
-  if (addresses.size() == 1) return true;
-  return !addresses.empty() &&
-         std::all_of(addresses.begin(), addresses.end(),
-                     [](const std::string& address) { return address.starts_with("tcp://127."); });
+  std::vector<std::string> ipv4;
+  std::ranges::copy_if(addresses, std::back_inserter(ipv4),
+                       [](const std::string& address) { return !address.starts_with("tcp://["); });
+  if (ipv4.empty()) return addresses.size() == 1;
+  return ipv4.size() == 1 || std::ranges::all_of(ipv4, [](const std::string& address) {
+           return address.starts_with("tcp://127.");
+         });
 }
 
 }  // namespace shardbus::transport

@@ -15,26 +15,28 @@ namespace shardbus::transport {
 enum class SeedKind : std::uint8_t { address, host, name, file };
 struct SeedSource {
   SeedKind kind = SeedKind::address;
-  std::string text;    // as configured
+  std::string text;    // trimmed, with its scheme in lower case
   Endpoint endpoint;   // of all but a file
   std::string path{};  // of a file
 };
 
 // Errors: bad_address with the text and what is wrong with it.
 Result<SeedSource> parse_seed(std::string_view text);
+// The `text` of each seed in NodeOptions::seeds, whose elements may be comma-separated lists.
+// Errors: as parse_seed.
+Result<std::vector<std::string>> normal_seeds(const std::vector<std::string>& configured);
 
-// The tcp:// addresses that stand behind a source now, ordered, without repeats; at most 256. Of a
-// file with mistakes those of its other lines.
-struct LookedUp {
-  bool known = false;  // these are all; else there may be more, or others
-  std::vector<std::string> addresses;
-  std::string trouble;  // what went wrong
+// The valid entries of a seed file; at most 256.
+struct SeedFile {
+  std::vector<SeedSource> entries;
+  std::string trouble;  // what is wrong with the file or its other entries
 };
-// Blocks for as long as the name server takes.
-LookedUp look_up(const SeedSource& source);
+// Blocks for as long as the file system takes.
+SeedFile read_seed_file(const std::string& path);
 
 // Whether who has this address, and listens there, is the only one that can: so it may take a first
-// seed that is written as a name for itself.
+// seed that is written as a name for itself. IPv6 addresses count only if there is no IPv4 one, as
+// a dual-stack host has both.
 bool names_one_node(const std::vector<std::string>& addresses);
 
 }  // namespace shardbus::transport

@@ -2,6 +2,9 @@
 
 #include <cerrno>
 
+#include "transport/endpoint.hpp"
+#include "transport/ip_address.hpp"
+
 namespace shardbus::transport {
 namespace {
 
@@ -18,6 +21,12 @@ int error_of(const Call& call) {
   }
 }
 
+// Only for IPv6 endpoints: with the option set, ZeroMQ also turns IPv4 ones into IPv6 sockets.
+// Each bind or connect keeps the value that it saw.
+void select_family(Socket& socket, const std::string& endpoint) {
+  socket.set(zmq::sockopt::ipv6, endpoint.starts_with("tcp://["));
+}
+
 void set_network_options(Socket& socket, SocketKind kind) {
   namespace option = zmq::sockopt;
   socket.set(option::handshake_ivl, 5000);
@@ -27,8 +36,7 @@ void set_network_options(Socket& socket, SocketKind kind) {
   socket.set(option::tcp_keepalive_intvl, 10);
   socket.set(option::tcp_keepalive_cnt, 3);
   socket.set(option::tcp_maxrt, 30000);
-  socket.set(option::reconnect_ivl, 100);
-  socket.set(option::reconnect_ivl_max, 2000);
+  set_redial(socket, true);
   socket.set(option::connect_timeout, 5000);
   if (kind == SocketKind::router) {
     socket.set(option::router_mandatory, true);
@@ -58,20 +66,37 @@ Result<Socket> open_socket(ZmqContext& context, SocketKind kind, IoThread thread
   }
 }
 
+// Both options are set, because libzmq 4.3.5 caps the interval at any maximum but 0, while 4.3.4
+// ignores a maximum below the interval. An interval of -1 does not serve: the connection's end
+// then removes the endpoint asynchronously, which can hit the connect that follows.
+void set_redial(Socket& socket, bool redial) {
+  constexpr int kWeekMs = 7 * 86'400'000;
+  socket.set(zmq::sockopt::reconnect_ivl, redial ? 100 : kWeekMs);
+  socket.set(zmq::sockopt::reconnect_ivl_max, redial ? 2000 : 0);
+}
+
 Status try_bind(Socket& socket, const std::string& endpoint) {
-  const int error = error_of([&] { socket.bind(endpoint); });
+  const int error = error_of([&] {
+    select_family(socket, endpoint);
+    socket.bind(endpoint);
+  });
   if (error == 0) return {};
   if (error == EADDRINUSE) return {Errc::address_in_use, endpoint};
-  if (error == ENODEV) {
-    return {Errc::bad_address, endpoint +
-                                   ": to listen takes an address or an interface of this "
-                                   "machine, such as 127.0.0.1, and no host name"};
-  }
+  if (error == ENODEV || error == EADDRNOTAVAIL)
+    return {Errc::bad_address, endpoint + ": is not an address of this machine"};
   return {Errc::bad_address, endpoint + ": " + zmq_strerror(error)};
 }
 
 Status try_connect(Socket& socket, const std::string& endpoint) {
-  const int error = error_of([&] { socket.connect(endpoint); });
+  if (endpoint.starts_with("tcp://")) {
+    const Result<Endpoint> parsed = parse_endpoint(endpoint);
+    if (!parsed || !is_literal(parsed->host))
+      return {Errc::bad_address, endpoint + ": is not a literal IP address and port"};
+  }
+  const int error = error_of([&] {
+    select_family(socket, endpoint);
+    socket.connect(endpoint);
+  });
   if (error == 0) return {};
   return {Errc::bad_address, endpoint + ": " + zmq_strerror(error)};
 }

@@ -27,8 +27,13 @@ enum class Sent : std::uint8_t { yes, full, gone };
 Result<Socket> open_socket(ZmqContext& context, SocketKind kind, IoThread thread,
                            std::size_t frame_limit);
 
+// Whether ZeroMQ by itself retries the connections that are made from now on; it does by default.
+// If not, it still reports each failure, and the owner must disconnect.
+void set_redial(Socket& socket, bool redial);
+
 // Errors: address_in_use, bad_address (both name the endpoint).
 Status try_bind(Socket& socket, const std::string& endpoint);
+// Refuses host names; see AddressPicker.
 Status try_connect(Socket& socket, const std::string& endpoint);
 // False: the socket was not connected there.
 bool try_disconnect(Socket& socket, const std::string& endpoint);

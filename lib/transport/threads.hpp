@@ -9,18 +9,20 @@
 
 namespace shardbus::transport {
 
+// Throws std::system_error if the process can have no more threads.
 template <class F>
 std::thread start_thread(const char* name, F run) {
+  struct RestoreMask {
+    sigset_t mask{};
+    ~RestoreMask() { pthread_sigmask(SIG_SETMASK, &mask, nullptr); }
+  } before;
   sigset_t all;
-  sigset_t before;
   sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  std::thread thread([name, run = std::move(run)]() mutable {
+  pthread_sigmask(SIG_SETMASK, &all, &before.mask);
+  return std::thread([name, run = std::move(run)]() mutable {
     pthread_setname_np(pthread_self(), name);
     run();
   });
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return thread;
 }
 
 }  // namespace shardbus::transport

@@ -1,7 +1,5 @@
 #include "transport/unix_socket.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -9,6 +7,7 @@
 #include <cstring>
 
 #include "transport/endpoint.hpp"
+#include "transport/ip_address.hpp"
 
 namespace shardbus::transport {
 namespace {
@@ -30,16 +29,12 @@ class Descriptor {
 
 // Whether the address is one of this machine: what is sent there comes from it, too. Nothing is.
 bool is_ours(const std::string& host) {
-  sockaddr_in wanted{};
-  wanted.sin_family = AF_INET;
-  wanted.sin_port = htons(1);
-  if (inet_pton(AF_INET, host.c_str(), &wanted.sin_addr) != 1) return false;
-  const Descriptor probe(AF_INET, SOCK_DGRAM);
-  sockaddr_in source{};
-  socklen_t size = sizeof source;
-  return connect(probe.get(), reinterpret_cast<const sockaddr*>(&wanted), sizeof wanted) == 0 &&
-         getsockname(probe.get(), reinterpret_cast<sockaddr*>(&source), &size) == 0 &&
-         source.sin_addr.s_addr == wanted.sin_addr.s_addr;
+  const std::optional<SocketAddress> wanted = socket_address(host, 1);
+  if (!wanted) return false;
+  const Descriptor probe(wanted->family(), SOCK_DGRAM);
+  SocketAddress source;
+  return connect(probe.get(), wanted->get(), wanted->size) == 0 &&
+         getsockname(probe.get(), source.get(), &source.size) == 0 && source.host() == host;
 }
 
 std::string name_of(const Endpoint& endpoint) {
@@ -71,11 +66,10 @@ std::string unix_socket_of(const std::string& bound) {
 }
 
 std::string nearest(const std::string& endpoint) {
-  Result<Endpoint> wanted = parse_endpoint(endpoint);
-  if (!wanted) return endpoint;
-  if (wanted->host == "localhost") wanted->host = "127.0.0.1";
-  if (!is_ours(wanted->host)) return endpoint;
-  for (const std::string& host : {wanted->host, std::string("0.0.0.0")}) {
+  const Result<Endpoint> wanted = parse_endpoint(endpoint);
+  if (!wanted || !is_ours(wanted->host)) return endpoint;
+  for (const std::string& host : {wanted->host, std::string("0.0.0.0"), std::string("::")}) {
+    if (host == "0.0.0.0" && is_ipv6(wanted->host)) continue;
     const std::string name = name_of({host, wanted->port});
     if (listens(name)) return "ipc://@" + name;
   }

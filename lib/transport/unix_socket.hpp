@@ -15,7 +15,7 @@ namespace shardbus::transport {
 std::string unix_socket_of(const std::string& bound);
 
 // How to connect to `endpoint`: by the Unix socket beside it if there is one for us now, else as it
-// says. Never blocks. Hosts that are names, but for localhost, are left as they are.
+// says. Never blocks. Hosts that are names are left as they are.
 std::string nearest(const std::string& endpoint);
 
 }  // namespace shardbus::transport

@@ -6,7 +6,7 @@
 
 #include "base/model/behaviour.hpp"
 #include "base/model/features.hpp"
-#include "transport/endpoint.hpp"
+#include "transport/node_addresses.hpp"
 #include "transport/seeds.hpp"
 #include "wire/headers.hpp"
 #include "wire/limits.hpp"
@@ -55,29 +55,9 @@ Status traits(const NodeOptions& options) {
 }
 
 Status addresses(const NodeOptions& options) {
-  const auto listen = transport::parse_endpoint(options.listen);
-  if (!listen) return listen.error();
-  const bool follows = options.peer_listen.empty() || options.gossip_listen.empty();
-  if (follows && listen->port > 65533) {
-    return {Errc::bad_address, options.listen +
-                                   ": the ports after it are taken for nodes and "
-                                   "gossip; choose one below 65534"};
-  }
-  for (const std::string* address : {&options.peer_listen, &options.gossip_listen}) {
-    if (address->empty()) continue;
-    const auto parsed = transport::parse_endpoint(*address);
-    if (!parsed) return parsed.error();
-  }
-  for (const std::string& seed : options.seeds) {
-    const auto parsed = parse_seed(seed);
-    if (!parsed) return {Errc::bad_address, "seed " + parsed.error().text()};
-  }
-  const bool wildcard = listen->host == "0.0.0.0" || listen->host == "*" || listen->host == "::";
-  if (wildcard && options.advertise.empty()) {
-    return {Errc::invalid_argument,
-            "listen is " + options.listen + ": set advertise to the host that others dial"};
-  }
-  return {};
+  if (Status listens = check_addresses(options); !listens) return listens;
+  const auto seeds = normal_seeds(options.seeds);
+  return seeds ? Status() : Status(Errc::bad_address, "seed " + seeds.error().text());
 }
 
 Status downing(const NodeOptions& options) {

@@ -50,6 +50,7 @@ ControlLoop::ControlLoop(transport::ZmqContext& context, transport::GossipSocket
       readiness_(readiness),
       options_(std::move(options)),
       renew_(std::move(renew)),
+      death_probe_(context.resolver()),
       driver_(options_.control, *this, options_.store),
       seeds_(context, options_.seeds,
              [this](LogLevel level, std::string_view event, const std::string& text) {
@@ -162,15 +163,24 @@ bool ControlLoop::caught_up(Time now) {
   return now >= catching_up_until_;
 }
 
-void ControlLoop::wait() {
+void ControlLoop::service_gossip() {
+  const Time now = transport::now();
+  const Duration patience =
+      std::max<Duration>(kGossipPatience, 10 * options_.control.digest_interval);
   gossip_.service();
-  gossip_.revive(transport::now(),
-                 std::max<Duration>(kGossipPatience, 10 * options_.control.digest_interval));
+  // Sooner than the reconnect, so that a changed address is found before the node is unreachable.
+  for (const std::string& trouble : gossip_.follow_names(now, patience / 3))
+    tell(LogLevel::warn, "link.unresolved", trouble + "; check `advertise` on that node");
+  gossip_.revive(now, patience);
+}
+
+void ControlLoop::wait() {
+  service_gossip();
   std::vector<pollfd> items{{wakeup_.descriptor(), POLLIN, 0}, {gossip_.descriptor(), POLLIN, 0}};
   for (const int descriptor : seeds_.descriptors()) items.push_back({descriptor, POLLIN, 0});
   death_probe_.add_waits(items);
   Time wake = std::min(transport::now() + kNet, death_probe_.next_deadline());
-  wake = std::min(wake, driver_.next_deadline());
+  wake = std::min({wake, driver_.next_deadline(), gossip_.next_deadline()});
   // Their descriptors speak only on a change: look at the sockets themselves before sleeping.
   const bool ready = gossip_.readable() || seeds_.readable();
   const auto left = std::max<Duration>(wake - transport::now(), Duration::zero());
@@ -388,6 +398,16 @@ void ControlLoop::begin_control(bool bootstrap) {
 }
 
 // --- for the driver ---
+
+void ControlLoop::subscribe(const NodeInfo& node) {
+  gossip_.connect(node.key, node.gossip);
+  if (options_.death_proof) death_probe_.track(node.key.value, node.peer);
+}
+
+void ControlLoop::unsubscribe(NodeKey node) {
+  gossip_.disconnect(node);
+  death_probe_.forget(node.value);
+}
 
 void ControlLoop::probe(const NodeInfo& node) {
   if (options_.death_proof) death_probe_.start(node.key.value, node.peer, transport::now());

@@ -87,14 +87,15 @@ class ControlLoop final : public DataListener, private DriverPort {
   void run(Work work) override { link_.run(std::move(work)); }
   void renew(const NodeInfo& self) override { renew_(self); }
   void publish(const std::string& gossip) override { gossip_.publish(gossip); }
-  void subscribe(const NodeInfo& node) override { gossip_.connect(node.key, node.gossip); }
-  void unsubscribe(NodeKey node) override { gossip_.disconnect(node); }
+  void subscribe(const NodeInfo& node) override;
+  void unsubscribe(NodeKey node) override;
   void probe(const NodeInfo& node) override;
   void observe(const control::ControlOutput& output) override;
   void on_left() override;
 
   void loop();
   void wait();
+  void service_gossip();
   bool caught_up(Time now);
   bool post(Input input);
   void take_inputs();

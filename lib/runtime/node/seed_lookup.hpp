@@ -1,35 +1,48 @@
-// Looks up seeds that are names or files, on a thread of its own: a name server may take seconds.
+// The addresses behind one seed that is a name or a file. Never blocks.
 //
-// That thread is not waited for at the end, as nothing can interrupt it; it owns what it uses.
+// Names go to the resolver one by one, so a stalled name hides no other, even within a file. A file
+// is read on a thread of its own, which is not joined and shares ownership of its result.
 #pragma once
 
-#include <memory>
+#include <future>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "transport/resolver.hpp"
 #include "transport/seeds.hpp"
 
 namespace shardbus::runtime {
 
-// Nothing is wrong; it may just be early.
-inline constexpr const char* kNoAddress = "no address yet";
-
-struct SeedFinding {
-  transport::SeedSource source;
-  transport::LookedUp found;
+struct LookedUp {
+  bool known = false;                  // these are all; else there may be more, or others
+  std::vector<std::string> addresses;  // tcp:// literals, ordered, without repeats; at most 256
+  std::string trouble;                 // what went wrong
+  std::string waiting;                 // what is not wrong, but may just be early
+  bool operator==(const LookedUp&) const = default;
 };
 
 class SeedLookup {
  public:
-  // One at a time: nothing happens while one is under way.
-  void start(std::vector<transport::SeedSource> sources);
-  // What the last one found; once.
-  std::optional<std::vector<SeedFinding>> take();
+  SeedLookup(transport::Resolver& resolver, transport::SeedSource source);
+
+  // Reads the file and resolves the names again, except where that is still under way.
+  void refresh();
+  // Takes in what has finished. True: found() has changed.
+  bool poll();
+  [[nodiscard]] const LookedUp& found() const { return found_; }
+  [[nodiscard]] const transport::SeedSource& source() const { return source_; }
 
  private:
-  struct Run;
-  std::shared_ptr<Run> run_;
+  void read_file();
+  void resolve_names();
+  [[nodiscard]] LookedUp gather() const;
+
+  transport::Resolver* resolver_;
+  transport::SeedSource source_;
+  std::optional<transport::SeedFile> content_;  // of a name: the name itself
+  std::future<transport::SeedFile> reading_;
+  LookedUp found_;
 };
 
 }  // namespace shardbus::runtime

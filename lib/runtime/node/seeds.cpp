@@ -31,15 +31,19 @@ Seeds::Seeds(transport::ZmqContext& context, const std::vector<std::string>& con
 }
 
 void Seeds::open(Time now) {
-  for (const transport::SeedSource& source : sources_) {
-    if (!needs_look_up(source)) open_seed(source.text, source.text, now);
-  }
-  if (std::none_of(sources_.begin(), sources_.end(), needs_look_up)) known_at_ = now;
+  for (const transport::SeedSource& source : sources_) add(source, now);
+  if (lookups_.empty()) known_at_ = now;
   look_up(now);
 }
 
 void Seeds::add(const std::string& address, Time now) {
-  open_seed(address, address, now);
+  if (const auto source = transport::parse_seed(address)) add(*source, now);
+  next_lookup_ = now;
+}
+
+void Seeds::add(const transport::SeedSource& source, Time now) {
+  if (!needs_look_up(source)) return open_seed(source.text, source.text, now);
+  if (lookup_of(source.text) == nullptr) lookups_.emplace_back(context_.resolver(), source);
 }
 
 void Seeds::open_seed(const std::string& address, const std::string& source, Time now) {
@@ -59,38 +63,44 @@ void Seeds::open_seed(const std::string& address, const std::string& source, Tim
 void Seeds::look_up(Time now) {
   if (now < next_lookup_) return;
   next_lookup_ = now + kLookupRetry;
-  std::vector<transport::SeedSource> named;
-  for (const transport::SeedSource& source : sources_) {
-    if (needs_look_up(source)) named.push_back(source);
-  }
-  if (!named.empty()) lookup_.start(std::move(named));
+  for (SeedLookup& lookup : lookups_) lookup.refresh();
+}
+
+const SeedLookup* Seeds::lookup_of(const std::string& source) const {
+  const auto found = std::ranges::find_if(
+      lookups_, [&](const SeedLookup& lookup) { return lookup.source().text == source; });
+  return found == lookups_.end() ? nullptr : &*found;
 }
 
 void Seeds::take_findings(Time now) {
-  const auto findings = lookup_.take();
-  if (!findings) return;
-  for (const SeedFinding& finding : *findings) note(finding, now);
-  const bool all = std::all_of(sources_.begin(), sources_.end(), [this](const auto& source) {
-    return !needs_look_up(source) || findings_.contains(source.text);
-  });
-  if (all) known_at_ = std::min(known_at_, now);
+  // Before a refresh too, to retry sockets that could not be opened.
+  bool changed = now >= next_lookup_;
+  for (SeedLookup& lookup : lookups_) {
+    const std::string before = lookup.found().trouble;
+    if (!lookup.poll()) continue;
+    changed = true;
+    const std::string& trouble = lookup.found().trouble;
+    if (!trouble.empty() && trouble != before)
+      tell_(LogLevel::warn, "join.bad_seed", lookup.source().text + ": " + trouble);
+    drop_stale(lookup);
+  }
+  if (!changed) return;
+  // Of all sources, as an address that one has dropped may belong to another as well.
+  for (const SeedLookup& lookup : lookups_) {
+    for (const std::string& address : lookup.found().addresses)
+      open_seed(address, lookup.source().text, now);
+  }
+  if (std::ranges::all_of(lookups_, [](const SeedLookup& one) { return one.found().known; }))
+    known_at_ = std::min(known_at_, now);
 }
 
 // From a failed look-up only what it found follows: what was known before stays.
-void Seeds::note(const SeedFinding& finding, Time now) {
-  const std::string& source = finding.source.text;
-  const transport::LookedUp& found = finding.found;
-  const std::string before = std::exchange(troubles_[source], found.trouble);
-  const bool news =
-      !found.trouble.empty() && found.trouble != before && found.trouble != kNoAddress;
-  if (news) tell_(LogLevel::warn, "join.bad_seed", source + ": " + found.trouble);
-  const std::vector<std::string>& addresses = found.addresses;
-  for (const std::string& address : addresses) open_seed(address, source, now);
+void Seeds::drop_stale(const SeedLookup& lookup) {
+  const LookedUp& found = lookup.found();
   if (!found.known) return;
-  findings_[source] = finding;
   std::erase_if(seeds_, [&](const Seed& seed) {
-    return seed.source == source &&
-           std::find(addresses.begin(), addresses.end(), seed.address) == addresses.end();
+    return seed.source == lookup.source().text &&
+           !std::ranges::binary_search(found.addresses, seed.address);
   });
 }
 
@@ -172,11 +182,13 @@ std::vector<Seeds::Answer> Seeds::read(Time now) {
 
 // A name with several addresses may be that of all nodes, and then each of them would be the first.
 bool Seeds::is_first(const Seed& seed) const {
-  if (sources_.empty() || seed.source != sources_.front().text) return false;
-  if (sources_.front().kind == transport::SeedKind::address) return true;
-  const auto finding = findings_.find(seed.source);
-  return sources_.front().kind == transport::SeedKind::host && finding != findings_.end() &&
-         transport::names_one_node(finding->second.found.addresses);
+  if (sources_.empty()) return false;
+  const transport::SeedSource& first = sources_.front();
+  if (first.kind == transport::SeedKind::address) return seed.address == first.text;
+  if (first.kind != transport::SeedKind::host) return false;
+  const std::vector<std::string>& addresses = lookup_of(first.text)->found().addresses;
+  return std::ranges::binary_search(addresses, seed.address) &&
+         transport::names_one_node(addresses);
 }
 
 // --- telling ---
@@ -190,8 +202,10 @@ std::string Seeds::unanswered() const {
   const auto add = [&text](const std::string& seed, const std::string& why) {
     text += (text.empty() ? "" : ", ") + seed + " (" + why + ")";
   };
-  for (const auto& [source, trouble] : troubles_) {
-    if (!trouble.empty()) add(source, trouble);
+  for (const SeedLookup& lookup : lookups_) {
+    const LookedUp& found = lookup.found();
+    const std::string& why = found.trouble.empty() ? found.waiting : found.trouble;
+    if (!why.empty()) add(lookup.source().text, why);
   }
   for (const Seed& seed : seeds_) {
     if (seed.answered) continue;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,7 +38,7 @@ class Seeds {
   // Why whoever answers there is no way into the cluster; empty: it may be one.
   void set_unfit(const std::string& address, const std::string& why);
 
-  [[nodiscard]] bool none() const { return sources_.empty() && seeds_.empty(); }
+  [[nodiscard]] bool none() const { return sources_.empty() && seeds_.empty() && lookups_.empty(); }
   // Whether all sources have been looked up, and each seed has said who it is, refuses connections,
   // or had its time: longer where something listens, as a node may be slow or stand still.
   [[nodiscard]] bool heard_out(Time now) const;
@@ -67,9 +66,11 @@ class Seeds {
     std::string unfit;
   };
 
+  void add(const transport::SeedSource& source, Time now);
   void look_up(Time now);
   void take_findings(Time now);
-  void note(const SeedFinding& finding, Time now);
+  void drop_stale(const SeedLookup& lookup);
+  [[nodiscard]] const SeedLookup* lookup_of(const std::string& source) const;
   void open_seed(const std::string& address, const std::string& source, Time now);
   void ask_one(Seed& seed, std::string_view who, Time now);
   void read_probes(Time now);
@@ -77,11 +78,9 @@ class Seeds {
 
   transport::ZmqContext& context_;
   Tell tell_;
-  std::vector<transport::SeedSource> sources_;   // in the order of the list
-  std::map<std::string, SeedFinding> findings_;  // by source: the newest that is known
-  std::map<std::string, std::string> troubles_;  // by source: of the last look-up
+  std::vector<transport::SeedSource> sources_;  // in the order of the list
+  std::vector<SeedLookup> lookups_;  // of the sources and former members that are not literals
   std::vector<Seed> seeds_;
-  SeedLookup lookup_;
   transport::Prober prober_;
   Time next_lookup_{};
   Time known_at_ = kNever;

@@ -589,7 +589,7 @@ TEST(Start, NamesWhatIsWrong) {
   taken.listen = first.listen_address();
   EXPECT_EQ(Node::start(taken).error().code(), Errc::address_in_use);
   NodeOptions bad = options("c");
-  bad.listen = "127.0.0.1:7400";
+  bad.listen = "127.0.0.1";
   EXPECT_EQ(Node::start(bad).error().code(), Errc::bad_address);
   NodeOptions range = options("d");
   range.workers = 1000;

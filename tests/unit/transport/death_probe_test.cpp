@@ -71,7 +71,8 @@ class DeathProbeTest : public testing::Test {
   }
 
   Time now_ = Time(std::chrono::seconds(100));
-  DeathProbe probe_;
+  Resolver resolver_;
+  DeathProbe probe_{resolver_};
 };
 
 TEST_F(DeathProbeTest, ARefusedConnectionIsProof) {
@@ -124,11 +125,6 @@ TEST_F(DeathProbeTest, ANewLossOfTheLinkRenewsThePatience) {
   EXPECT_EQ(probe_.next_deadline(), now_ + milliseconds(1000));
   port.close();
   EXPECT_THAT(run_to_the_end(), ElementsAre(kPeer));
-}
-
-TEST_F(DeathProbeTest, ANameProvesNothing) {
-  probe_.start(kPeer, "tcp://no-address.invalid:7400", now_);
-  EXPECT_THAT(run_to_the_end(), IsEmpty());
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Seeds as addresses, names and files. Names: only those of this machine, no name server is asked.
+// Seeds as addresses, names and files. Lookups are tested in tests/network.
 #include "transport/seeds.hpp"
 
 #include <gmock/gmock.h>
@@ -29,57 +29,72 @@ TEST(Seeds, AreToldApart) {
   }
 }
 
-TEST(Seeds, ANameStandsForAllItsAddresses) {
-  const LookedUp found = look_up(*parse_seed("dns://localhost:7400"));
-  ASSERT_TRUE(found.known) << found.trouble;
-  EXPECT_THAT(found.addresses, testing::Contains("tcp://127.0.0.1:7400"));
-  EXPECT_TRUE(names_one_node(found.addresses));
-  EXPECT_THAT(look_up(*parse_seed("tcp://127.0.0.1:7400")).addresses,
-              ElementsAre("tcp://127.0.0.1:7400"));
-}
-
 TEST(Seeds, SeveralAddressesOfANetworkAreNotOneNode) {
   EXPECT_TRUE(names_one_node({"tcp://10.0.0.1:1"}));
   EXPECT_TRUE(names_one_node({"tcp://127.0.0.1:1", "tcp://127.0.1.1:1"}));
   EXPECT_FALSE(names_one_node({"tcp://10.0.0.1:1", "tcp://10.0.0.2:1"}));
   EXPECT_FALSE(names_one_node({}));
+  EXPECT_TRUE(names_one_node({"tcp://10.0.0.1:1", "tcp://[fd00::1]:1"}));
+  EXPECT_FALSE(names_one_node({"tcp://[fd00::1]:1", "tcp://[fd00::2]:1"}));
 }
 
-class SeedFile : public testing::Test {
+class SeedFileTest : public testing::Test {
  protected:
-  SeedFile() : path_(testing::TempDir() + "seeds_" + std::to_string(getpid())) {}
-  ~SeedFile() override { std::remove(path_.c_str()); }
+  SeedFileTest() : path_(testing::TempDir() + "seeds_" + std::to_string(getpid())) {}
+  ~SeedFileTest() override { std::remove(path_.c_str()); }
   void write(const std::string& text) const { std::ofstream(path_) << text; }
-  [[nodiscard]] LookedUp read() const { return look_up(*parse_seed("file://" + path_)); }
+  struct Read {
+    std::vector<std::string> addresses;
+    std::string trouble;
+  };
+  [[nodiscard]] Read read() const {
+    const SeedFile file = read_seed_file(path_);
+    Read found{{}, file.trouble};
+    for (const SeedSource& entry : file.entries) found.addresses.push_back(entry.text);
+    return found;
+  }
   std::string path_;
 };
 
-TEST_F(SeedFile, IsReadAnewEachTime) {
+TEST_F(SeedFileTest, IsReadAnewEachTime) {
   write("# the first two\n\n tcp://10.0.0.2:7400 \r\ntcp://10.0.0.1:7400\n");
-  EXPECT_THAT(read().addresses, ElementsAre("tcp://10.0.0.1:7400", "tcp://10.0.0.2:7400"));
+  EXPECT_THAT(read().addresses, ElementsAre("tcp://10.0.0.2:7400", "tcp://10.0.0.1:7400"));
   write("tcp://10.0.0.3:7400\ntcp://10.0.0.3:7400");
   EXPECT_THAT(read().addresses, ElementsAre("tcp://10.0.0.3:7400"));
   write("tcp://10.0.0.3:7400 # the third\n \t# none\ntcp://10.0.0.4:7400\t#the fourth\n");
   EXPECT_THAT(read().addresses, ElementsAre("tcp://10.0.0.3:7400", "tcp://10.0.0.4:7400"));
   write("");
   EXPECT_THAT(read().addresses, IsEmpty());
-  EXPECT_TRUE(read().known);
+  EXPECT_EQ(read().trouble, "");
 }
 
-TEST_F(SeedFile, MistakesNameFileAndLine) {
+TEST_F(SeedFileTest, IsReadAsEditorsSaveIt) {
+  write(
+      "\xef\xbb\xbf"
+      "a:1, TCP://b:2,\r\nDNS://c:3\r[0:0::1]:4");
+  EXPECT_THAT(read().addresses,
+              ElementsAre("tcp://a:1", "tcp://b:2", "dns://c:3", "tcp://[::1]:4"));
+  EXPECT_EQ(read().trouble, "");
+  write(
+      std::string("\xff\xfe"
+                  "a\0:\0"
+                  "1\0",
+                  8));
+  EXPECT_THAT(read().trouble, HasSubstr("save it as UTF-8"));
+}
+
+TEST_F(SeedFileTest, MistakesNameFileAndLine) {
   EXPECT_THAT(read().trouble, HasSubstr(path_ + ": No such file"));
-  EXPECT_FALSE(read().known);
   write("file:///etc/seeds\n");
   EXPECT_THAT(read().trouble, HasSubstr(":1: a file of seeds names no other file"));
 }
 
-TEST_F(SeedFile, AMistakeCostsItsLineAlone) {
+TEST_F(SeedFileTest, AMistakeCostsItsLineAlone) {
   write("tcp://10.0.0.1:7400\n10.0.0.2\ntcp://10.0.0.3:7400\ntcp://10.0.0.4:0\n");
-  const LookedUp found = read();
+  const Read found = read();
   EXPECT_THAT(found.addresses, ElementsAre("tcp://10.0.0.1:7400", "tcp://10.0.0.3:7400"));
   EXPECT_THAT(found.trouble, HasSubstr(path_ + ":2: \"10.0.0.2\""));
   EXPECT_THAT(found.trouble, HasSubstr(path_ + ":4: "));
-  EXPECT_FALSE(found.known) << "whoever was meant may be in a cluster";
 }
 
 // One such text in a frame made its receiver drop what others had in it.

@@ -38,7 +38,6 @@ TEST_F(UnixSocket, StandsBesideThePortWhileItIsHeld) {
   EXPECT_EQ(nearest(endpoint), endpoint);
   router.open_unix_socket();
   EXPECT_EQ(nearest(endpoint), unix_socket_of(endpoint));
-  EXPECT_EQ(nearest("tcp://localhost" + port_of(router)), unix_socket_of(endpoint));
   router.close();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
   while (nearest(endpoint) != endpoint) {  // the I/O thread closes it a little later
