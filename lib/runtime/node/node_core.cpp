@@ -16,28 +16,15 @@
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
-#include "transport/endpoint.hpp"
+#include "transport/node_addresses.hpp"
 #include "transport/now.hpp"
+#include "transport/seeds.hpp"
 #include "transport/validate.hpp"
 
 namespace shardbus::runtime {
 namespace {
 
 constexpr const char* kInboxFull = "the node's inbox is full";
-
-std::string with_port(const transport::Endpoint& base, unsigned offset) {
-  transport::Endpoint next = base;
-  if (base.port != 0) next.port = static_cast<std::uint16_t>(base.port + offset);
-  return next.text();
-}
-
-// What others dial: the bound port under the advertised host.
-std::string advertised(const std::string& bound, const std::string& host) {
-  Result<transport::Endpoint> endpoint = transport::parse_endpoint(bound);
-  if (!endpoint) return bound;
-  if (!host.empty()) endpoint->host = host;
-  return endpoint->text();
-}
 
 // Says where a port came from that nobody wrote down.
 Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
@@ -63,6 +50,7 @@ std::uint64_t start_time() {
 Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
   Status valid = transport::validate(options);
   if (!valid) return valid;
+  options.seeds = transport::normal_seeds(options.seeds).value();
   auto core = std::make_shared<NodeCore>(std::move(options));
   Status opened = core->open();
   if (!opened) return opened;
@@ -79,10 +67,11 @@ NodeCore::~NodeCore() {
 
 Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip,
                       std::optional<transport::GossipSockets>& sockets) {
-  const transport::Endpoint base = *transport::parse_endpoint(options_.listen);
-  front = options_.listen;
-  peer = options_.peer_listen.empty() ? with_port(base, 1) : options_.peer_listen;
-  gossip = options_.gossip_listen.empty() ? with_port(base, 2) : options_.gossip_listen;
+  const auto local = transport::listen_addresses(options_, context_.resolver());
+  if (!local) return local.error();
+  front = local->front;
+  peer = local->peer;
+  gossip = local->gossip;
   auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets});
   if (!link && link.error().text() == front) {  // taken
     return Status{link.error().code(), front + "; `listen` sets another address"};
@@ -98,9 +87,12 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   if (!bound) return bound.error();
   link_ = std::move(*link);
   sockets.emplace(std::move(*bound));
-  front = advertised(link_->front_endpoint(), options_.advertise);
-  peer = advertised(link_->peer_endpoint(), options_.advertise);
-  gossip = advertised(sockets->endpoint(), options_.advertise);
+  const auto advertised = transport::advertised_addresses(
+      options_, {link_->front_endpoint(), link_->peer_endpoint(), sockets->endpoint()});
+  if (!advertised) return advertised.error();
+  front = advertised->front;
+  peer = advertised->peer;
+  gossip = advertised->gossip;
   return {};
 }
 
@@ -145,7 +137,7 @@ Status NodeCore::open() {
   std::optional<transport::GossipSockets> gossip;
   Status bound = bind(info_.front, info_.peer, info_.gossip, gossip);
   if (!bound) return bound;
-  info_.name = options_.name.empty() ? info_.front.substr(6) : options_.name;
+  info_.name = options_.name.empty() ? transport::default_node_name(info_.front) : options_.name;
   info_.incarnation = start_time();
   info_.key = node_key(info_.name, info_.incarnation);
   log_.rename("node=" + info_.name);
