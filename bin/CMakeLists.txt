@@ -11,8 +11,8 @@ function(shardbus_tool_library target)
 endfunction()
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
-shardbus_tool_library(shardbus_tools common/duration.cpp common/nearest.cpp common/process.cpp
-                      common/tcp_traffic.cpp)
+shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
+                      common/process.cpp common/tcp_traffic.cpp common/words.cpp)
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
@@ -23,8 +23,8 @@ shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
                       ctl/render_moves.cpp)
 
-shardbus_tool_library(shardbus_config daemon/command_line.cpp daemon/config.cpp
-                      daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
+shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
+                      daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
                       daemon/store_options.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 

@@ -11,6 +11,7 @@
 
 #include "common/nearest.hpp"
 #include "common/redact.hpp"
+#include "common/words.hpp"
 #include "ctl/bench/bench.hpp"
 #include "ctl/commands.hpp"
 #include "ctl/session.hpp"
@@ -42,6 +43,15 @@ void add_globals(CLI::App& app, Globals& globals) {
   app.add_flag("--json", globals.json)->description("One JSON value on stdout instead of a table.");
   add_duration(app, "--timeout", globals.timeout, "Longest wait for a connection or a reply");
   app.set_version_flag("--version", std::string("shardbusctl ") + shardbus::kVersion);
+}
+
+// Options that list their values, shown as "TEXT:{a,b}", take them in any case and with _ for -.
+void relax_choices(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) {
+    if (option->get_type_name().find(":{") == std::string::npos) continue;
+    option->transform([](const std::string& text) { return shardbus_tools::normal_word(text); });
+  }
+  for (CLI::App* subcommand : command.get_subcommands({})) relax_choices(*subcommand);
 }
 
 std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates) {
@@ -119,6 +129,7 @@ int run(int count, char** arguments) {
     add_commands(app, globals);
     add_store_commands(app, globals);
     bench::add_bench(app, globals);
+    relax_choices(app);
     app.require_subcommand(1);
     app.footer(footer());
     app.parse(count, arguments);  // Runs the command.

@@ -1,6 +1,5 @@
 #include "ctl/session.hpp"
 
-#include <netdb.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -64,25 +63,6 @@ std::string way_out(const Status& status) {
     return "it may have had its effect: repeat it only if that does no harm";
   if (info.retry == shardbus::Retry::no) return "";
   return "it had no effect and may be repeated";
-}
-
-// Says of every node whose host has no address that it has none; empty if all have one.
-std::string unresolvable(const std::vector<std::string>& nodes) {
-  std::string text;
-  for (const std::string& node : nodes) {
-    const std::size_t begin = node.find("//") + 2;
-    const std::string host = node.substr(begin, node.rfind(':') - begin);
-    addrinfo hints{};
-    hints.ai_family = AF_INET;  // as the sockets are
-    addrinfo* found = nullptr;
-    const int error = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
-    if (error == 0) ::freeaddrinfo(found);
-    if (error == 0 || host.starts_with('[')) continue;
-    if (!text.empty()) text += "; ";
-    text.append(node).append(": the name ").append(host);
-    text.append(" cannot be resolved: ").append(::gai_strerror(error));
-  }
-  return text;
 }
 
 }  // namespace
@@ -152,11 +132,7 @@ shardbus::Client Session::connect(const Globals& globals) {
     options.connect_timeout = left;
     client = shardbus::Client::connect(options);
   }
-  if (!client) {
-    const std::string unknown = unresolvable(globals.nodes);
-    if (client.error().code() != Errc::unreachable || unknown.empty()) fail(client.error());
-    fail(Status(Errc::unreachable, unknown));
-  }
+  if (!client) fail(client.error());
   return std::move(*client);
 }
 

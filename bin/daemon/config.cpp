@@ -5,17 +5,40 @@
 #include <string_view>
 
 #include "common/nearest.hpp"
+#include "daemon/address_checks.hpp"
 
 namespace shardbusd {
 namespace {
 
 constexpr std::string_view kPrefix = "SHARDBUS_";
 
-// Set by others for good reasons: shardbusctl's own variable, and what Kubernetes puts into every
-// container beside a service called "shardbus".
-bool belongs_to_others(std::string_view name) {
+bool is_number(std::string_view text) {
+  return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+// What Kubernetes puts into every container for a Service S, here "shardbus" or "shardbus-...":
+// S_SERVICE_HOST, S_SERVICE_PORT[_NAME], S_PORT and S_PORT_7400_TCP[_PROTO|_PORT|_ADDR].
+bool is_service_link(std::string_view name, std::string_view value) {
+  if (name.ends_with("_SERVICE_HOST") || name.ends_with("_SERVICE_PORT") ||
+      name.find("_SERVICE_PORT_") != std::string_view::npos)
+    return true;
+  // S_PORT holds a URL, so SHARDBUS_PEER_PORT=7401 was meant for us.
+  if (name.ends_with("_PORT") && !is_number(value)) return true;
+  const auto take_suffix = [&name](std::string_view suffix) {
+    const bool found = name.ends_with(suffix);
+    if (found) name.remove_suffix(suffix.size());
+    return found;
+  };
+  (void)(take_suffix("_PROTO") || take_suffix("_PORT") || take_suffix("_ADDR"));
+  if (!take_suffix("_TCP") && !take_suffix("_UDP") && !take_suffix("_SCTP")) return false;
+  const std::size_t last = name.rfind('_');
+  return name.substr(0, last).ends_with("_PORT") && is_number(name.substr(last + 1));
+}
+
+// Set by others for good reasons: shardbusctl's own variable, and those of Kubernetes.
+bool belongs_to_others(std::string_view name, std::string_view value) {
   return name == "SHARDBUS_NODE" || name == "SHARDBUS_PORT" || name.starts_with("SHARDBUS_PORT_") ||
-         name.starts_with("SHARDBUS_SERVICE_");
+         name.starts_with("SHARDBUS_SERVICE_") || is_service_link(name, value);
 }
 
 std::string unknown_variable(const std::string& name) {
@@ -59,32 +82,24 @@ std::string origin_of(const Config& config, std::string_view key) {
   return config.origins[static_cast<std::size_t>(found - option_table().begin())];
 }
 
-struct HostAndPort {
-  std::string_view host;
-  std::uint32_t port = 0;
-};
+void report(const std::vector<AddressProblem>& problems, Config& config) {
+  for (const auto& [key, text] : problems)
+    config.problems.push_back(origin_of(config, key) + ": " + key + ": " + text);
+}
 
-// Of an address whose form was checked.
-HostAndPort split_address(std::string_view address) {
-  const std::size_t begin = address.find("//") + 2;
-  const std::size_t colon = address.rfind(':');
-  HostAndPort parts{address.substr(begin, colon - begin)};
-  for (const char digit : address.substr(colon + 1))
-    parts.port = parts.port * 10 + static_cast<std::uint32_t>(digit - '0');
-  return parts;
+bool was_refused(const Config& config, const std::string& key) {
+  return std::ranges::any_of(config.problems, [&](const std::string& problem) {
+    return problem.find(": " + key + ": ") != std::string::npos;
+  });
 }
 
 // What Node::start would refuse although each option by itself is right.
 void check_together(Config& config) {
   const shardbus::NodeOptions& node = config.options.node;
-  const HostAndPort listen = split_address(node.listen);
-  const auto refuse = [&](const std::string& problem) {
-    config.problems.push_back(origin_of(config, "listen") + ": listen: " + problem);
-  };
-  const bool wildcard = listen.host == "0.0.0.0" || listen.host == "*" || listen.host == "[::]" ||
-                        listen.host == "::";
-  if (wildcard && node.advertise.empty())
-    refuse(in_quotes(node.listen) + " needs advertise: the host that others dial");
+  // An `advertise` that was refused is not also reported as missing.
+  if (!was_refused(config, "advertise")) report(check_addresses(node), config);
+  // A start finds these by binding, and exits with its own code.
+  if (config.request.action == Action::check_config) report(check_listen_hosts(node), config);
   const auto refuse_policy = [&](const std::string& key, const std::string& problem) {
     config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
   };
@@ -96,16 +111,6 @@ void check_together(Config& config) {
     refuse_policy("quorum_size", "belongs to downing = static-quorum alone");
   if (node.downing != shardbus::DowningPolicy::keep_oldest && !node.down_if_alone)
     refuse_policy("down_if_alone", "belongs to downing = keep-oldest alone");
-  for (const std::string& seed : node.seeds) {
-    const bool address = !seed.starts_with("file://");
-    if (address && split_address(seed).port == 0)
-      refuse_policy("seeds", in_quotes(seed) + ": nobody can be reached at port 0");
-  }
-  constexpr std::uint32_t kLastWithTwoAfter = 65533;
-  const bool follows = node.peer_listen.empty() || node.gossip_listen.empty();
-  if (follows && listen.port > kLastWithTwoAfter)
-    refuse("the ports after " + std::to_string(listen.port) +
-           " are for peer_listen and gossip_listen; choose one below 65534, or set both");
 }
 
 void check_stores(Config& config) {
@@ -115,16 +120,12 @@ void check_stores(Config& config) {
     config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
   };
   // A store whose URL was refused is not also reported as missing.
-  const auto refused = [&](const std::string& key) {
-    return std::ranges::any_of(config.problems, [&](const std::string& problem) {
-      return problem.find(": " + key + ": ") != std::string::npos;
-    });
-  };
-  if (refused("store")) return;
+  if (was_refused(config, "store")) return;
   const std::string& url = node.store.url;
   if (builtin.persistence != shardbus::Persistence::none && url.empty())
     refuse("builtin_persistence", "needs a store; set store to sqlite:PATH or postgresql://...");
-  if (builtin.remember && url.empty() && node.remember.url.empty() && !refused("remember_store"))
+  if (builtin.remember && url.empty() && node.remember.url.empty() &&
+      !was_refused(config, "remember_store"))
     refuse("builtin_remember", "needs a store; set store, or remember_store to file:DIRECTORY");
   if (node.downing == shardbus::DowningPolicy::lease_majority && !url.starts_with("postgres"))
     refuse("downing", "lease-majority needs a PostgreSQL store; set store to postgresql://...");
@@ -141,7 +142,7 @@ Source read_environment(const Environment& environment) {
     if (found != table.end()) {
       const auto index = static_cast<std::size_t>(found - table.begin());
       source.push_back({"environment " + name, index, {value}, ""});
-    } else if (!belongs_to_others(name)) {
+    } else if (!belongs_to_others(name, value)) {
       source.push_back({"environment " + name, 0, {}, unknown_variable(name)});
     }
   }

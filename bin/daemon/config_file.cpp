@@ -172,18 +172,21 @@ class FileReader {
     const std::string shown = shown_value(option, node);
     if (std::holds_alternative<bool*>(field)) {
       if (node.is_boolean()) return {{node.ref<bool>() ? "true" : "false"}};
+      if (node.is_string()) return {{node.ref<std::string>()}};
+      if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
       wrong_type = shown + " is neither true nor false";
     } else if (std::holds_alternative<std::uint32_t*>(field) ||
                std::holds_alternative<std::int64_t*>(field)) {
       if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
       wrong_type = shown + " is not a whole number";
     } else if (std::holds_alternative<std::vector<std::string>*>(field)) {
+      if (node.is_string()) return {{node.ref<std::string>()}};
       if (auto list = to_list(node)) return list;
       wrong_type = shown + " is not a list of strings";
     } else {
       if (node.is_string()) return {{node.ref<std::string>()}};
       wrong_type = shown + " is not a string";
-      if (std::holds_alternative<milliseconds*>(field) && node.is_integer())
+      if (std::holds_alternative<milliseconds*>(field) && node.is_number())
         wrong_type = shown + " needs a unit, such as \"" + shown + "s\"";
     }
     return {};
@@ -234,6 +237,10 @@ Source read_file(const std::filesystem::path& file) {
   if (stream.bad() || text.size() > kFileBytesMax) {
     const std::string why = stream.bad() ? std::strerror(errno) : "it is larger than 16 MiB";
     source.push_back({file.string(), 0, {}, "cannot be read: " + why + "; check the path"});
+    return source;
+  }
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
+    source.push_back({file.string(), 0, {}, "is UTF-16; save it as UTF-8"});
     return source;
   }
   FileReader(file.string(), source).read(text);

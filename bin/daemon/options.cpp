@@ -6,9 +6,11 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "common/address.hpp"
 #include "common/duration.hpp"
 #include "common/nearest.hpp"
 #include "common/redact.hpp"
+#include "common/words.hpp"
 #include "daemon/store_options.hpp"
 
 namespace shardbusd {
@@ -32,7 +34,8 @@ std::vector<Option> identity_options() {
        "Address for gossip; empty: the second port after listen's.", 0, 256,
        Form::optional_address},
       {"advertise", [](O& o) -> Field { return &o.node.advertise; },
-       "Host under which others reach this node; empty: the host of listen.", 0, 253, Form::host},
+       "Where others reach this node, with a port if ports are mapped; empty: as listen.", 0, 300,
+       Form::host},
       {"seeds", [](O& o) -> Field { return &o.node.seeds; },
        "Listen addresses of nodes to join; empty: a cluster of its own.", 0, 256, Form::seed},
       {"bootstrap", [](O& o) -> Field { return &o.node.bootstrap; },
@@ -193,53 +196,50 @@ bool is_node_name(std::string_view text) {
   });
 }
 
-bool is_host(std::string_view text) {
-  return std::ranges::none_of(
-      text, [](unsigned char c) { return c <= ' ' || c == '/' || c == ',' || c == 127; });
-}
-
-bool is_address(std::string_view text) {
-  constexpr std::string_view kScheme = "tcp://";
-  if (!text.starts_with(kScheme)) return false;
-  text.remove_prefix(kScheme.size());
-  const std::size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0) return false;
-  const auto port = parse_digits(text.substr(colon + 1));
-  return port && *port <= 65535 && is_host(text.substr(0, colon));
-}
-
-bool is_seed(std::string_view text) {
-  constexpr std::string_view kFile = "file:///";
-  constexpr std::string_view kName = "dns://";
-  if (text.starts_with(kFile)) return text.size() > kFile.size();
-  if (text.starts_with(kName)) return is_address("tcp://" + std::string(text.substr(6)));
-  return is_address(text);
-}
-
 bool is_remember_store(std::string_view text) {
   if (text.find('\0') != std::string_view::npos) return false;
   return text.empty() || text == "memory" || (text.starts_with("file:") && text != "file:");
 }
 
-std::string check_form(const Option& option, std::string_view text) {
-  if (option.form == Form::store)
-    return text.empty() ? "" : std::string(shardbus::check_store_url(text).text());
-  if (text.size() < option.min || text.size() > option.max)
-    return range_error(option, in_quotes(text) + " (" + std::to_string(text.size()) + " bytes)");
-  bool right = true;
-  if (option.form == Form::node_name) right = is_node_name(text);
-  if (option.form == Form::host) right = is_host(text);
-  if (option.form == Form::address) right = is_address(text);
-  if (option.form == Form::seed) right = is_seed(text);
-  if (option.form == Form::remember_store) right = is_remember_store(text);
-  if (option.form == Form::optional_address) right = text.empty() || is_address(text);
-  return right ? "" : in_quotes(text) + " does not fit; use " + describe_values(option);
+// The text as the option keeps it; nothing if it does not have the form.
+std::optional<std::string> in_form(Form form, std::string_view text) {
+  const std::string bare(shardbus_tools::trimmed(text));
+  const auto only_if = [](bool right, std::string_view kept) {
+    return right ? std::optional<std::string>(kept) : std::nullopt;
+  };
+  switch (form) {
+    case Form::node_name:
+      return only_if(is_node_name(text), text);
+    case Form::host:
+      return only_if(bare.empty() || shardbus_tools::parse_advertise(bare), bare);
+    case Form::address:
+    case Form::optional_address:
+      if (const auto address = shardbus_tools::parse_address(bare)) return address->text();
+      return only_if(form == Form::optional_address && bare.empty(), bare);
+    case Form::seed:
+      if (const auto seed = shardbus_tools::parse_seed(bare)) return seed->text;
+      return std::nullopt;
+    case Form::remember_store:
+      return only_if(is_remember_store(text), text);
+    case Form::store:
+    case Form::any:
+      break;
+  }
+  return std::string(text);
 }
 
 std::string set(const Option& option, std::string_view text, std::string* value) {
-  std::string problem = check_form(option, text);
-  if (problem.empty()) *value = text;
-  return problem;
+  if (option.form == Form::store) {
+    const shardbus::Status url =
+        text.empty() ? shardbus::Status() : shardbus::check_store_url(text);
+    if (!url) return std::string(url.text());
+  } else if (text.size() < option.min || text.size() > option.max) {
+    return range_error(option, in_quotes(text) + " (" + std::to_string(text.size()) + " bytes)");
+  }
+  std::optional<std::string> kept = in_form(option.form, text);
+  if (!kept) return in_quotes(text) + " does not fit; use " + describe_values(option);
+  *value = std::move(*kept);
+  return "";
 }
 
 std::string set(const Option& option, std::string_view text, std::uint32_t* value) {
@@ -262,13 +262,13 @@ std::string set(const Option& option, std::string_view text, std::int64_t* value
 }
 
 std::string set(const Option& option, std::string_view text, milliseconds* value) {
-  if (parse_digits(text))
+  if (text.find_first_not_of("0123456789.") == std::string_view::npos && !text.empty())
     return in_quotes(text) + " needs a unit, such as \"" + std::string(text) + "s\" or \"" +
            std::string(text) + "ms\"";
   const auto duration = shardbus_tools::parse_duration(text);
   if (!duration)
     return in_quotes(text) + " is not a duration; use " + describe_values(option) +
-           ", written as \"5s\" or \"200ms\"";
+           ", written as \"200ms\", \"1.5s\" or \"1m30s\"";
   if (*duration < as_duration(option.min) || *duration > as_duration(option.max))
     return range_error(option, text);
   *value = *duration;
@@ -276,15 +276,15 @@ std::string set(const Option& option, std::string_view text, milliseconds* value
 }
 
 std::string set(const Option& option, std::string_view text, bool* value) {
-  if (text != "true" && text != "on" && text != "false" && text != "off")
-    return in_quotes(text) + " is neither true nor false; use " + describe_values(option);
-  *value = text == "true" || text == "on";
+  const std::optional<bool> given = shardbus_tools::parse_bool(text);
+  if (!given) return in_quotes(text) + " is neither true nor false; use " + describe_values(option);
+  *value = *given;
   return "";
 }
 
 template <class Enum>
 std::string set(const Option& option, std::string_view text, Enum* value) {
-  const auto found = std::ranges::find(option.choices, text);
+  const auto found = std::ranges::find(option.choices, shardbus_tools::normal_word(text));
   if (found == option.choices.end()) {
     const std::vector<std::string> names(option.choices.begin(), option.choices.end());
     const std::string near = shardbus_tools::nearest(text, names);
@@ -295,16 +295,6 @@ std::string set(const Option& option, std::string_view text, Enum* value) {
   return "";
 }
 
-std::vector<std::string> split(std::string_view text) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const std::size_t comma = std::min(text.find(','), text.size());
-    parts.emplace_back(text.substr(0, comma));
-    text.remove_prefix(std::min(comma + 1, text.size()));
-  }
-  return parts;
-}
-
 std::string set_list(const Option& option, const std::vector<std::string>& texts,
                      std::vector<std::string>* value) {
   std::vector<std::string> parts;
@@ -312,9 +302,9 @@ std::string set_list(const Option& option, const std::vector<std::string>& texts
     // Split at a comma, a password would no longer be recognised.
     if (shardbus_tools::without_password(text) != text)
       return in_quotes(text) + " does not fit; use " + describe_values(option);
-    for (std::string& part : split(text)) {
-      if (std::string problem = check_form(option, part); !problem.empty()) return problem;
-      parts.push_back(std::move(part));
+    for (const std::string& part : shardbus_tools::split_list(text)) {
+      if (std::string problem = set(option, part, &parts.emplace_back()); !problem.empty())
+        return problem;
     }
   }
   *value = std::move(parts);
@@ -361,7 +351,7 @@ std::string describe_text(const Option& option) {
     case Form::node_name:
       return "up to 64 of A-Z a-z 0-9 . _ : -";
     case Form::host:
-      return "a host name or an IP address";
+      return "HOST or HOST:PORT";
     case Form::address:
     case Form::optional_address:
       return "tcp://HOST:PORT";

@@ -196,12 +196,6 @@ def test_a_node_that_is_not_there_is_code_3_and_names_the_address():
     assert "unreachable" in done.stderr and "tcp://127.0.0.1:1" in done.stderr
 
 
-def test_a_host_that_has_no_address_is_named():
-    done = ctl("--timeout", "300ms", "members", node="tcp://no-such-host.invalid:7400")
-    assert done.returncode == 3, done.stderr
-    assert "the name no-such-host.invalid cannot be resolved" in done.stderr, done.stderr
-
-
 def test_down_of_a_name_that_nobody_has(node):
     done = ctl("down", "nobody", node=node)
     assert done.returncode == 1 and "no member is called 'nobody'" in done.stderr

@@ -159,13 +159,13 @@ def test_a_port_in_use_that_nobody_wrote_down_says_where_it_comes_from(offset, o
         assert f"`{option}` sets another one" in one_error(done, 3)
 
 
-@pytest.mark.parametrize("address", ["tcp://203.0.113.7:7400", "tcp://no-such-host.invalid:7400"])
-def test_an_address_that_cannot_be_bound_is_one_line_and_code_3(address):
+def test_an_address_that_cannot_be_bound_is_one_line_and_code_3():
+    address = "tcp://203.0.113.7:7400"
     assert address in one_error(run_daemon("--listen", address), 3)
 
 
 def test_what_is_no_address_is_a_config_error():
-    assert "tcp://HOST:PORT" in one_error(run_daemon("--listen", "127.0.0.1:7400"), 2)
+    assert "tcp://HOST:PORT" in one_error(run_daemon("--listen", "127.0.0.1"), 2)
 
 
 def limit_descriptors(hard):

@@ -125,7 +125,7 @@ TEST_F(DaemonConfigTest, SeedsAreAddressesNamesOrFiles) {
   const std::vector<std::string> all{"tcp://a:1", "dns://shardbus.svc:7400", "file:///etc/seeds"};
   EXPECT_EQ(load_config({"--seeds", all[0] + "," + all[1] + "," + all[2]}, {}).options.node.seeds,
             all);
-  for (const char* wrong : {"dns://a", "file://etc/seeds", "file:///", "a:1"}) {
+  for (const char* wrong : {"dns://a", "file://etc/seeds", "file:///", "a"}) {
     EXPECT_EQ(load_config({"--seeds", wrong}, {}).problems.size(), 1U) << wrong;
   }
 }
@@ -175,7 +175,7 @@ TEST_F(DaemonConfigTest, BrokenTomlIsReportedWithItsLine) {
 }
 
 TEST_F(DaemonConfigTest, DurationsNeedAUnit) {
-  for (const std::string wrong : {"5", "'5'", "'5 s'", "''", "'-1s'", "'1e3ms'", "'5sec'", "5.0"})
+  for (const std::string wrong : {"5", "'5'", "'5 5'", "''", "'-1s'", "'1e3ms'", "'5sec'", "5.0"})
     EXPECT_THAT(problems_of("failure_timeout = " + wrong),
                 ElementsAre(StartsWith("orders.toml:1: failure_timeout: ")))
         << wrong;
@@ -207,7 +207,7 @@ TEST_F(DaemonConfigTest, RangesOfDurationsAreInTheMessage) {
 }
 
 TEST_F(DaemonConfigTest, AddressesAndNamesAreChecked) {
-  for (const std::string wrong : {"127.0.0.1:7400", "tcp://127.0.0.1", "tcp://:7400",
+  for (const std::string wrong : {"udp://127.0.0.1:7400", "tcp://127.0.0.1", "tcp://:7400",
                                   "tcp://a:70000", "tcp://a:-1", "tcp://a b:1", "", "tcp://a:"})
     EXPECT_THAT(load_config({"--listen", wrong}, {}).problems,
                 ElementsAre(HasSubstr("use tcp://HOST:PORT")))

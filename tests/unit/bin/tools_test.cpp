@@ -52,8 +52,8 @@ TEST(DurationTest, NeedsANumberAndAUnit) {
   EXPECT_EQ(parse_duration("5s"), milliseconds(5000));
   EXPECT_EQ(parse_duration("2m"), milliseconds(120'000));
   EXPECT_EQ(parse_duration("0ms"), milliseconds(0));
-  for (const char* wrong : {"", "5", "s", "5 s", " 5s", "5s ", "-5s", "1.5s", "5S", "5sec",
-                            "99999999999999999999s", "99999999999999999m"})
+  for (const char* wrong :
+       {"", "5", "s", "-5s", "5sec", "99999999999999999999s", "99999999999999999m"})
     EXPECT_FALSE(parse_duration(wrong)) << wrong;
 }
 
