@@ -1,0 +1,188 @@
+"""Clusters whose nodes use host names, IPv6, wildcards and mapped ports."""
+
+import contextlib
+import select
+import signal
+import socket
+import socketserver
+import threading
+
+import pytest
+import shardbus
+from daemons import Daemon, ctl, ctl_json, free_port
+from raw_peer import wait_until
+
+
+def has_ipv6():
+    with contextlib.suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6):
+        return True
+    return False
+
+
+needs_ipv6 = pytest.mark.skipif(not has_ipv6(), reason="this machine has no IPv6 loopback")
+
+
+class Cluster(contextlib.ExitStack):
+    """Nodes that talk TCP, each joining through the first."""
+
+    def __init__(self, dns):
+        super().__init__()
+        self.env = dns.env
+        self.nodes = []
+
+    def start(self, *flags, listen="127.0.0.1:0"):
+        seeds = ["--seeds", self.nodes[0].address] if self.nodes else []
+        node = Daemon("--unix-sockets", "no", *seeds, *flags, listen=listen, env=self.env)
+        self.nodes.append(self.enter_context(node).ready())
+        self.wait(len(self.nodes), self.nodes[0].address)
+        return node
+
+    def wait(self, members, address):
+        done = ctl("--timeout", "30s", "wait", "--members", str(members), node=address,
+                   env=self.env)
+        assert done.returncode == 0, (done.stderr, [node.lines() for node in self.nodes])
+
+
+@pytest.fixture
+def cluster(dns):
+    with Cluster(dns) as nodes:
+        yield nodes
+
+
+def literal(node):
+    return "tcp://127.0.0.1:" + node.address.rpartition(":")[2]
+
+
+def add_to_counters(address, ids):
+    with shardbus.Client(address) as client:
+        return [client.entity("counter", one).ask("add", {"amount": 1}) for one in ids]
+
+
+def downed_itself(node):
+    return any("membership.down_self" in line for line in node.lines())
+
+
+IDS = [f"c{i}" for i in range(60)]
+
+
+@pytest.mark.parametrize("death_proof", ["yes", "no"])
+def test_survivors_keep_their_state_when_a_dead_node_has_a_stalled_name(cluster, dns, death_proof):
+    for name in "abc":
+        dns.set(f"{name}.test", "127.0.0.1")
+        cluster.start("--name", name, "--advertise", f"{name}.test", "--death-proof", death_proof)
+    a, b, c = cluster.nodes
+    add_to_counters(literal(a), IDS)
+    with shardbus.Client(literal(a)) as client:
+        node = client.entity("$node", "")
+        kept = [one for one in IDS
+                if node.ask("where", {"type": "counter", "id": one.encode()})["owner"] != "c"]
+    assert 0 < len(kept) < len(IDS)
+    dns.set("c.test", "stall")
+    c.send(signal.SIGKILL)
+    wait_until(lambda: ctl_json("status", node=literal(a))["members"] < 3, "the removal of c")
+    cluster.wait(2, literal(a))
+    assert add_to_counters(literal(b), kept) == [2] * len(kept)
+    assert not downed_itself(a) and not downed_itself(b)
+    assert dns.threads() == {"sb-resolve"}
+    b.send(signal.SIGTERM)
+    assert b.wait() == 0, "a stalled lookup must not hold up the exit"
+
+
+@pytest.mark.parametrize("answer", ["::1 127.0.0.1", "stall", ""])
+def test_the_younger_of_two_named_nodes_takes_over(cluster, dns, answer):
+    dns.set("localhost", "::1 127.0.0.1")
+    older, younger = (cluster.start("--advertise", "localhost") for _ in range(2))
+    dns.set("localhost", answer)
+    older.send(signal.SIGKILL)
+    younger.wait_for_log("connection refused")
+    cluster.wait(1, literal(younger))
+    assert add_to_counters(literal(younger), IDS) == [1] * len(IDS)
+    assert not downed_itself(younger)
+
+
+def test_nodes_join_although_the_first_record_of_each_is_dead(cluster, dns):
+    dns.set("db.test", "127.0.0.9 127.0.0.1")
+    first, second = (cluster.start("--advertise", "db.test") for _ in range(2))
+    assert add_to_counters(literal(first), IDS) == [1] * len(IDS)
+    assert add_to_counters(literal(second), IDS) == [2] * len(IDS)
+
+
+def test_a_name_that_does_not_resolve_is_logged_and_joins_once_it_does(cluster, dns):
+    first = cluster.start()
+    with Daemon("--advertise", "late.test", "--seeds", first.address, env=dns.env) as late:
+        first.wait_for_log("the name late.test cannot be resolved")
+        dns.set("late.test", "127.0.0.1")
+        late.ready()
+        cluster.wait(2, first.address)
+
+
+@needs_ipv6
+def test_ipv6_and_ipv4_nodes_form_one_cluster(cluster):
+    first = cluster.start(listen="tcp://[::1]:0")
+    assert first.address.startswith("tcp://[::1]:")
+    second = cluster.start()
+    cluster.start(listen="[::1]:0")
+    assert add_to_counters(second.address, IDS) == [1] * len(IDS)
+    first.send(signal.SIGKILL)
+    second.wait_for_log("connection refused")
+    cluster.wait(2, second.address)
+
+
+@needs_ipv6
+def test_the_ipv6_wildcard_serves_both_families(cluster):
+    node = cluster.start("--advertise", "::1", listen="[::]:0")
+    cluster.wait(1, literal(node))
+
+
+@needs_ipv6
+def test_a_dual_stack_name_can_be_listen_address_and_first_seed(cluster, dns):
+    dns.set("localhost", "::1 127.0.0.1")
+    address = f"tcp://localhost:{free_port()}"
+    cluster.start("--seeds", address, listen=address)
+    cluster.start(listen="localhost:0")
+    cluster.wait(2, address)
+
+
+def test_wildcard_peer_ports_and_long_hosts_need_no_further_option(cluster, dns):
+    first = cluster.start("--peer-listen", "0.0.0.0:0", "--gossip-listen", "*:0")
+    assert first.fields["peer"].startswith("tcp://127.0.0.1:")
+    host = ".".join(["x" * 48] * 5)
+    dns.set(host, "127.0.0.1")
+    cluster.start("--advertise", host)
+    assert add_to_counters(first.address, IDS) == [1] * len(IDS)
+
+
+class Forward(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(self.server.target) as inner:
+            other = {self.request: inner, inner: self.request}
+            while True:
+                source = select.select(list(other), [], [])[0][0]
+                data = source.recv(65536)
+                if not data:
+                    return
+                other[source].sendall(data)
+
+
+@contextlib.contextmanager
+def mapped_port(outer, inner):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", outer), Forward) as server:
+        server.daemon_threads = True
+        server.target = ("127.0.0.2", inner)
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield
+        finally:
+            server.shutdown()
+
+
+def test_a_node_behind_mapped_ports_joins_and_serves(cluster):
+    first = cluster.start()
+    outer, inner = free_port(), free_port()
+    for offset in range(3):
+        cluster.enter_context(mapped_port(outer + offset, inner + offset))
+    mapped = cluster.start("--advertise", f"127.0.0.1:{outer}", listen=f"127.0.0.2:{inner}")
+    assert [mapped.fields[key] for key in ("listen", "peer", "gossip")] == [
+        f"tcp://127.0.0.1:{outer + offset}" for offset in range(3)]
+    assert add_to_counters(first.address, IDS) == [1] * len(IDS)
+    assert add_to_counters(mapped.address, IDS) == [2] * len(IDS)
