@@ -171,7 +171,7 @@ def test_an_unknown_flag_is_named_and_not_what_else_is_missing(node):
     assert "TYPE" not in done.stderr
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1:7400", "tcp://127.0.0.1", "http://a:1"])
+@pytest.mark.parametrize("address", ["127.0.0.1", "tcp://127.0.0.1", "http://a:1"])
 def test_what_is_no_address_is_wrong_usage(address):
     done = ctl("status", node=address)
     assert done.returncode == 2 and "write tcp://HOST:PORT" in done.stderr
