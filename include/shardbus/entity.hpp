@@ -35,7 +35,9 @@ class SHARDBUS_EXPORT Entity {
   virtual ~Entity() = default;
   // Handles one message; answers through `delivery.port`.
   virtual void handle(Delivery& delivery) = 0;
-  // State for a planned move or the store, or false if there is none.
+  // State for a planned move or the store, or false if there is none. If `save` or the next host's
+  // `load` fails, the move is refused and this object goes on serving. It is therefore destroyed
+  // only after its successor has been constructed and loaded.
   virtual bool save(std::string& state);
   virtual Status load(std::string_view state);
 
@@ -142,8 +144,8 @@ class TypedEntity final : public Entity {
 
   bool save(std::string& state) override {
     if constexpr (requires { entity_.save(); }) {
-      const auto& value = entity_.save();
-      state = std::string(pack(value));
+      const std::string_view packed = pack(entity_.save());  // frees the value before the copy
+      state = packed;
       return true;
     }
     return false;

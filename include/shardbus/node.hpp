@@ -67,8 +67,9 @@ class SHARDBUS_EXPORT Node {
   // Hands all shards to other nodes, leaves the cluster, and stops. From when it has left, calls
   // end in `stopped`, and what was asked here before gets up to two seconds for its answers. Where
   // no other node hosts a type, what waits for the handlers of a pool half a second later is
-  // refused. Errors: timeout (stopped all the same; shards that did not get away are re-homed by
-  // the others), would_deadlock.
+  // refused. Errors: timeout (stopped all the same; either shards did not get away and are re-homed
+  // by the others, or the entities that the text names were stuck or could not be saved or loaded),
+  // would_deadlock.
   Status leave(milliseconds deadline);
   // Stops within a second without handing over. Asks end as in Client::stop. Idempotent. Inside a
   // callback or handler it throws std::logic_error, and the destructor aborts with a message.

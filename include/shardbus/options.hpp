@@ -70,6 +70,7 @@ struct NodeOptions {
   bool down_if_alone = true;      // of keep_oldest: the oldest goes if all others are cut off
   // Whether a refused connection proves the death of a node. Off behind proxies.
   bool death_proof = true;
+  // How long a move waits without progress, such as for a stuck handler; 100..600'000.
   milliseconds handoff_timeout{5000};
   // Client's session: silence after which a PING is due; dead after four of them. 100..60'000.
   milliseconds ping_interval{2000};
@@ -100,6 +101,9 @@ struct NodeOptions {
   std::vector<CustomAllocation> allocation_strategies{};
   StoreOptions store{};        // for types with TypeOptions::persistence
   RememberOptions remember{};  // for types with TypeOptions::remember
+  // Largest saved state of one entity that leaves this node in a planned move, in bytes. A larger
+  // one keeps its shard here.
+  std::uint64_t max_state_bytes = std::uint64_t{256} << 20;
 };
 
 struct ClientOptions {

@@ -75,9 +75,11 @@ Errc read(const Envelope& in, RegionAnswer& out) {
   Cursor from = body_of(in, 5);
   read_shard(from, out.shard);
   out.generation = read_generation(from);
-  const std::uint64_t kind = from.uint(static_cast<std::uint64_t>(RegionAnswerKind::frozen));
-  if (kind == 0) from.fail();
-  out.kind = static_cast<RegionAnswerKind>(kind);
+  out.kind = static_cast<RegionAnswerKind>(
+      from.uint(static_cast<std::uint64_t>(RegionAnswerKind::refused)));
+  const bool reserved =
+      out.kind > RegionAnswerKind::frozen && out.kind < RegionAnswerKind::progress;
+  if (out.kind < RegionAnswerKind::owned || reserved) from.fail();
   out.node = read_key(from);
   return from.error();
 }

@@ -47,6 +47,9 @@ enum class Kind : std::uint8_t {
   stream_end = 44,
   stream_ack = 45,
   stream_records = 46,
+  // saved states, ahead of the stream (TRANSFER.md)
+  state_part = 47,
+  state_ack = 48,
   // control
   begin = 50,
   prepare = 51,
@@ -74,6 +77,7 @@ enum class Kind : std::uint8_t {
   completed = 78,
   effect = 79,
   part = 80,
+  part_ack = 81,
 };
 
 constexpr bool is_stream(Kind kind) {
@@ -84,7 +88,8 @@ constexpr bool is_control(Kind kind) {
 }
 // Falls under the credit of a session between nodes.
 constexpr bool is_counted(Kind kind) {
-  return kind <= Kind::error || (is_stream(kind) && kind != Kind::stream_ack);
+  return kind <= Kind::error || (is_stream(kind) && kind != Kind::stream_ack) ||
+         kind == Kind::state_part;
 }
 
 // Flag of tell and ask: the sender has greeted. A node that knows no session for it answers
@@ -154,6 +159,7 @@ struct Hello {
   bool lifecycle = false;         // the feature, LIFECYCLE.md
   std::map<std::string, Behaviour> behaviours{};  // worker, by type
   bool durable = false;                           // the feature, DURABLE.md
+  bool transfer = false;                          // the feature, TRANSFER.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -176,6 +182,7 @@ struct Welcome {
   std::uint32_t worker_lease_ms = 0;  // 0: none
   bool lifecycle = false;
   bool durable = false;
+  bool transfer = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

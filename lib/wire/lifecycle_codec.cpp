@@ -187,25 +187,36 @@ Errc decode(const Envelope& in, Invoke& out) {
 
 void encode(std::string& out, const Activate& activate) {
   Writer to(out);
-  write_turn_head(to, Kind::activate, activate.head, 1);
+  const bool extended = activate.mode != ActivateMode::full;
+  write_turn_head(to, Kind::activate, activate.head, extended ? 2 : 1);
   activate.state ? to.bin(*activate.state) : to.nil();
+  if (extended) write_enum_number(to, activate.mode);
 }
 
 Errc decode(const Envelope& in, Activate& out) {
   Cursor from = read_turn_head(in, out.head, 1);
   out.state = read_optional_bytes(from);
+  if (in.body_items > 5) out.mode = read_enum_number(from, ActivateMode::resume);
   return from.error();
 }
 
 void encode(std::string& out, const Deactivate& deactivate) {
   Writer to(out);
-  write_turn_head(to, Kind::deactivate, deactivate.head, 1);
+  const bool extended = deactivate.state_limit > 0;
+  write_turn_head(to, Kind::deactivate, deactivate.head, extended ? 3 : 1);
   write_enum_number(to, deactivate.reason);
+  if (!extended) return;
+  to.uint(deactivate.state_limit);
+  to.boolean(deactivate.keep);
 }
 
 Errc decode(const Envelope& in, Deactivate& out) {
   Cursor from = read_turn_head(in, out.head, 1);
   out.reason = read_enum_number(from, StopReason::failed);
+  if (in.body_items > 6) {
+    out.state_limit = from.uint();
+    out.keep = from.boolean();
+  }
   return from.error();
 }
 

@@ -36,14 +36,21 @@ struct Invoke {
   std::vector<Call> calls{};
 };
 
+// All but the first need the `transfer` feature.
+enum class ActivateMode : std::uint8_t { full, load_only, resume };
+
 struct Activate {
   TurnHead head;
   std::optional<std::string_view> state;
+  ActivateMode mode = ActivateMode::full;
 };
 
 struct Deactivate {
   TurnHead head;
   StopReason reason = StopReason::moved;
+  // The last two need the `transfer` feature.
+  std::uint64_t state_limit = 0;  // in bytes; 0: that of a payload
+  bool keep = false;              // the object stays, dormant
 };
 
 struct Cancel {

@@ -71,6 +71,9 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::completed:
     case Kind::effect:
     case Kind::part:
+    case Kind::part_ack:
+    case Kind::state_part:
+    case Kind::state_ack:
       return true;
   }
   return false;

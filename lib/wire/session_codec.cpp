@@ -17,20 +17,26 @@ void read_role(Cursor& in, Role& out) {
   out = static_cast<Role>(found - std::begin(kRoleNames));
 }
 
-void write_features(Writer& out, bool durable) {
+// Of a Hello or a Welcome.
+template <class Handshake>
+void write_features(Writer& out, const Handshake& from) {
   out.str("features");
-  out.array(durable ? 2 : 1);
+  out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U));
   out.str("lifecycle");
-  if (durable) out.str("durable");
+  if (from.durable) out.str("durable");
+  if (from.transfer) out.str("transfer");
 }
 
-void read_features(Cursor& in, bool& lifecycle, bool& durable) {
+template <class Handshake>
+void read_features(Cursor& in, Handshake& out) {
   for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
     const std::string_view feature = in.bytes(kTextBytesMax);
-    lifecycle = lifecycle || feature == "lifecycle";
-    durable = durable || feature == "durable";
+    out.lifecycle = out.lifecycle || feature == "lifecycle";
+    out.durable = out.durable || feature == "durable";
+    out.transfer = out.transfer || feature == "transfer";
   }
-  durable = durable && lifecycle;
+  out.durable = out.durable && out.lifecycle;
+  out.transfer = out.transfer && out.lifecycle;
 }
 
 struct HelloSeen {
@@ -73,7 +79,7 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
     out.max_batch = in.narrow<std::uint32_t>();
     if (out.max_batch == 0) in.fail();
   } else if (key == "features") {
-    read_features(in, out.lifecycle, out.durable);
+    read_features(in, out);
   } else if (key == "behaviours") {
     read_behaviours(in, out.behaviours);
   } else if (key == "table") {
@@ -142,7 +148,7 @@ bool read_welcome_key(Cursor& in, std::string_view key, Welcome& out, WelcomeSee
   } else if (key == "limits") {
     read_limits(in, out.limits);
   } else if (key == "features") {
-    read_features(in, out.lifecycle, out.durable);
+    read_features(in, out);
   } else if (key == "ping_ms") {
     out.ping_ms = in.narrow<std::uint32_t>();
   } else if (key == "worker_lease_ms") {
@@ -189,7 +195,7 @@ void encode(std::string& out, const Hello& hello) {
   to.boolean(hello.wants_table);
   to.str("credit");
   write_credit(to, hello.credit);
-  if (hello.lifecycle) write_features(to, hello.durable);
+  if (hello.lifecycle) write_features(to, hello);
   if (!hello.behaviours.empty()) {
     to.str("behaviours");
     write_behaviours(to, hello.behaviours);
@@ -236,7 +242,7 @@ void encode(std::string& out, const Welcome& welcome) {
   write_limits(to, welcome.limits);
   to.str("ping_ms");
   to.uint(welcome.ping_ms);
-  if (welcome.lifecycle) write_features(to, welcome.durable);
+  if (welcome.lifecycle) write_features(to, welcome);
   if (welcome.worker_lease_ms == 0) return;
   to.str("worker_lease_ms");
   to.uint(welcome.worker_lease_ms);

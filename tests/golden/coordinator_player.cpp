@@ -19,7 +19,7 @@ ShardName shard(const std::string& text) {
 //      hosts=cart/4,user/2/strict
 // decide term= | stop | tick
 // report N cart:0=owner@2/1/3 cart:1=sending@2/1/4>3   (the state of each shard, type size 2)
-// answer owned|frozen cart:0 2/1/3 N
+// answer owned|frozen|progress|refused cart:0 2/1/3 N
 // order cordon|drain|uncordon n2 | suspend | resume | move cart:0 n2 | pin cart:0 n2 | unpin cart:0
 // order apply PLAN by=NAME
 // plan                            (prints it; its id is known only then)
@@ -56,6 +56,8 @@ class CoordinatorPlayer final : public Player {
       const std::string& kind = command.words.at(0);
       RegionAnswer answer;
       answer.kind = kind == "owned" ? RegionAnswerKind::owned : RegionAnswerKind::frozen;
+      if (kind == "progress") answer.kind = RegionAnswerKind::progress;
+      if (kind == "refused") answer.kind = RegionAnswerKind::refused;
       answer.shard = shard(command.words.at(1));
       answer.generation = triple<Generation>(command.words.at(2));
       answer.node = node(command.words.at(3));

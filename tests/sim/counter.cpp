@@ -5,15 +5,19 @@
 namespace shardbus::sim {
 
 Counter::Counter(Workload& workload, std::string_view id, Record record)
-    : workload_(workload), entity_(Workload::entity_of(id)), record_(std::move(record)) {
-  workload_.lifecycle().activated(entity_);
-}
+    : workload_(workload), entity_(Workload::entity_of(id)), record_(std::move(record)) {}
 
 Counter::~Counter() {
-  workload_.lifecycle().destroyed(entity_);
+  if (active_) workload_.lifecycle().destroyed(entity_);
+}
+
+void Counter::wake() {
+  if (std::exchange(dormant_, false)) workload_.lifecycle().loaded(entity_);
+  if (!std::exchange(active_, true)) workload_.lifecycle().activated(entity_);
 }
 
 void Counter::enter() {
+  wake();
   if (std::exchange(busy_, true)) workload_.ledger().fail(entity_, "runs two handlers at once");
 }
 
@@ -22,17 +26,22 @@ void Counter::stop(StopReason reason) {
 }
 
 void Counter::load(std::string_view state) {
-  workload_.lifecycle().loaded(entity_);
+  dormant_ = true;
   count_ = std::stoull(std::string(state));
 }
 
 std::string Counter::save() {
+  wake();
   workload_.lifecycle().used(entity_);
   workload_.lifecycle().saved(entity_);
+  workload_.lifecycle().destroyed(entity_);
+  active_ = false;
+  dormant_ = true;
   return std::to_string(workload_.breaks(&Breaks::state_lost) ? 0 : count_);
 }
 
 Counter::Plan Counter::handle(std::string_view method, std::string_view payload) {
+  wake();
   workload_.lifecycle().used(entity_);
   Plan plan;
   if (method == kTimerTick) {

@@ -38,8 +38,11 @@ class Counter {
   [[nodiscard]] std::string save();
   void load(std::string_view state);
   [[nodiscard]] std::uint32_t entity() const { return entity_; }
+  // It holds a state that is moving. During a move, both ends have such an object.
+  [[nodiscard]] bool dormant() const { return dormant_; }
 
  private:
+  void wake();
   std::string add(Ticket ticket);
   void draw_effects(Plan& plan);
   void cancel(Plan& plan, const std::string& timer);
@@ -50,6 +53,8 @@ class Counter {
   std::uint64_t count_ = 0;
   std::string last_timer_;
   bool busy_ = false;
+  bool active_ = false;
+  bool dormant_ = false;
 };
 
 }  // namespace shardbus::sim

@@ -60,13 +60,14 @@ class LocalCounter final : public Entity {
           const Generation generation = process_.generation(workload_.shard(ticket.entity));
           workload_.ledger().handled(process_.key(), generation, ticket, count);
         }) {}
-  // Without hooks, the only sign of a passivation is that nothing was saved.
+  // Without hooks, the only sign of a passivation is that the object ends outside a move.
   ~LocalCounter() override {
     const Features& features = workload_.features();
     const bool running = process_.messenger->plane == &process_.data;
-    if (running && features.passivation && !features.behaviour.hooks && !saved_) {
+    if (!running || !features.passivation || features.behaviour.hooks) return;
+    const core::Region& region = process_.region(workload_.shard(counter_.entity()));
+    if (!counter_.dormant() || (region.owns() && !region.stopping()))
       counter_.stop(StopReason::idle);
-    }
   }
 
   void handle(Delivery& delivery) override {
@@ -98,16 +99,29 @@ class LocalCounter final : public Entity {
   }
 
   bool save(std::string& state) override {
-    saved_ = true;
     state = counter_.save();
+    state += padding(state);
     return true;
   }
   Status load(std::string_view state) override {
-    counter_.load(state);
+    const std::string_view count = state.substr(0, state.find(' '));
+    if (state.substr(count.size()) != padding(count))
+      workload_.ledger().fail(counter_.entity(), "was loaded from a damaged state");
+    counter_.load(count);
     return {};
   }
 
  private:
+  // Depends on the count and the position, so that parts of different saves cannot be mixed.
+  [[nodiscard]] std::string padding(std::string_view count) const {
+    const std::size_t bytes = workload_.features().state_bytes(counter_.entity());
+    std::string text(bytes, ' ');
+    for (std::size_t at = 1; at + 64 < bytes; at += 50'000) {
+      const std::string stamp = std::string(count) + "@" + std::to_string(at);
+      text.replace(at, stamp.size(), stamp);
+    }
+    return text;
+  }
   void enter_handler() {
     counter_.enter();
     if (!strict_ || process_.messenger->now() < process_.lease_end()) return;
@@ -130,7 +144,6 @@ class LocalCounter final : public Entity {
   Workload& workload_;
   Process& process_;
   bool strict_;
-  bool saved_ = false;
   Counter counter_;
 };
 

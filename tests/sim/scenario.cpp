@@ -19,6 +19,7 @@ constexpr Duration kLivenessPhase = 30s;
 // An operator notices that no cluster is left (every side downed itself) and starts one.
 constexpr Duration kOperatorAfter = 3s;
 constexpr Duration kSidesAfter = 15s;
+constexpr std::uint64_t kLargeSalt = 0x1a29e57a7e5;
 constexpr std::uint64_t kStrictSalt = 0x57121c7;
 constexpr std::uint64_t kOrdersSalt = 0x08de85;
 constexpr std::uint64_t kPeersSalt = 0x9ee25;
@@ -38,7 +39,10 @@ class Scenario {
  public:
   explicit Scenario(const ScenarioOptions& options)
       : options_(options), random_(options.seed * 2 + 1), world_(make_config()) {
-    world_.network().configure(make_network());
+    NetworkConfig network = make_network();
+    if (world_.config().workload.features.large_states)
+      network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
+    world_.network().configure(network);
     if (world_.config().durable) bank_ = std::make_unique<Bank>(world_);
   }
 
@@ -125,6 +129,7 @@ class Scenario {
   void draw_lifecycle(WorldConfig& config) {
     Random random(options_.seed ^ kLifecycleSalt);
     if (random.chance(0.6)) config.workload.features = draw_features(random);
+    config.workload.features.large_states = Random(options_.seed ^ kLargeSalt).chance(0.1);
     config.resets_only = !config.lossless && random.chance(0.2);
     config.workload.increments = config.resets_only || (config.lossless && random.chance(0.5));
     // Even a join can interrupt the lease, and a strict handler that resumes then loses its reply.

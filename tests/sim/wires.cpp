@@ -99,6 +99,8 @@ void Wires::put(std::uint32_t id, bool out, ItemKind kind, std::string_view byte
   const int from = out ? connection.from : connection.to;
   const int to = out ? connection.to : connection.from;
   flow.last = std::max(flow.last, clock_.now() + std::min(network_.delay(from, to), delay_max_));
+  if (const std::uint64_t rate = network_.config().bytes_per_second; rate > 0)
+    flow.last += Duration(static_cast<std::int64_t>(bytes.size() * 1'000'000'000 / rate));
   flow.items.push_back({flow.last, kind, std::string(bytes)});
   if (out && !garbles_.empty()) garble_last(connection, flow);
   arm(id, out);

@@ -2,6 +2,7 @@
 
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
+#include "wire/transfer_codec.hpp"
 
 namespace shardbus::test {
 namespace {
@@ -60,6 +61,12 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::EffectRequest>(in, out);
     case Kind::part:
       return through<wire::Part>(in, out);
+    case Kind::part_ack:
+      return through<wire::PartAck>(in, out);
+    case Kind::state_part:
+      return through<wire::StatePart>(in, out);
+    case Kind::state_ack:
+      return through<wire::StateAck>(in, out);
     case Kind::offer:
       return through_offer(in, out);
     default:

@@ -53,7 +53,7 @@ def test_kinds():
 
 def test_counted_kinds():
     counted = {int(row[0]) for row in rows_below("6. Kinds") if row[3] == "yes"}
-    assert counted == {*range(1, 5), *range(40, 45), 46, 74}
+    assert counted == {*range(1, 5), *range(40, 45), 46, 47, 74}
 
 
 def test_each_kind_is_described():

@@ -5,6 +5,7 @@
 #include "wire/durable_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/lifecycle_codec.hpp"
+#include "wire/transfer_codec.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::test {
@@ -251,6 +252,34 @@ void add_durable(Samples& samples) {
   samples.add("join: durable type", encoded(ControlMessage{join}));
 }
 
+void add_transfer(Samples& samples) {
+  samples.file("transfer");
+  wire::Hello hello;
+  hello.role = wire::Role::worker;
+  hello.lifecycle = hello.transfer = true;
+  samples.add("hello: transfer", encoded(hello));
+  const wire::TurnHead head{7, 3, "cart", "cart-42"};
+  samples.add("activate: load only",
+              encoded(wire::Activate{head, "\x03", wire::ActivateMode::load_only}));
+  samples.add("activate: resume",
+              encoded(wire::Activate{head, std::nullopt, wire::ActivateMode::resume}));
+  samples.add("deactivate: keep",
+              encoded(wire::Deactivate{head, StopReason::moved, 1 << 28, true}));
+  samples.add("part_ack", encoded(wire::PartAck{131072}));
+  const ShardName shard{"cart", ShardId{1}};
+  const Generation move = sample_generation();
+  samples.add("state_part",
+              encoded(wire::StatePart{shard, move, 0, 256, "cart-42", 1, "\x03", true}));
+  samples.add("state_ack",
+              encoded(wire::StateAck{shard, move, 1, wire::StateStatus::failed, "no"}));
+  samples.add(
+      "answer: progress",
+      encoded(ControlMessage{RegionAnswer{RegionAnswerKind::progress, shard, move, node_a().key}}));
+  samples.add(
+      "answer: refused",
+      encoded(ControlMessage{RegionAnswer{RegionAnswerKind::refused, shard, move, node_a().key}}));
+}
+
 void add_lifecycle(Samples& samples) {
   samples.file("lifecycle");
   using namespace std::chrono_literals;
@@ -298,6 +327,7 @@ std::vector<ValidSample> valid_samples() {
   add_workers(samples);
   add_lifecycle(samples);
   add_durable(samples);
+  add_transfer(samples);
   return all;
 }
 

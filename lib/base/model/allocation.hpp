@@ -135,6 +135,9 @@ using RegionCommand = std::variant<BeginHandoff, PrepareHandoff, FreezeShard, Re
 enum class RegionAnswerKind : std::uint8_t {
   owned = 1,   // this node owns the shard with `generation` (also the ACK of a move)
   frozen = 2,  // this node does not own `generation` and never will
+  // From the old owner, about the move to `generation`.
+  progress = 5,  // it has advanced since the last report
+  refused = 6,   // it would lose state, so the shard stays
 };
 struct RegionAnswer {
   RegionAnswerKind kind = RegionAnswerKind::owned;

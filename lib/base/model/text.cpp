@@ -109,6 +109,8 @@ const char* to_text(RegionState state) {
   return kNames.at(static_cast<std::size_t>(state));
 }
 const char* to_text(RegionAnswerKind kind) {
+  if (kind == RegionAnswerKind::progress) return "progress";
+  if (kind == RegionAnswerKind::refused) return "refused";
   return kind == RegionAnswerKind::owned ? "owned" : "frozen";
 }
 const char* to_text(Authority authority) {

@@ -59,6 +59,7 @@ void Coordinator::set_view(const View& view) {
   if (same) return;
   if (!same_homes(peers_, view.peers)) {
     end_rests();
+    retry_refused();
     end_levelling_orders();
   }
   peers_ = view.peers;
@@ -74,6 +75,16 @@ void Coordinator::end_rests() {
   for (auto& [name, type] : types_) {
     for (Shard& shard : type.shards) {
       if (!shard.rests_by_order) shard.rests_until = Time{};
+    }
+  }
+}
+
+// Another host or an operator may have removed the cause.
+void Coordinator::retry_refused() {
+  for (auto& [name, type] : types_) {
+    for (Shard& shard : type.shards) {
+      shard.retry_at = {};
+      shard.retry_wait = {};
     }
   }
 }
@@ -120,6 +131,9 @@ void Coordinator::note_answer(Time now, const RegionAnswer& answer) {
     ++ignored_answers_;
     return;
   }
+  if (answer.kind == RegionAnswerKind::progress || answer.kind == RegionAnswerKind::refused) {
+    return note_from_old_owner(now, *shard, answer);
+  }
   const Op& op = shard->op;
   bool fits = op.kind != OpKind::none && op.generation == answer.generation && op.to == answer.node;
   // A node may own the shard under a newer right than the one it was asked about.
@@ -158,13 +172,41 @@ void Coordinator::note_answer(Time now, const RegionAnswer& answer) {
       }
       return;
     }
+    case RegionAnswerKind::progress:
+    case RegionAnswerKind::refused:
+      return;
   }
+}
+
+void Coordinator::note_from_old_owner(Time now, Shard& shard, const RegionAnswer& answer) {
+  Op& op = shard.op;
+  const bool fits =
+      op.kind == OpKind::handoff && op.from == answer.node && op.generation == answer.generation;
+  if (answer.kind == RegionAnswerKind::progress) {
+    if (fits) op.advanced = now;
+    // Its workers are still returning their states, and can host the type elsewhere only then.
+    Time& unhosted = types_.at(answer.shard.type).unhosted_since;
+    if (unhosted != kNever && shard.entry.owner == answer.node) unhosted = now;
+    return;
+  }
+  if (!fits) {
+    ++ignored_answers_;
+    return;
+  }
+  const Peer* const owner = find(answer.node);
+  shard.retry_wait = std::clamp(2 * shard.retry_wait, config_.retry_min, config_.retry_max);
+  const bool leaves = owner != nullptr && owner->leaving;
+  shard.retry_at = now + (leaves ? config_.retry_leaving : shard.retry_wait);
+  dirty_ = true;
+  start_freeze(now, shard, op.to, op.generation, op.from);
 }
 
 void Coordinator::confirm(Time now, const ShardName& name, Shard& shard,
                           const RegionAnswer& answer) {
   const Op op = std::exchange(shard.op, Op{});
   if (op.kind == OpKind::handoff) {
+    shard.retry_at = {};
+    shard.retry_wait = {};
     shard.rests_until = now + config_.cooldown;
     shard.rests_by_order = op.cause == Cause::ordered || op.cause == Cause::pinned;
     move_times_.push_back(now - op.started);

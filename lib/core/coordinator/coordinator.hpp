@@ -24,8 +24,9 @@ namespace shardbus::coordinator {
 
 struct Config {
   NodeKey self;
-  Duration resend = std::chrono::milliseconds(250);    // of commands and report requests
-  Duration handoff_timeout = std::chrono::seconds(7);  // regions abandon entities after 5 s
+  Duration resend = std::chrono::milliseconds(250);  // of commands and report requests
+  // Of a move without progress; regions abandon stuck entities after 5 s.
+  Duration handoff_timeout = std::chrono::seconds(7);
   // A type without hosts keeps its owners for so long: another host may just have come, and would
   // find the entities' state. Owners that leave keep it for `handoff_timeout`: their workers have
   // to hand their entities back before they go to another node.
@@ -38,6 +39,12 @@ struct Config {
   std::size_t moves_per_node = 1;    // at least so many may be,
   std::size_t shards_per_move = 32;  // and one for so many shards that it has or gets
   Duration slow_move = std::chrono::milliseconds(200);  // then it holds up no other one any more
+  Duration stalled_move = std::chrono::seconds(1);      // the same, after a report of progress
+  // Each attempt pauses the shard, so the wait after a refusal doubles. An owner that leaves has no
+  // time for that.
+  Duration retry_min = std::chrono::seconds(2);
+  Duration retry_max = std::chrono::minutes(5);
+  Duration retry_leaving = std::chrono::milliseconds(500);
   Duration cooldown = std::chrono::seconds(10);  // a moved shard is not moved for balance again
   Planner planner;
   Planner fallback;  // gives homes where `planner` fails
@@ -90,6 +97,8 @@ class Coordinator {
     std::string wanted_by;
     Time rests_until{};
     bool rests_by_order = false;  // an operator put it there
+    Time retry_at{};              // its owner refused to move it
+    Duration retry_wait{};
     std::vector<Claim> claims;
   };
   using Loads = std::map<NodeKey, std::uint64_t>;  // shards of all types
@@ -106,6 +115,8 @@ class Coordinator {
   void note_report(const RegionReport& report);
   void note_former(const RegionReport& report);
   void note_answer(Time now, const RegionAnswer& answer);
+  void note_from_old_owner(Time now, Shard& shard, const RegionAnswer& answer);
+  void retry_refused();
   void tick(Time now, std::vector<Output>& out);
   void publish(std::vector<Output>& out);
   void confirm(Time now, const ShardName& name, Shard& shard, const RegionAnswer& answer);
@@ -158,6 +169,8 @@ class Coordinator {
                                         std::vector<PlacementMove>& moves) const;
   void start_freeze(Time now, Shard& shard, NodeKey to, Generation generation, NodeKey prefer);
   void send_due(Time now, const ShardName& name, Shard& shard, std::vector<Output>& out);
+  [[nodiscard]] Time slow_at(const Op& op) const;
+  [[nodiscard]] Time timeout_at(const Op& op) const;
   [[nodiscard]] Generation next_generation();
   [[nodiscard]] Loads loads() const;
   [[nodiscard]] bool fixed(const ShardName& name, const Shard& shard, const Peer* owner) const;

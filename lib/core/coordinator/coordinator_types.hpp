@@ -105,6 +105,7 @@ struct Op {
   Time resend_at{};
   Cause cause = Cause::placed;
   std::string actor;
+  Time advanced{};  // handoff: the last report of progress, if any
 };
 
 // What would be moved if nothing limited it, now. `id` is that of this table and these moves.

@@ -51,6 +51,7 @@ Ordered Coordinator::order(Time now, const Order& order) {
     return refused(Errc::not_ready, "this node does not decide; ask the coordinator again");
   }
   dirty_ = true;
+  retry_refused();
   switch (order.kind) {
     case OrderKind::cordon:
     case OrderKind::drain:

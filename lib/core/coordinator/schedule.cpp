@@ -91,8 +91,7 @@ void Coordinator::repair(Time now, const ShardName& name, Shard& shard) {
         } else {
           set_entry(name, shard, TableEntry{kNoNode, op.generation}, Cause::lost);
         }
-      } else if (op.kind == OpKind::handoff &&
-                 (!alive(op.from) || now >= op.started + config_.handoff_timeout)) {
+      } else if (op.kind == OpKind::handoff && (!alive(op.from) || now >= timeout_at(op))) {
         rare_.hit(alive(op.from) ? Mark::handoff_timed_out : Mark::handoff_source_died);
         start_freeze(now, shard, op.to, op.generation, op.from);
       }
@@ -105,6 +104,7 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
                             std::size_t& budget) {
   for (const Shard& shard : type.shards) {
     if (now < shard.rests_until) deadline_ = std::min(deadline_, shard.rests_until);
+    if (now < shard.retry_at) deadline_ = std::min(deadline_, shard.retry_at);
   }
   PlacementSnapshot view = snapshot(now, name, type, totals, budget);
   if (view.nodes.empty()) return drop_unhosted(now, name, type, view);
@@ -153,7 +153,8 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
     const NodeKey target = shard.op.kind != OpKind::none ? shard.op.to : shard.entry.owner;
     view.owners.push_back(alive(target) ? target : kNoNode);
     view.pins.push_back(pin_of(ShardName{name, ShardId{i}}));
-    view.fixed.push_back(fixed(ShardName{name, ShardId{i}}, shard, find(target)));
+    const bool refused = now < shard.retry_at && alive(target);
+    view.fixed.push_back(refused || fixed(ShardName{name, ShardId{i}}, shard, find(target)));
     view.resting.push_back(now < shard.rests_until);
   }
   // The totals count this type too; what is left are the others.
@@ -348,7 +349,7 @@ Coordinator::Loads Coordinator::moves_by_node(Time now) const {
   for (const auto& [name, type] : types_) {
     if (is_durable(peers_, name)) continue;
     for (const Shard& shard : type.shards) {
-      if (shard.op.kind != OpKind::handoff || now >= shard.op.started + config_.slow_move) continue;
+      if (shard.op.kind != OpKind::handoff || now >= slow_at(shard.op)) continue;
       ++moving[shard.op.from];
       ++moving[shard.op.to];
     }
@@ -405,9 +406,20 @@ void Coordinator::send_due(Time now, const ShardName& name, Shard& shard,
   }
   deadline_ = std::min(deadline_, op.resend_at);
   if (op.kind != OpKind::handoff) return;
-  for (const Time change : {op.started + config_.slow_move, op.started + config_.handoff_timeout}) {
+  for (const Time change : {slow_at(op), timeout_at(op)}) {
     if (now < change) deadline_ = std::min(deadline_, change);
   }
+}
+
+// A move that is sending state keeps its place: another one would only share the link with it, and
+// pause a second shard.
+Time Coordinator::slow_at(const Op& op) const {
+  return op.advanced == Time{} ? op.started + config_.slow_move
+                               : op.advanced + config_.stalled_move;
+}
+
+Time Coordinator::timeout_at(const Op& op) const {
+  return std::max(op.started, op.advanced) + config_.handoff_timeout;
 }
 
 Generation Coordinator::next_generation() {

@@ -24,6 +24,7 @@ class CreditUse {
     used_bytes_ += bytes;
   }
   [[nodiscard]] std::uint64_t left() const { return envelopes_ - used_envelopes_; }
+  [[nodiscard]] std::uint64_t used_bytes() const { return used_bytes_; }
   [[nodiscard]] std::uint64_t used() const { return used_envelopes_; }
 
  private:

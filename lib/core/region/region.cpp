@@ -79,6 +79,10 @@ void Region::begin(Generation generation, NodeKey next, Outputs& out) {
     if (state_ != RegionState::owner) ++counters_.stale_commands;
     return;
   }
+  if (generation <= refused_) {
+    out.emplace_back(AnswerCoordinator{RegionAnswerKind::refused, generation});
+    return;
+  }
   if (own_fence_ != 0) {
     rare_.hit(Mark::begin_waits_for_fence);
     if (!waiting_begin_.has_value() || waiting_begin_->first < generation) {
@@ -96,6 +100,13 @@ void Region::begin(Generation generation, NodeKey next, Outputs& out) {
   next_generation_ = generation;
   next_ = next;
   if (!std::exchange(stopping_, true)) out.emplace_back(StopEntities{});
+}
+
+void Region::refuse(Outputs& out) {
+  if (!stopping_ || next_ == self_) return;
+  next_ = self_;
+  refused_ = next_generation_;
+  out.emplace_back(AnswerCoordinator{RegionAnswerKind::refused, refused_});
 }
 
 void Region::on_term(Term term) {

@@ -70,6 +70,9 @@ class Region {
   // not happen yet must not happen any more (rules 2 and 24).
   void on_term(Term term);
 
+  // While stopping: the move would lose state. It is called off, and its BEGIN is refused from now
+  // on. `on_stopped` must still follow.
+  void refuse(Outputs& out);
   // All handlers of the shard are done: the states to take along, and what was never started.
   void on_stopped(std::vector<SavedEntity> states, std::vector<Parked> unstarted, Outputs& out);
 
@@ -103,7 +106,13 @@ class Region {
   // know, or it takes an older move, whose ACK was lost, for one that never ended.
   [[nodiscard]] NodeKey lost_to() const { return lost_to_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
-  [[nodiscard]] NodeKey next() const { return next_; }  // while stopping
+  [[nodiscard]] NodeKey next() const { return next_; }                           // while stopping
+  [[nodiscard]] Generation next_generation() const { return next_generation_; }  // likewise
+  // Whether a stream of that generation could still make this node the owner.
+  [[nodiscard]] bool may_receive(Generation move) const {
+    if (state_ == RegionState::incoming && generation_ == move) return true;
+    return !owns() && generation_ < move && frozen_ < move && term_ <= move.term;
+  }
   [[nodiscard]] bool owns() const { return state_ == RegionState::owner; }
   // What others send through here goes there, now or once our fence is through.
   [[nodiscard]] bool passes_to(NodeKey node) const {
@@ -181,12 +190,14 @@ class Region {
   SenderMarks marks_;
   NodeKey self_;
   std::uint32_t parked_limit_;
-  NodeKey other_;               // sending, forward: next; incoming: from
-  NodeKey lost_to_;             // none: see lost_to()
-  Term term_;                   // streams of an older one do not begin any more
-  Generation frozen_;           // never own this or an older one
-  Generation next_generation_;  // while stopping
-  NodeKey next_;                // while stopping; ourselves: the move was called off
+  NodeKey other_;                        // sending, forward: next; incoming: from
+  NodeKey lost_to_;                      // none: see lost_to()
+  Term term_;                            // streams of an older one do not begin any more
+  Generation frozen_;                    // never own this or an older one
+  Generation next_generation_;           // while stopping
+  NodeKey next_;                         // while stopping; ourselves: the move was called off
+  Generation refused_;                   // never begin this move or an older one
+  std::vector<SavedEntity> sent_ahead_;  // sending: states that are no items of the stream
   // Lists, as most shards never have any: an empty deque takes half a KiB.
   std::list<StreamItem> retained_;  // sending: everything since the stream's start
   // sending: the table names a newer generation than this transfer's. Its ACK may still be under

@@ -37,7 +37,13 @@ void Region::on_stopped(std::vector<SavedEntity> states, std::vector<Parked> uns
     }
   }
   append(StreamHead{marks_.take()}, out);
-  for (SavedEntity& entity : states) append(std::move(entity), out);
+  for (SavedEntity& entity : states) {
+    if (entity.shared != nullptr) {
+      sent_ahead_.push_back(std::move(entity));
+    } else {
+      append(std::move(entity), out);
+    }
+  }
   for (Parked& message : unstarted) append(std::move(message), out);
   append(StreamTail{}, out);
 }
@@ -92,6 +98,7 @@ bool Region::change_next(Outputs& out) {
 void Region::on_ack(NodeKey from, Generation generation) {
   if (state_ != RegionState::sending || from != other_ || generation != generation_) return;
   retained_.clear();
+  sent_ahead_ = std::vector<SavedEntity>();
   state_ = RegionState::forward;
 }
 
@@ -119,6 +126,7 @@ void Region::resend_own_fence(Outputs& out) {
 
 // Rule 20: the next owner died with the transfer under way; what it did with it is not known.
 void Region::lose_retained(Outputs& out) {
+  sent_ahead_ = std::vector<SavedEntity>();
   for (StreamItem& item : std::exchange(retained_, {})) {
     if (auto* message = std::get_if<Parked>(&item)) {
       out.emplace_back(FailParked{std::move(*message), Errc::unknown_outcome});
@@ -145,6 +153,9 @@ void Region::take_back(Generation generation, Outputs& out) {
   rare_.hit(Mark::transfer_taken_back);
   std::list<StreamItem> items = std::exchange(retained_, {});
   become_owner(generation);
+  for (SavedEntity& entity : std::exchange(sent_ahead_, {})) {
+    out.emplace_back(RestoreEntity{std::move(entity)});
+  }
   bool accepted = true;  // until the tail
   for (StreamItem& item : items) {
     if (std::holds_alternative<StreamTail>(item)) accepted = false;

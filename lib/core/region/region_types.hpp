@@ -50,6 +50,8 @@ struct SavedEntity {
   std::string id;
   std::string state;
   bool records = false;  // no entity: `state` holds timers and operations of the shard
+  // If set, it replaces `state`, and is no item of the stream: the next owner has it already.
+  std::shared_ptr<const std::string> shared{};
 };
 
 // One item of a handoff stream.

@@ -1,3 +1,3 @@
 shardbus_module(runtime_backends
   SOURCES local_backend.cpp local_storage.cpp local_turn.cpp remote_backend.cpp shard_protocol.cpp
-  turn_protocol.cpp worker_directory.cpp)
+  turn_protocol.cpp worker_directory.cpp worker_parts.cpp)

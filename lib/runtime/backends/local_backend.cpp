@@ -124,9 +124,7 @@ bool LocalBackend::salvage(EntityShard& shard, Cell& cell,
   }
   const std::string failure = cell.entity == nullptr ? "" : save_entity(*cell.entity, state);
   if (failure.empty()) return true;
-  context_.count(Count::states_lost);
-  context_.listener->log(LogLevel::error, "entity.save_failed",
-                         describe(shard, cell) + " error=" + failure);
+  entities_.faults.lose_unsaved(shard, cell, failure);
   return false;
 }
 

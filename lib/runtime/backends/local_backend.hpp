@@ -22,6 +22,8 @@ class LocalBackend final : public Backend {
   void start(const std::shared_ptr<Turn>& turn) override { resume(turn, {}); }
   void resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) override;
   void cancel(Cell& cell) override;
+  // Objects refer to the gate that they were made with.
+  bool keeps_objects(const EntityShard& shard) override { return !shard.gate->is_closed(); }
   void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) override;
   void expedite(Cell& cell) override;
   bool salvage(EntityShard& shard, Cell& cell, std::shared_ptr<const std::string>& state) override;

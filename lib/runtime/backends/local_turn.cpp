@@ -22,10 +22,8 @@ std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& stat
   return failure_of([&] {
     std::string saved;
     if (!entity.save(saved)) return;
-    if (saved.size() > wire::kPayloadBytesMax) {
-      throw std::length_error("its state has " + std::to_string(saved.size()) +
-                              " bytes, more than " + std::to_string(wire::kPayloadBytesMax));
-    }
+    // The thread would keep a buffer of that size for good.
+    if (saved.size() > wire::kPayloadBytesMax) detail::pack_buffer() = msgpack::sbuffer();
     state = std::make_shared<const std::string>(std::move(saved));
   });
 }
@@ -86,8 +84,11 @@ void LocalTurn::step(std::coroutine_handle<> task) {
   if (report_.error.empty()) {
     report_.outcome = TurnOutcome::done;
   } else {
-    const bool inactive = kind != Kind::deactivate && cell->entity == nullptr;
+    const bool inactive =
+        kind == Kind::activate || (kind == Kind::invoke && cell->entity == nullptr);
     report_.outcome = inactive ? TurnOutcome::inactive : TurnOutcome::failed;
+    // The constructor may need something that the old owner's object still holds.
+    if (inactive && keeps && !constructed_) report_.outcome = TurnOutcome::skipped;
   }
 }
 
@@ -95,6 +96,7 @@ void LocalTurn::step(std::coroutine_handle<> task) {
 bool LocalTurn::construct() {
   report_.error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
+    constructed_ = true;
     if (state) entity->load(*state).check();
     if (durable) {
       const Raised replaying(durable->replaying);
@@ -126,13 +128,13 @@ void LocalTurn::note_rejection() {
 }
 
 Task<> LocalTurn::activate() {
-  if (!construct() || !type_->definition.hooks) co_return;
+  if ((!resumes && !construct()) || keeps || !type_->definition.hooks) co_return;
   try {
     co_await cell->entity->run_activation_hook(environment_.context);
     capture();
   } catch (...) {
     report_.error = caught_text();
-    cell->entity.reset();
+    if (!resumes) cell->entity.reset();
   }
 }
 
@@ -178,7 +180,7 @@ Task<> LocalTurn::deactivate() {
     (durable ? report_.error : report_.hook_error) = caught_text();
   }
   if (reason == StopReason::moved && !durable) report_.error = save_entity(*cell->entity, state);
-  cell->entity.reset();
+  if (!keeps || (!state && report_.error.empty())) cell->entity.reset();
 }
 
 // The last moment at which some caller still waits.

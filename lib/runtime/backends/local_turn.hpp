@@ -14,7 +14,7 @@
 
 namespace shardbus::runtime {
 
-// Returns why the state is lost, or nothing. `state` stays null if the entity has none.
+// Returns why it failed, or nothing. `state` stays null if the entity has none.
 std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state);
 
 class LocalTurn final : public Turn,
@@ -90,6 +90,7 @@ class LocalTurn final : public Turn,
   std::shared_ptr<Cell> orphan_;
   const DeliveryPort* port_ = nullptr;  // of its only message
   Report report_;
+  bool constructed_ = false;
   std::optional<Task<>> task_;
   std::coroutine_handle<> ticket_task_;
   std::uint64_t tickets_ = 0;

@@ -53,6 +53,16 @@ void RemoteBackend::drain(EntityShard& shard) {
   if (worker != nullptr && !worker->lifecycle) by_shard_.release(*worker, shard);
 }
 
+bool RemoteBackend::keeps_objects(const EntityShard& shard) {
+  const Worker* const worker = workers_.assigned(shard);
+  return worker != nullptr && worker->transfer && !worker->leaving && shard.kind.local == nullptr;
+}
+
+bool RemoteBackend::prepare_host(EntityShard& shard, bool large) {
+  const Worker* const worker = workers_.assign_loader(shard, large);
+  return !large || worker == nullptr || worker->transfer;
+}
+
 void RemoteBackend::detach(EntityShard& shard, Ending ending) {
   const Worker* const worker = workers_.assigned(shard);
   if (worker == nullptr) return;
@@ -74,6 +84,10 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
     wire::Part part;
     if (wire::decode(envelope, part) != Errc::ok) return false;
     by_turn_.on_part(session, part);
+  } else if (envelope.kind == wire::Kind::part_ack) {
+    wire::PartAck ack;
+    if (wire::decode(envelope, ack) != Errc::ok) return false;
+    by_turn_.on_part_ack(session, ack);
   } else if (envelope.kind == wire::Kind::effect) {
     wire::EffectRequest request;
     if (wire::decode(envelope, request) != Errc::ok) return false;

@@ -37,10 +37,12 @@ class RemoteBackend final : public Backend {
   void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;
   bool keeps(const EntityShard& shard) override { return workers_.lingers(shard); }
+  bool keeps_objects(const EntityShard& shard) override;
+  bool prepare_host(EntityShard& shard, bool large) override;
   void detach(EntityShard& shard, Ending ending) override;
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
-  // For released, completed, part and effect. False: it is malformed.
+  // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take.

@@ -7,6 +7,9 @@ namespace shardbus::runtime {
 
 void ShardProtocol::start(const Worker& worker, Turn& turn) {
   const std::string& type = turn.shard->kind.info->name;
+  if (turn.state && turn.state->size() > wire::kPayloadBytesMax) {
+    return entities_.turns.complete(turn, TurnOutcome::inactive, kStateTooLargeForWorker);
+  }
   std::string envelope;
   if (turn.state) {
     wire::encode(envelope, wire::Restore{type, {std::string(turn.cell->id()), *turn.state}});
@@ -59,7 +62,12 @@ void ShardProtocol::time_out(const Worker& worker, EntityShard& shard) {
     entities_.moves.restore(shard, {std::move(state.entity.id), std::move(state.entity.state)});
   }
   context_.count(Count::forced_stops);
-  workers_.report_timeout(worker, shard);
+  const std::string running = workers_.report_timeout(worker, shard);
+  if (shard.releasing) {
+    entities_.faults.note_loss(shard,
+                               "busy entities (" + running + ") of type " + type.name +
+                                   " lost their state: their worker did not return it in time");
+  }
   finish(shard);
 }
 

@@ -2,7 +2,17 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+// Larger states go in parts, so that those of a whole shard do not leave in one burst.
+constexpr std::size_t kInlineStateBytes = 4096;
+
+}  // namespace
+
 void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
+  if (turn->state && !worker.transfer && turn->state->size() > wire::kPayloadBytesMax) {
+    return entities_.turns.complete(*turn, TurnOutcome::inactive, kStateTooLargeForWorker);
+  }
   std::uint64_t& activation = numbers_[turn->cell];
   if (activation == 0) {
     activation = ++last_activation_;
@@ -14,26 +24,31 @@ void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
                             turn->cell->id()};
   if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, sent);
   if (turn->kind == Turn::Kind::activate) return activate(worker, head, *turn);
+  const std::uint64_t limit =
+      std::clamp<std::uint64_t>(context_.config.max_state_bytes, 1, kMaxWireInteger);
   std::string envelope;
-  wire::encode(envelope, wire::Deactivate{head, turn->reason});
+  wire::encode(envelope,
+               wire::Deactivate{head, turn->reason, worker.transfer ? limit : 0, turn->keeps});
   sessions_.send_state(worker.session, envelope);
 }
 
 void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Turn& turn) {
   wire::Activate order{head, std::nullopt};
-  if (turn.state) order.state = *turn.state;
-  std::string recovery, envelope;
+  if (turn.keeps) order.mode = wire::ActivateMode::load_only;
+  if (turn.resumes) order.mode = wire::ActivateMode::resume;
+  std::shared_ptr<const std::string> data = turn.resumes ? nullptr : turn.state;
   if (turn.durable) {
     any_durable_ = true;
-    recovery = wire::encode_recovery(std::exchange(turn.durable->before, {}));
-    std::string_view rest = recovery;
-    for (; rest.size() > wire::kPayloadBytesMax; rest.remove_prefix(wire::kPayloadBytesMax)) {
-      wire::encode(envelope, wire::Part{head.turn, rest.substr(0, wire::kPayloadBytesMax)});
-      sessions_.send_state(worker.session, std::exchange(envelope, {}));
-    }
-    order.state = rest;
+    data = std::make_shared<const std::string>(
+        wire::encode_recovery(std::exchange(turn.durable->before, {})));
   }
+  const bool small_is_paced = worker.transfer && !turn.durable;
+  const bool in_parts =
+      data && data->size() > (small_is_paced ? kInlineStateBytes : wire::kPayloadBytesMax);
+  if (data) order.state = in_parts ? std::string_view() : std::string_view(*data);
+  std::string envelope;
   wire::encode(envelope, order);
+  if (in_parts) return parts_.send(worker, head.turn, std::move(data), std::move(envelope));
   sessions_.send_state(worker.session, envelope);
 }
 
@@ -84,6 +99,10 @@ void TurnProtocol::forget(const Cell& cell) {
 
 void TurnProtocol::abandon(const Turn& turn) {
   Sent& sent = sent_.at(turn.number);
+  if (turn.kind == Turn::Kind::activate && parts_.withdraw(sent.session, turn.number)) {
+    sent_.erase(turn.number);
+    return;
+  }
   for (const std::uint64_t slot : sent.relays) asks_.close_relay(slot);
   sent.turn.reset();
   ++fenced_[sent.activation];
@@ -113,6 +132,7 @@ EntityShard* TurnProtocol::note_sender(const wire::Message& message) {
 }
 
 void TurnProtocol::on_worker_gone(std::uint64_t session) {
+  parts_.on_worker_gone(session);
   std::erase_if(sent_, [&](const auto& entry) {
     if (entry.second.session == session) unfence(entry.second.activation);
     return entry.second.session == session;
@@ -132,12 +152,33 @@ void TurnProtocol::on_completed(std::uint64_t session, const wire::Completed& co
 }
 
 void TurnProtocol::on_part(std::uint64_t session, const wire::Part& part) {
+  parts_.on_received(*workers_.find(session), part.bytes.size());
   const auto found = sent_.find(part.turn);
   if (found == sent_.end() || found->second.session != session)
     return context_.count(Count::late_answers);
   Sent& sent = found->second;
-  if (sent.turn && sent.turn->durable && sent.parts.size() <= kChangeBytesMax)
+  if (sent.turn == nullptr) return;
+  if (sent.turn->durable) {
+    if (sent.parts.size() <= kChangeBytesMax) sent.parts += part.bytes;
+  } else if (sent.turn->kind == Turn::Kind::deactivate && !part.bytes.empty() &&
+             sent.parts.size() <= context_.config.max_state_bytes) {
     sent.parts += part.bytes;
+    context_.state_flowed = sent.turn->shard->progress.advanced = context_.now;
+  }
+}
+
+void TurnProtocol::on_part_ack(std::uint64_t session, const wire::PartAck& ack) {
+  parts_.on_ack(session, ack.bytes);
+}
+
+void TurnProtocol::read_state(Sent& sent, wire::Completed::Entry& report) const {
+  if (sent.parts.size() > context_.config.max_state_bytes) {
+    report.outcome = TurnOutcome::failed;
+    report.data = "its state is larger than max_state_bytes; raise that or shrink the state";
+  } else if (report.data) {
+    sent.parts += *report.data;
+    sent.turn->state = std::make_shared<const std::string>(std::move(sent.parts));
+  }
 }
 
 void TurnProtocol::read_changes(Sent& sent, wire::Completed::Entry& report) {
@@ -155,14 +196,13 @@ void TurnProtocol::read_changes(Sent& sent, wire::Completed::Entry& report) {
 void TurnProtocol::complete(Sent& sent, wire::Completed::Entry report) {
   Turn& turn = *sent.turn;
   if (turn.durable && report.outcome == TurnOutcome::done) read_changes(sent, report);
+  if (turn.kind == Turn::Kind::deactivate && !turn.durable && report.outcome == TurnOutcome::done)
+    read_state(sent, report);
   TurnOutcome outcome = report.outcome;
   // An outcome that does not fit its turn counts as a failure, so that nothing is retried forever.
   if (turn.kind == Turn::Kind::deactivate) {
-    forget(*turn.cell);
     if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
-    if (outcome == TurnOutcome::done && report.data) {
-      turn.state = std::make_shared<const std::string>(*report.data);
-    }
+    if (!turn.keeps || (outcome == TurnOutcome::done && !turn.state)) forget(*turn.cell);
   } else if (outcome == TurnOutcome::skipped) {
     turn.cell->work->details.interrupted |= turn.concurrent && turn.letters.front()->traits.chained;
     entities_.activations.request_stop(*turn.shard, *turn.cell, StopReason::moved);
@@ -181,6 +221,7 @@ void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request)
     return context_.count(Count::stale_messages);
   }
   Cell& cell = *found->second.cell;
+  if (cell.phase == core::Phase::inactive) return context_.count(Count::stale_messages);  // dormant
   if (request.effect.kind == Effect::Kind::save)
     return entities_.request_save(*found->second.shard, cell);
   entities_.activations.apply(*found->second.shard, cell, std::move(request.effect));

@@ -5,9 +5,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "runtime/backends/worker_directory.hpp"
+#include "runtime/backends/worker_parts.hpp"
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
+#include "wire/transfer_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -19,7 +20,8 @@ class TurnProtocol {
         sessions_(sessions),
         asks_(asks),
         entities_(entities),
-        workers_(workers) {}
+        workers_(workers),
+        parts_(context, sessions) {}
 
   void start(Worker& worker, const std::shared_ptr<Turn>& turn);
   void cancel(const Cell& cell, bool discard);
@@ -29,6 +31,7 @@ class TurnProtocol {
 
   void on_completed(std::uint64_t session, const wire::Completed& completed);
   void on_part(std::uint64_t session, const wire::Part& part);
+  void on_part_ack(std::uint64_t session, const wire::PartAck& ack);
   void on_effect(std::uint64_t session, wire::EffectRequest request);
   // Whether a message comes from an activation that was discarded while its handler ran.
   [[nodiscard]] bool is_fenced(const wire::Message& message) const;
@@ -53,6 +56,7 @@ class TurnProtocol {
   void invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent);
   void activate(const Worker& worker, const wire::TurnHead& head, Turn& turn);
   static void read_changes(Sent& sent, wire::Completed::Entry& report);
+  void read_state(Sent& sent, wire::Completed::Entry& report) const;
   void complete(Sent& sent, wire::Completed::Entry report);
   void unfence(std::uint64_t activation);
 
@@ -61,6 +65,7 @@ class TurnProtocol {
   AskTable& asks_;
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
+  WorkerParts parts_;
   std::unordered_map<const Cell*, std::uint64_t> numbers_;
   std::unordered_map<std::uint64_t, Activation> activations_;
   std::unordered_map<std::uint64_t, Sent> sent_;           // by turn

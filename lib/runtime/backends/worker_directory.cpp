@@ -29,6 +29,7 @@ Worker& WorkerDirectory::add(const FrontSession& session,
   worker.session = session.number;
   worker.label = session.label;
   worker.lifecycle = session.lifecycle;
+  worker.transfer = session.transfer;
   if (worker.lifecycle) worker.behaviours = std::move(behaviours);
   resize_backlog();
   return worker;
@@ -140,6 +141,19 @@ Worker* WorkerDirectory::assign(EntityShard& shard) {
   return nullptr;
 }
 
+const Worker* WorkerDirectory::assign_loader(EntityShard& shard, bool large) {
+  if (const Worker* const known = assigned(shard)) return known;
+  const std::vector<Worker*>& hosts = hosts_[shard.kind.info->index];
+  if (hosts.empty()) return nullptr;
+  Worker* chosen = choose(shard);
+  const auto capable = std::ranges::find(hosts, true, &Worker::transfer);
+  if (large && !chosen->transfer && capable != hosts.end()) chosen = *capable;
+  if (!chosen->transfer) return chosen;
+  chosen->shards[shard.key()] = &shard;
+  assigned_[shard.key()] = chosen;
+  return chosen;
+}
+
 bool WorkerDirectory::lingers(const EntityShard& shard) {
   const Worker* const worker = assigned(shard);
   return worker != nullptr && worker->leaving && worker->activations > 0 &&
@@ -185,7 +199,7 @@ std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
       std::clamp<std::int64_t>(left.count(), 1, wire::kTimeLeftMsMax));
 }
 
-void WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& shard) {
+std::string WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& shard) {
   constexpr std::size_t kNamed = 8;
   std::set<std::string> running =
       asks_.fail_relays(worker.key(), shard.kind.info->index, shard.id, kMovedFromWorker);
@@ -205,6 +219,7 @@ void WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& sh
                          "worker=" + worker.label + " type=" + shard.kind.info->name +
                              " shard=" + std::to_string(shard.id.value) +
                              " saved=" + std::to_string(saved) + " running=" + names);
+  return names;
 }
 
 }  // namespace shardbus::runtime

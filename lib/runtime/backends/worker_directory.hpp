@@ -18,6 +18,7 @@ struct Worker {
   std::uint64_t session = 0;
   std::string label;
   bool lifecycle = false;
+  bool transfer = false;
   bool leaving = false;  // until it has our GOODBYE
   std::size_t activations = 0;
   std::map<std::string, Behaviour> behaviours;
@@ -51,6 +52,9 @@ class WorkerDirectory {
   [[nodiscard]] Worker* assigned(const EntityShard& shard) const;
   // Assigns the least loaded host if the shard has none. Null: there is no host.
   Worker* assign(EntityShard& shard);
+  // For an arriving shard. Returns the host that it would get, and assigns that one only if it has
+  // the `transfer` feature. `large`: prefer such a host.
+  const Worker* assign_loader(EntityShard& shard, bool large);
   // Whether the shard must stay with its leaving worker, whose handlers may still call into it.
   [[nodiscard]] bool lingers(const EntityShard& shard);
   void unassign(EntityShard& shard);
@@ -61,7 +65,8 @@ class WorkerDirectory {
                                const Letter& letter);
   [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
-  void report_timeout(const Worker& worker, const EntityShard& shard);
+  // Returns the ids of the busy entities, as far as they are known.
+  std::string report_timeout(const Worker& worker, const EntityShard& shard);
 
  private:
   void withdraw_types(Worker& worker, bool finished);
@@ -80,6 +85,8 @@ class WorkerDirectory {
   bool node_leaves_ = false;
 };
 
+inline constexpr std::string_view kStateTooLargeForWorker =
+    "its worker takes states of at most 1044480 bytes; upgrade the worker";
 inline constexpr std::string_view kMovedFromWorker =
     "the shard moved on while the worker had the message";
 

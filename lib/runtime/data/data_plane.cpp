@@ -84,7 +84,7 @@ void DataPlane::end() {
 
 void DataPlane::run(std::size_t& budget) {
   for (;;) {
-    if (entities_.moves.any_draining()) regions_.finish_moves();
+    if (regions_.any_moving()) regions_.finish_moves();
     if (budget == 0 || !has_work()) return;
     asks_.run_deferred(budget);
     entities_.scheduler.run(budget);
@@ -99,6 +99,7 @@ void DataPlane::tick() {
   // Before the asks' own timeouts: the runtime knows which of them never started.
   if (entities_.table.next_sweep() <= context_.now) entities_.watchdog.sweep();
   entities_.moves.tick();
+  regions_.tick_moves();
   entities_.activations.expire_idle();
   has_singletons_ = !left_ && !abandoned_ && regions_.keep_singletons_alive();
   if (storage_ && next_claim_ <= context_.now) {
@@ -116,11 +117,11 @@ void DataPlane::tick() {
 Time DataPlane::next_deadline() {
   if (held()) return context_.now + kHeldLook;
   if (more_) return context_.now;
-  const Time next =
-      std::min({asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
-                entities_.table.next_sweep(), entities_.moves.next_deadline(),
-                entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
-                front_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
+  const Time next = std::min(
+      {asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
+       entities_.table.next_sweep(), entities_.moves.next_deadline(), regions_.next_deadline(),
+       entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
+       front_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
   const Time stored =
       storage_ ? std::min(storage_->next_deadline(), std::max(next_claim_, next_tick_)) : kNever;
   return std::min({std::max(next, next_tick_), stored, local_.next_wake(),
@@ -165,6 +166,12 @@ void DataPlane::send_workers_away(const std::vector<std::string>& types) {
     if (type == nullptr) continue;
     for (Worker* const worker : remote_.workers().hosts_of(*type))
       remote_.workers().retire(*worker);
+  }
+}
+
+void DataPlane::name_stranded() {
+  for (const EntityShard* const shard : entities_.table.shards()) {
+    if (shard->mode != EntityShard::Mode::arriving) entities_.faults.strand(*shard);
   }
 }
 

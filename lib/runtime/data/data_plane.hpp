@@ -128,7 +128,13 @@ class DataPlane {
     front_.refuse_workers();
     remote_.workers().begin_leave();
     entities_.watchdog.begin_leave();
+    leave_by(kNever);
   }
+  // So that faulty entities do not hold back their shards until this node stops.
+  void leave_by(Time deadline) { entities_.deadlines.leave_by(deadline); }
+  // That deadline has passed: logs the entities that are still here.
+  void name_stranded();
+  [[nodiscard]] const MoveFaults& move_faults() const { return entities_.faults; }
   // No other node hosts these types: their workers go elsewhere too, and the states stay here until
   // the shards follow them.
   void send_workers_away(const std::vector<std::string>& types);

@@ -22,7 +22,7 @@ constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
          kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect ||
-         kind == wire::Kind::part;
+         kind == wire::Kind::part || kind == wire::Kind::part_ack;
 }
 
 }  // namespace
@@ -168,6 +168,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::completed:
     case wire::Kind::effect:
     case wire::Kind::part:
+    case wire::Kind::part_ack:
       if (remote_.on_envelope(session->number, envelope)) return;
       break;
     case wire::Kind::offer: {
@@ -404,6 +405,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->role = hello.role;
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
+  session->transfer = hello.transfer;
   sessions_.set_sender(*session, hello.sender);
   session->label =
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
@@ -425,6 +427,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
   answer.durable = session.durable;
+  answer.transfer = session.transfer;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

@@ -9,6 +9,8 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr std::uint64_t kPeerCreditBytes = std::uint64_t{32} << 20;
+// On a slow link the sender's PING waits behind its stream, so credit is its only sign of progress.
+constexpr Duration kStreamCreditInterval = std::chrono::milliseconds(100);
 constexpr std::uint32_t kPeerRetryMs = 1000;
 constexpr Duration kStrangerCounts = std::chrono::seconds(10);
 
@@ -49,6 +51,7 @@ void PeerDoor::on_frame(std::uint32_t connection, std::string_view frame) {
 void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::string_view frame) {
   wire::Envelope envelope;
   const std::uint64_t endings = endings_;
+  bool streams = false;
   while (!frame.empty()) {
     const Errc outcome = wire::next_envelope(frame, envelope);
     ++session.expected;
@@ -61,11 +64,13 @@ void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::str
       continue;
     }
     if (wire::is_counted(envelope.kind)) (void)session.credit.receive(envelope.raw.size());
+    streams = streams || wire::is_stream(envelope.kind) || envelope.kind == wire::Kind::state_part;
     on_envelope(connection, session, envelope);
     // Handling an envelope may end this very session (a death).
     if (endings_ != endings && !sessions_.contains(connection)) return;
   }
-  if (session.credit.due()) tell_credit(connection, session);
+  const bool overdue = streams && context_.now - session.credited >= kStreamCreditInterval;
+  if (overdue || session.credit.due()) tell_credit(connection, session);
 }
 
 // What wants an answer needs a way back, also to a node that the membership has not told of yet.
@@ -106,6 +111,9 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
 
 void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
   if (wire::is_stream(envelope.kind)) return regions_.on_stream_envelope(from, envelope);
+  if (envelope.kind == wire::Kind::state_part || envelope.kind == wire::Kind::state_ack) {
+    return regions_.on_transfer_envelope(from, envelope);
+  }
   if (wire::is_control(envelope.kind)) {
     ControlMessage message;
     if (wire::decode(envelope, message) != Errc::ok) {
@@ -140,6 +148,7 @@ bool PeerDoor::parted() const {
 
 void PeerDoor::tell_credit(std::uint32_t connection, Session& session) {
   session.credit.renew();
+  session.credited = context_.now;
   std::string frame;
   wire::encode(frame, wire::Credit{session.credit.told_envelopes(), session.credit.told_bytes()});
   (void)context_.wire->send_peer(connection, frame);
@@ -249,7 +258,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
   Session& session = sessions_[connection];
   session = {node, context_.random_number(), 1,
              core::CreditGrant(context_.config.peer_credit, kPeerCreditBytes)};
-  session.told = context_.now;
+  session.told = session.credited = context_.now;
   welcome(connection, session);
   context_.listener->on_traffic(node.key);
 }
@@ -257,7 +266,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
 void PeerDoor::welcome(std::uint32_t connection, const Session& session) {
   wire::Welcome answer;
   answer.session = session.number;
-  answer.lifecycle = true;
+  answer.lifecycle = answer.transfer = true;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

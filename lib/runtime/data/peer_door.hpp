@@ -43,6 +43,7 @@ class PeerDoor {
     core::CreditGrant credit{0, 0};
     Time told{};          // the pass in which its traffic was last reported
     bool parted = false;  // it asks for nothing more, but may still answer
+    Time credited{};
   };
 
   void on_hello(std::uint32_t connection, const wire::Envelope& envelope);

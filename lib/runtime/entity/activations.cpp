@@ -47,6 +47,7 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
 void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
   cell.phase = phase;
   ++shard.active;
+  if (shard.mode == EntityShard::Mode::arriving) return;
   ++shard.kind.totals.activations;
   note(shard, cell, RememberPort::Step::activated);
   if (context_.now >= trace_until_) return;
@@ -57,13 +58,14 @@ void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
 void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason) {
   if (std::exchange(cell.phase, core::Phase::inactive) == core::Phase::inactive) return;
   --shard.active;
-  shard.backend->forget(cell);
+  if (cell.work == nullptr || !cell.work->details.dormant) shard.backend->forget(cell);
   if (cell.usage != 0) shard.kind.usage.remove(std::exchange(cell.usage, 0));
   if (cell.work != nullptr) {
     Work::Details& details = cell.work->details;
     details.stop = details.stop_when_idle = std::nullopt;
     details.interrupted = false;
   }
+  if (shard.mode == EntityShard::Mode::arriving) return;
   const bool stays = reason && *reason != StopReason::moved;
   const bool failed = reason == StopReason::failed;
   note(shard, cell,
@@ -81,6 +83,13 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   context_.listener->on_entity_event(entity_event("entity.deactivated", shard, cell, why));
   context_.listener->log(LogLevel::debug, "entity.deactivated",
                          describe(shard, cell) + " reason=" + why);
+}
+
+void Activations::drop_dormant(Work& work) {
+  if (!work.details.dormant) return;
+  set_dormant(work, false);
+  work.shard->backend->forget(*work.cell);
+  work.cell->entity.reset();
 }
 
 Work* Activations::use(EntityShard& shard, Cell& cell) {

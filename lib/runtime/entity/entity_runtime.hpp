@@ -19,12 +19,15 @@ struct EntityRuntime {
         table(data, std::move(node), pooled),
         activations(data, table),
         operations(data, asks),
-        turns(data, asks, table, activations, operations),
+        faults(data),
+        deadlines(data),
+        turns(data, asks, table, activations, operations, faults),
         scheduler(data, table, activations, operations, turns),
         cycles(data, asks, table, turns),
         admission(data, asks, table, scheduler, cycles),
         watchdog(data, table, activations, turns, cycles),
-        moves(data, {table, activations, operations, turns, scheduler, replies}) {}
+        moves(data,
+              {table, activations, operations, turns, scheduler, replies, faults, deadlines}) {}
 
   // This process runs the type from now on.
   void host(const TypeInfo& type, EntityType definition);
@@ -43,6 +46,8 @@ struct EntityRuntime {
   EntityTable table;
   Activations activations;
   Operations operations;
+  MoveFaults faults;
+  DrainDeadlines deadlines;
   Turns turns;
   Scheduler scheduler;
   CallCycles cycles;

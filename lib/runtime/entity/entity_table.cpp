@@ -63,7 +63,7 @@ void EntityTable::bind(EntityShard& shard) {
   shard.direct = type != nullptr && !pooled_ && shard.kind.durable == nullptr;
   shard.strict = type != nullptr && shard.kind.info->placement.strict;
   shard.untracked = false;
-  if (type != nullptr && (shard.gate == nullptr || !shard.gate->is_open())) open_gate(shard);
+  if (type != nullptr && (shard.gate == nullptr || shard.gate->is_closed())) open_gate(shard);
 }
 
 void EntityTable::open_gate(EntityShard& shard) {

@@ -31,7 +31,7 @@ struct Work {
   // Only an entity that is `involved` has any of this.
   struct Details {
     // From a move, and not activated since.
-    [[nodiscard]] bool arrived() const { return saved != nullptr || has_timers; }
+    [[nodiscard]] bool arrived() const { return saved != nullptr || has_timers || dormant; }
 
     core::TurnLoad load;
     bool has_timers = false;
@@ -39,11 +39,15 @@ struct Work {
     bool executing = false;          // its code is running, or waits for a thread
     bool interrupted = false;        // its worker skips every turn until it is deactivated
     bool load_failed = false;
+    // Its object exists but is not active, while a move is undecided. An activation resumes it.
+    bool dormant = false;
+    bool wants_load = false;   // its shard is arriving
     bool use_counted = false;  // its activation counted as the use by the next message
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
     std::optional<StopReason> stop;            // before the next message
     std::optional<StopReason> stop_when_idle;  // unless a message comes first
     std::shared_ptr<const std::string> saved;  // until it is loaded or moves on
+    std::shared_ptr<const std::string> fault;  // why it could not be saved or loaded for a move
     std::shared_ptr<Congestion> congestion;
     Time restart_at{};
     Time probed{};
@@ -103,10 +107,18 @@ struct EntityKind {
   TypeStats totals;
 };
 
+struct DrainProgress {
+  Time advanced{};
+  Time reported{};  // to the coordinator
+  // Only a new minimum is progress: a stuck handler can restart its neighbours forever.
+  std::size_t fewest_active = 0;
+  std::uint32_t extensions = 0;
+};
+
 struct EntityShard {
   // All but the first drain it. Then it moves to another node, changes its host on this one, or
-  // ends with nowhere to go.
-  enum class Mode : std::uint8_t { serving, moving, rehosting, closing };
+  // ends with nowhere to go. An arriving one is not owned yet, and only loads its states.
+  enum class Mode : std::uint8_t { serving, moving, rehosting, closing, arriving };
 
   EntityShard(EntityKind& of, ShardId number, std::uint64_t secret)
       : kind(of), id(number), cells(secret) {}
@@ -130,9 +142,13 @@ struct EntityShard {
   bool scheduled = false;
   bool untracked = false;  // its worker speaks protocol 1.0 and manages the entities itself
   bool releasing = false;  // such a worker has yet to return it
+  bool sealed = false;     // its states are being sent, so no message may run
+  bool faulted = false;    // a save has failed during this move
   std::size_t active = 0;
   std::size_t turns = 0;
+  std::size_t dormant = 0;
   Time draining_since{};
+  DrainProgress progress;
   Time paused_since{};
   Backend* backend = nullptr;  // null while the shard is not on this node
   Backlog* backlog = nullptr;

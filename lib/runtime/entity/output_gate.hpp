@@ -42,8 +42,9 @@ class OutputGate final : public Messenger {
       : node_(std::move(node)), lease_(std::move(lease)) {}
 
   void close() { closed_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_closed() const { return closed_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool is_open() const {
-    return !closed_.load(std::memory_order_relaxed) && (lease_ == nullptr || lease_->holds());
+    return !is_closed() && (lease_ == nullptr || lease_->holds());
   }
   [[nodiscard]] NodeMessenger& node() const { return *node_; }
 

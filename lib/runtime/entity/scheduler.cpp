@@ -98,6 +98,7 @@ void Scheduler::step(EntityShard& shard) {
   const core::Phase phase = work.cell->phase;
   if (work.mailbox.size() <= shard.kind.behaviour.mailbox_messages) details.congestion.reset();
   if (details.executing) return;
+  if (shard.sealed) return load(work);
   if (!work.wakes.empty()) {
     if (!shard.draining() && !can_start(work, nullptr)) return;  // or its reply would be fenced
     const Work::Wake wake = std::move(work.wakes.front());
@@ -139,6 +140,16 @@ void Scheduler::step(EntityShard& shard) {
     case core::Step::deactivate:
       return start(work, Turn::Kind::deactivate, {}, stop.value_or(StopReason::moved));
   }
+}
+
+// Proves that an arriving state loads, while its old owner can still keep it.
+void Scheduler::load(Work& work) {
+  EntityShard& shard = *work.shard;
+  if (shard.mode != EntityShard::Mode::arriving || !shard.backend->keeps_objects(shard)) return;
+  if (!std::exchange(work.details.wants_load, false)) return;
+  const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
+  turn->keeps = true;
+  shard.backend->start(turn);
 }
 
 // The message that the entity's turns in progress allow to start, if any.
@@ -256,8 +267,9 @@ void Scheduler::control(Work& work, Letter& letter) {
     activations_.timers().cancel_all(shard.key(), work.cell->id());
     Activations::note(shard, *work.cell, RememberPort::Step::passivated);
     work.details.load_failed = work.details.has_timers = false;
-    return turns_.answer_control(shard, letters.pop(),
-                                 std::exchange(work.details.saved, {}) != nullptr);
+    const bool had_state = std::exchange(work.details.saved, {}) != nullptr || work.details.dormant;
+    Activations::drop_dormant(work);
+    return turns_.answer_control(shard, letters.pop(), had_state);
   }
   if (!active) return start(work, Turn::Kind::activate, std::move(letters));
   if (shard.kind.passivates) use(shard, *work.cell);
@@ -293,6 +305,10 @@ void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason r
   EntityShard& shard = *work.shard;
   const std::shared_ptr<Turn> turn = turns_.open(work, kind, std::move(letters));
   turn->reason = reason;
+  if (kind == Turn::Kind::deactivate && reason == StopReason::moved && !turn->durable) {
+    const bool may_stay = !shard.draining() || shard.mode == EntityShard::Mode::moving;
+    turn->keeps = may_stay && shard.backend->keeps_objects(shard);
+  }
   if (shard.kind.passivates && kind != Turn::Kind::deactivate && !shard.untracked) {
     const bool tick = kind == Turn::Kind::invoke && turn->letters.front()->progress.tick != 0;
     if (turn->activates || !tick) use(shard, *work.cell);

@@ -32,6 +32,7 @@ class Scheduler {
   void after_call(EntityShard& shard, Cell& cell, std::string_view method,
                   const std::string& failure, Time began);
   void advance(Work& work);
+  void load(Work& work);
   Letter* pick(Work& work);
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);

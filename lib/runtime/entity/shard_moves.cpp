@@ -30,7 +30,8 @@ void ShardMoves::drain(EntityShard& shard, Mode mode) {
   const Raised queue_only(context_.in_user_code);
   shard.mode = mode;
   shard.direct = false;
-  shard.draining_since = context_.now;
+  shard.faulted = false;
+  parts_.deadlines.begin(shard);
   draining_.push_back(&shard);
   parts_.table.unpause(shard);
   shard.backend->drain(shard);
@@ -52,14 +53,20 @@ void ShardMoves::cancel_unstarted(EntityShard& shard) {
   }
 }
 
-std::optional<StoppedShard> ShardMoves::take_stopped() {
+std::optional<StoppedShard> ShardMoves::take_stopped(const Clear& clear) {
   if (context_.in_user_code) return std::nullopt;
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size();) {
     EntityShard& shard = *draining_[i];
-    if (shard.active > 0 || shard.turns > 0 || shard.releasing ||
-        (shard.mode == Mode::rehosting && shard.backend->keeps(shard)) ||
-        (shard.mode == Mode::moving && !leave_stores(shard))) {
+    const bool stopped = shard.active == 0 && shard.turns == 0 && !shard.releasing;
+    const Clearance clearance = shard.mode == Mode::moving ? clear(shard, stopped) : Clearance::go;
+    if (clearance == Clearance::stay) {
+      // So that it is claimed again, which restarts the entities that had no state.
+      if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
+      resume(shard);
+      return StoppedShard{.type = shard.kind.info, .id = shard.id, .stays = true};
+    }
+    if (!may_finish(shard, stopped, clearance)) {
       ++i;
       continue;
     }
@@ -78,6 +85,40 @@ std::optional<StoppedShard> ShardMoves::take_stopped() {
   return std::nullopt;
 }
 
+bool ShardMoves::may_finish(EntityShard& shard, bool stopped, Clearance clearance) {
+  if (!stopped) return false;
+  if (!shard.backend->keeps_objects(shard)) {
+    release_dormant(shard);
+    // A worker that leaves need not wait for the transfer.
+    if (shard.sealed) shard.backend->detach(shard, Backend::Ending::drained);
+  }
+  if (clearance == Clearance::wait) return false;
+  if (shard.mode == Mode::moving && !leave_stores(shard)) return false;
+  release_dormant(shard);
+  return shard.mode != Mode::rehosting || !shard.backend->keeps(shard);
+}
+
+void ShardMoves::release_dormant(EntityShard& shard) {
+  if (shard.dormant == 0) return;
+  for (Cell* const cell : cells_of(shard)) {
+    if (cell->work == nullptr || !cell->work->details.dormant || !cell->work->turns.empty())
+      continue;
+    const Work::Details& details = cell->work->details;
+    if (!details.saved && details.fault) parts_.faults.lose_unsaved(shard, *cell, *details.fault);
+    Activations::drop_dormant(*cell->work);
+  }
+}
+
+// Serves with the objects that it has, unless it has to change its host first.
+void ShardMoves::resume(EntityShard& shard) {
+  std::erase(draining_, &shard);
+  if (shard.backend->keeps_objects(shard)) return serve_again(shard);
+  if (shard.mode == Mode::arriving) parts_.deadlines.begin(shard);
+  shard.mode = Mode::rehosting;
+  shard.sealed = false;
+  draining_.push_back(&shard);
+}
+
 // False: the next owner could not start at once, or would miss something.
 bool ShardMoves::leave_stores(EntityShard& shard) {
   if (!shard.kind.was_stored) return true;
@@ -93,7 +134,9 @@ void ShardMoves::serve_again(EntityShard& shard) {
     (void)parts_.operations.take(shard);
   }
   parts_.table.bind(shard);
-  for (const Cell::Owner& cell : shard.cells) parts_.table.schedule(*cell->work);
+  shard.sealed = false;
+  for (const Cell::Owner& cell : shard.cells)
+    parts_.table.schedule(parts_.table.work(shard, *cell));
 }
 
 // No entity of the shard is active.
@@ -109,7 +152,7 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   for (const Cell::Owner& cell : shard.cells) {
     Work& work = *cell->work;
     if (work.details.saved)
-      stopped.states.push_back({std::string(cell->id()), *work.details.saved});
+      stopped.states.push_back({std::string(cell->id()), {}, false, work.details.saved});
     while (!work.mailbox.empty()) {
       std::unique_ptr<Letter> letter = work.mailbox.pop();
       if (letter->progress.tick == 0 && !letter->expired(context_.now)) {
@@ -122,21 +165,55 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   shard.cells = CellMap(context_.config.id_secret);
   shard.backend = nullptr;
   shard.mode = Mode::serving;
+  shard.sealed = false;
   parts_.table.unpause(shard);
   return stopped;
 }
 
-void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
-  if (shard.mode == Mode::closing &&
-      !shard.untracked) {  // it is back before its last stay has ended
-    const Raised queue_only(context_.in_user_code);
-    force(shard);
-    std::erase(draining_, &shard);
-    serve_again(shard);
-  }
-  if (!saved.records) {
+// It may be back before its last stay has ended.
+void ShardMoves::end_last_stay(EntityShard& shard) {
+  if (shard.mode != Mode::closing || shard.untracked) return;
+  const Raised queue_only(context_.in_user_code);
+  force(shard);
+  release_dormant(shard);
+  std::erase(draining_, &shard);
+  serve_again(shard);
+}
+
+void ShardMoves::receive(EntityShard& shard, std::vector<core::SavedEntity> states) {
+  end_last_stay(shard);
+  std::erase(draining_, &shard);
+  shard.mode = Mode::arriving;
+  shard.direct = false;
+  shard.sealed = true;
+  parts_.deadlines.begin(shard);
+  parts_.table.unpause(shard);
+  for (core::SavedEntity& saved : states) {
     Work& work = parts_.table.work(shard, shard.cell(saved.id));
     work.details.saved = std::make_shared<const std::string>(std::move(saved.state));
+    work.details.wants_load = work.cell->phase == core::Phase::inactive;
+    parts_.table.schedule(work);
+  }
+}
+
+void ShardMoves::adopt(EntityShard& shard) {
+  if (shard.mode == Mode::arriving) resume(shard);
+}
+
+void ShardMoves::turn_away(EntityShard& shard) {
+  if (shard.mode != Mode::arriving) return;
+  const Raised queue_only(context_.in_user_code);
+  cancel_unstarted(shard);
+  discard_all(shard, Backend::Ending::fenced, "the shard stays with its owner");
+}
+
+void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
+  end_last_stay(shard);
+  if (!saved.records) {
+    Work& work = parts_.table.work(shard, shard.cell(saved.id));
+    work.details.saved = saved.shared != nullptr
+                             ? std::move(saved.shared)
+                             : std::make_shared<const std::string>(std::move(saved.state));
     return parts_.table.schedule(work);
   }
   ShardRecords records;
@@ -155,8 +232,12 @@ void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
 // Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
 // cell.
 void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
-  if (cell.phase == core::Phase::inactive) return;
+  if (cell.phase == core::Phase::inactive) {
+    if (cell.work != nullptr) Activations::drop_dormant(*cell.work);
+    return;
+  }
   Work& work = parts_.table.work(shard, cell);
+  Activations::set_dormant(work, false);
   parts_.activations.end(shard, cell, std::nullopt);
   const std::shared_ptr<Cell> old = shard.cells.take(cell);
   work.cell = &shard.cell(old->id());
@@ -173,8 +254,9 @@ void ShardMoves::force(EntityShard& shard) {
   for (Cell* const cell : cells_of(shard)) {
     if (cell->phase == core::Phase::inactive) continue;
     Work& work = parts_.table.work(shard, *cell);
-    const bool kept = shard.kind.durable != nullptr || work.details.saved ||
-                      shard.backend->salvage(shard, *cell, work.details.saved);
+    const bool kept =
+        shard.kind.durable != nullptr || work.details.saved ||
+        (!work.details.dormant && shard.backend->salvage(shard, *cell, work.details.saved));
     const std::string_view method =
         work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
     context_.count(Count::forced_stops);
@@ -183,7 +265,11 @@ void ShardMoves::force(EntityShard& shard) {
                                " method=" + std::string(method) +
                                (kept ? " state=kept" : " state=lost") +
                                " reason=its handler did not end in time");
-    if (!kept) parts_.activations.timers().cancel_all(shard.key(), cell->id());
+    if (!kept) {
+      parts_.activations.timers().cancel_all(shard.key(), cell->id());
+      parts_.faults.note_loss(shard, entity_name(shard, *cell) + " lost its state: method " +
+                                         std::string(method) + " did not end in time");
+    }
     discard(shard, *cell, kMovedWhileRunning);
   }
 }
@@ -213,6 +299,7 @@ void ShardMoves::drop(EntityShard& shard, bool fenced) {
   const Raised queue_only(context_.in_user_code);
   if (shard.local()) cancel_unstarted(shard);
   if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
+  if (!fenced) release_dormant(shard);
   // With no other owner to fence against, handlers and hooks may finish.
   const bool graceful = shard.local() ? shard.kind.behaviour.hooks : shard.active > 0;
   if (!fenced && graceful) {
@@ -293,7 +380,7 @@ void ShardMoves::host_lost(EntityShard& shard) {
 
 void ShardMoves::give_up_states() {
   for (EntityShard* const shard : parts_.table.shards()) {
-    if (shard->mode == Mode::moving) continue;
+    if (shard->mode == Mode::moving || shard->mode == Mode::arriving) continue;
     lose_saved(*shard);
     if (shard->kind.behaviour.hooks) drain(*shard, Mode::closing);
   }
@@ -304,16 +391,18 @@ void ShardMoves::tick() {
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size(); ++i) {
     EntityShard& shard = *draining_[i];
-    if (shard.active == 0 && !shard.releasing) continue;
-    if (context_.now - shard.draining_since >= context_.config.handoff_timeout) force(shard);
+    if ((shard.active > 0 || shard.releasing) && parts_.deadlines.expire(shard)) force(shard);
   }
   lost_.log();
 }
 
 Time ShardMoves::next_deadline() const {
   if (lost_.unlogged()) return context_.now;
-  if (draining_.empty()) return kNever;
-  return draining_.front()->draining_since + context_.config.handoff_timeout;
+  Time next = kNever;
+  for (const EntityShard* const shard : draining_) {
+    if (!shard->sealed) next = std::min(next, parts_.deadlines.due(*shard));
+  }
+  return next;
 }
 
 }  // namespace shardbus::runtime

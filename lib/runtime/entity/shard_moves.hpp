@@ -2,9 +2,11 @@
 // entity is deactivated as soon as it is idle, so a stuck one affects no other.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
+#include "runtime/entity/drain_deadlines.hpp"
 #include "runtime/entity/lost_states.hpp"
 #include "runtime/entity/scheduler.hpp"
 
@@ -16,7 +18,10 @@ struct StoppedShard {
   ShardId id;
   std::vector<core::SavedEntity> states{};  // timers and operations come first
   std::vector<core::Parked> unstarted{};
+  bool stays = false;  // nothing moves: its entities are serving again
 };
+
+enum class Clearance : std::uint8_t { wait, go, stay };
 
 class ShardMoves {
  public:
@@ -27,15 +32,26 @@ class ShardMoves {
     Turns& turns;
     Scheduler& scheduler;
     HeldReplies& replies;
+    MoveFaults& faults;
+    DrainDeadlines& deadlines;
   };
   ShardMoves(DataContext& context, Parts parts)
       : context_(context), parts_(parts), lost_(context) {}
 
   void drain(EntityShard& shard, EntityShard::Mode mode);
-  // Finishes drains that are complete, and returns the next shard that is ready to move.
-  std::optional<StoppedShard> take_stopped();
+  // Decides about a moving shard. It may go only if it has `stopped`: no entity is active.
+  using Clear = std::function<Clearance(EntityShard& shard, bool stopped)>;
+  // Finishes drains that are complete, and returns the next shard whose move is decided.
+  std::optional<StoppedShard> take_stopped(const Clear& clear);
+  [[nodiscard]] const std::vector<EntityShard*>& draining() const { return draining_; }
   [[nodiscard]] bool any_draining() const { return !draining_.empty(); }
   void restore(EntityShard& shard, core::SavedEntity saved);
+
+  // Starts to load states for a shard that this node is about to own. `adopt` or `turn_away`
+  // follow.
+  void receive(EntityShard& shard, std::vector<core::SavedEntity> states);
+  void adopt(EntityShard& shard);
+  void turn_away(EntityShard& shard);
 
   // The shard has another owner already (`fenced`), or none.
   void drop(EntityShard& shard, bool fenced);
@@ -48,7 +64,7 @@ class ShardMoves {
   // The node has left: counts the states that nobody took, and runs the remaining hooks.
   void give_up_states();
 
-  // Ends drains that have taken handoff_timeout.
+  // Ends drains that make no progress.
   void tick();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] LostStates& lost() { return lost_; }
@@ -62,7 +78,11 @@ class ShardMoves {
   bool leave_stores(EntityShard& shard);
   void refuse_queued(EntityShard& shard, std::string_view why);
   void lose_saved(EntityShard& shard);
+  void release_dormant(EntityShard& shard);
+  void end_last_stay(EntityShard& shard);
+  void resume(EntityShard& shard);
   void serve_again(EntityShard& shard);
+  bool may_finish(EntityShard& shard, bool stopped, Clearance clearance);
   StoppedShard vacate(EntityShard& shard);
 
   DataContext& context_;

@@ -85,6 +85,9 @@ struct Turn {
   StopReason reason = StopReason::moved;
   bool concurrent = false;  // overlaps with the entity's other turns instead of following them
   bool activates = false;
+  // It leaves the object dormant: an activation only loads it, a deactivation only saves it.
+  bool keeps = false;
+  bool resumes = false;  // activates a dormant object
   bool expedited = false;
   bool logged_slow = false;
   bool closed = false;  // completed or abandoned
@@ -124,7 +127,7 @@ class Backend {
                        std::shared_ptr<const std::string>& /*state*/) {
     return false;
   }
-  // The entity is no longer active.
+  // The entity is neither active nor dormant any more.
   virtual void forget(Cell& /*cell*/) {}
 
   // All its entities are being discarded, and will answer none of the ports that they kept.
@@ -133,6 +136,11 @@ class Backend {
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.
   virtual bool keeps(const EntityShard& /*shard*/) { return false; }
+  // Whether the shard's host can keep dormant objects, and will go on hosting it.
+  virtual bool keeps_objects(const EntityShard& shard) = 0;
+  // Picks a host to load the states of an arriving shard, if there is one. `large`: a state exceeds
+  // a payload. False: its hosts cannot take that.
+  virtual bool prepare_host(EntityShard& /*shard*/, bool /*large*/) { return true; }
   enum class Ending : std::uint8_t { drained, timed_out, fenced, unhosted };
   // The shard leaves its host.
   virtual void detach(EntityShard& /*shard*/, Ending /*ending*/) {}

@@ -5,12 +5,13 @@
 namespace shardbus::runtime {
 
 Turns::Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
-             Operations& operations)
+             Operations& operations, MoveFaults& faults)
     : context_(context),
       asks_(asks),
       table_(table),
       activations_(activations),
       operations_(operations),
+      faults_(faults),
       numbers_(context.self().value / 2) {}  // a hash, so call chains can compare across nodes
 
 std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) {
@@ -25,6 +26,7 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::invoke) turn->access = turn->letters.front()->traits.access;
   if (kind == Turn::Kind::activate) {
     turn->state = work.details.saved;
+    turn->resumes = work.details.dormant;
     work.details.moved_timers = activations_.timers().last_serial();
   }
   if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
@@ -59,7 +61,9 @@ void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
     outcome = table_.durable()->complete(turn, outcome, error);
     if (!turn.durable->refusal.empty()) error = turn.durable->refusal;
   }
-  if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
+  if (turn.keeps && turn.kind == Turn::Kind::activate) {
+    loaded(work, outcome, error);
+  } else if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
     ran(work, turn, outcome == TurnOutcome::failed, error);
   } else {
     did_not_run(work, turn, outcome, error);
@@ -92,6 +96,8 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
   if (turn.kind == Turn::Kind::activate) {
     if (turn.activates) cell.phase = core::Phase::active;
     work.details.saved.reset();
+    work.details.fault.reset();
+    Activations::set_dormant(work, false);
     work.details.load_failed = work.details.has_timers = false;
     work.details.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
@@ -99,21 +105,42 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
       refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
     }
   } else {
-    activations_.end(shard, cell, turn.reason);
-    if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
-    work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
-    if (failed && turn.durable) {
-      context_.count(Count::handler_failures);
-      context_.listener->log(
-          LogLevel::warn, "entity.handler_failed",
-          describe(shard, cell) + " method=(deactivation) error=" + std::string(error));
-    } else if (failed && turn.reason == StopReason::moved) {
-      context_.count(Count::states_lost);
-      context_.listener->log(LogLevel::error, "entity.save_failed",
-                             describe(shard, cell) + " error=" + std::string(error));
-    }
+    deactivated(work, turn, failed, error);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
+}
+
+void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view error) {
+  EntityShard& shard = *work.shard;
+  Cell& cell = *work.cell;
+  Activations::set_dormant(work, turn.keeps && (failed || turn.state));
+  activations_.end(shard, cell, turn.reason);
+  if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
+  work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
+  if (shard.active < shard.progress.fewest_active) {
+    shard.progress.fewest_active = shard.active;
+    shard.progress.advanced = context_.recent();
+  }
+  if (failed && turn.durable) {
+    context_.count(Count::handler_failures);
+    context_.listener->log(
+        LogLevel::warn, "entity.handler_failed",
+        describe(shard, cell) + " method=(deactivation) error=" + std::string(error));
+  } else if (failed && turn.keeps) {
+    work.details.fault = std::make_shared<const std::string>(error);
+    shard.faulted = true;
+  } else if (failed && turn.reason == StopReason::moved) {
+    faults_.lose_unsaved(shard, cell, error);
+  }
+}
+
+// After any other outcome, the state is loaded by the first activation.
+void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
+  Activations::set_dormant(work, outcome == TurnOutcome::done);
+  if (outcome == TurnOutcome::inactive)
+    work.details.fault = std::make_shared<const std::string>(error);
+  activations_.end(*work.shard, *work.cell, std::nullopt);
+  work.shard->progress.advanced = context_.recent();
 }
 
 void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
@@ -122,6 +149,8 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   if (turn.kind == Turn::Kind::deactivate) {
     work.cell->phase = core::Phase::active;
   } else if (work.turns.empty() && (inactive || turn.activates)) {
+    // Without a saved state, the object is all there is.
+    if (inactive && work.details.saved) Activations::drop_dormant(work);
     if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
     activations_.end(shard, *work.cell, std::nullopt);
   }
@@ -157,7 +186,7 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
     context_.listener->log(LogLevel::error, "entity.recovery_failed",
                            describe(*work.shard, *work.cell) + " error=" + std::string(error));
   }
-  if (!work.details.saved) {
+  if (!work.details.saved && !work.details.dormant) {
     work.details.has_timers = false;
     activations_.timers().cancel_all(work.shard->key(), work.cell->id());
     return std::string(error);

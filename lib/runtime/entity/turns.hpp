@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "runtime/entity/activations.hpp"
+#include "runtime/entity/move_faults.hpp"
 #include "runtime/entity/operations.hpp"
 
 namespace shardbus::runtime {
@@ -12,7 +13,7 @@ namespace shardbus::runtime {
 class Turns {
  public:
   Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
-        Operations& operations);
+        Operations& operations, MoveFaults& faults);
 
   // The caller passes it to Backend::start.
   std::shared_ptr<Turn> open(Work& work, Turn::Kind kind, Letters letters);
@@ -31,6 +32,8 @@ class Turns {
  private:
   void close(Work& work, Turn& turn);
   void ran(Work& work, Turn& turn, bool failed, std::string_view error);
+  void deactivated(Work& work, Turn& turn, bool failed, std::string_view error);
+  void loaded(Work& work, TurnOutcome outcome, std::string_view error);
   void did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error);
   std::string activation_failed(Work& work, Turn& turn, std::string_view error);
 
@@ -39,6 +42,7 @@ class Turns {
   EntityTable& table_;
   Activations& activations_;
   Operations& operations_;
+  MoveFaults& faults_;
   std::uint64_t numbers_;
 };
 

@@ -91,11 +91,11 @@ bool Links::commit(Link& link, std::size_t before, Sort sort) {
   const bool may_go = link.state == State::ready && link.waiting.empty() &&
                       (!counted(sort) || link.credit.covers(link.batch.size() - before));
   if (!may_go) return put_aside(link, before, sort);
-  take(link, before, counted(sort));
+  take(link, before, sort);
   return true;
 }
 
-void Links::take(Link& link, std::size_t before, bool counted) {
+void Links::take(Link& link, std::size_t before, Sort sort) {
   if (link.batch.size() > wire::kFrameBytesMax && link.batch_count > 0) {  // one too many
     const std::string last = link.batch.substr(before);
     link.batch.resize(before);
@@ -103,7 +103,8 @@ void Links::take(Link& link, std::size_t before, bool counted) {
     before = start(link);
     link.batch.append(last);
   }
-  if (counted) link.credit.use(link.batch.size() - before);
+  if (counted(sort)) link.credit.use(link.batch.size() - before);
+  if (sort == Sort::stream) link.streams_end = link.credit.used_bytes() + link.window;
   ++link.sequence;
   ++link.batch_count;
   mark_dirty(link);
@@ -231,7 +232,7 @@ void Links::pump(Link& link) {
     if (counted(next.sort) && !link.credit.covers(next.envelope.size())) return;
     const std::size_t before = start(link);
     link.batch.append(next.envelope);
-    take(link, before, counted(next.sort));
+    take(link, before, next.sort);
     took_out(link, next);
     link.waiting.pop_front();
   }
@@ -244,7 +245,7 @@ void Links::greet(Link& link) {
   hello.cluster = context_.config.cluster;
   hello.role = wire::Role::node;
   hello.node = context_.config.self;
-  hello.lifecycle = true;
+  hello.lifecycle = hello.transfer = true;
   hello.to = link.node.key;
   hello.max_batch = wire::kBatchMax;
   std::string frame;
@@ -309,9 +310,7 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
     }
     case wire::Kind::credit: {
       wire::Credit credit;
-      if (wire::decode(envelope, credit) != Errc::ok) return;
-      link.credit.grant(credit.envelopes, credit.bytes);
-      pump(link);
+      if (wire::decode(envelope, credit) == Errc::ok) on_credit(link, credit);
       return;
     }
     case wire::Kind::goodbye:
@@ -352,6 +351,14 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
   }
 }
 
+void Links::on_credit(Link& link, const wire::Credit& credit) {
+  const bool streams = link.granted < link.streams_end || link.streams.bytes > 0;
+  if (streams && credit.bytes > link.granted) link.streams_advanced = context_.now;
+  link.granted = std::max(link.granted, credit.bytes);
+  link.credit.grant(credit.envelopes, credit.bytes);
+  pump(link);
+}
+
 void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
   if (link.state != State::greeting) return;
   if (welcome.node.key != link.node.key) {
@@ -362,6 +369,8 @@ void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
   link.state = State::ready;
   link.session = welcome.session;
   link.lacks_lifecycle = !welcome.lifecycle;
+  link.transfers = welcome.transfer;
+  link.window = link.granted = link.streams_end = welcome.credit.bytes;
   link.sequence = 0;
   link.credit = {};
   link.credit.grant(welcome.credit.envelopes, welcome.credit.bytes);
@@ -397,7 +406,7 @@ void Links::tick(Link& link) {
       context_.now - link.quiet_since() >= context_.config.ping_interval) {
     const std::size_t before = start(link);
     wire::encode_empty(link.batch, wire::Kind::ping);
-    take(link, before, false);
+    take(link, before, Sort::answer);
     link.pinged = context_.now;
   }
   if (context_.now - link.heard < 4 * context_.config.ping_interval) return;

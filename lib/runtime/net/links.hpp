@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -46,6 +47,20 @@ class Links {
   [[nodiscard]] bool lacks_lifecycle(NodeKey node) {
     const Link* const link = find(node);
     return link != nullptr && link->lacks_lifecycle;
+  }
+  // Whether its WELCOME had the `transfer` feature; nothing before the first.
+  [[nodiscard]] std::optional<bool> transfers(NodeKey node) {
+    const Link* const link = find(node);
+    return link == nullptr ? std::nullopt : link->transfers;
+  }
+  [[nodiscard]] bool is_ready(NodeKey node) {
+    const Link* const link = find(node);
+    return link != nullptr && link->state == State::ready;
+  }
+  // When its credit last showed that stream items, or what is ahead of them, are arriving.
+  [[nodiscard]] Time streams_advanced(NodeKey node) {
+    const Link* const link = find(node);
+    return link == nullptr ? Time{} : link->streams_advanced;
   }
 
   // Until then, or longer if it is open for longer already; kNever: until closed.
@@ -171,6 +186,11 @@ class Links {
     std::uint32_t batch_count = 0;
     bool dirty = false;
     bool lacks_lifecycle = false;
+    std::optional<bool> transfers;
+    // Credit in bytes: the first grant, the highest, and the one that confirms the last stream
+    // item.
+    std::uint64_t window = 0, granted = 0, streams_end = 0;
+    Time streams_advanced{};
     bool closing = false;             // we said goodbye: only answers go out now
     bool parted = false;              // and the other side has heard it
     std::deque<std::string> blocked;  // frames that the socket did not take
@@ -204,7 +224,7 @@ class Links {
   }
   void repeat_goodbye(NodeKey node);
   bool commit(Link& link, std::size_t before, Sort sort);
-  void take(Link& link, std::size_t before, bool counted);
+  void take(Link& link, std::size_t before, Sort sort);
   bool put_aside(Link& link, std::size_t before, Sort sort);
   static Link::Total& total_of(Link& link, Sort sort) {
     if (of_handoff(sort)) return link.streams;
@@ -223,6 +243,7 @@ class Links {
   void break_session(Link& link);
   void note_lost_tells(const Link& link);
   void on_envelope(Link& link, const wire::Envelope& envelope);
+  void on_credit(Link& link, const wire::Credit& credit);
   void on_welcome(Link& link, const wire::Welcome& welcome);
 
   DataContext& context_;

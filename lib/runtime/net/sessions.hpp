@@ -26,6 +26,7 @@ struct FrontSession {
   bool wants_table = false;
   bool lifecycle = false;
   bool durable = false;
+  bool transfer = false;
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};
   core::CreditUse grant;  // what a worker granted us

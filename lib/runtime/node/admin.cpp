@@ -331,14 +331,17 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     answers.owners(filter->type.value_or(""));
   } else if (call.method == "entities") {
     return answer_result(plane, to, admin_entities(call.payload, plane));
+  } else if (call.method == "move_faults") {
+    return answer_result(plane, to, admin_move_faults(call.payload, plane));
   } else if (call.method == "stats") {
     return answer_result(plane, to, admin_stats(plane));
   } else {
     return plane.answer(
-        to, {Errc::no_such_method,
-             "$node has status, members, shards, where, load, down, order, plan, "
-             "moves, history, owners, entities, stats, events, deduplicates and store_*",
-             {}});
+        to,
+        {Errc::no_such_method,
+         "$node has status, members, shards, where, load, down, order, plan, "
+         "moves, move_faults, history, owners, entities, stats, events, deduplicates and store_*",
+         {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});
 }

@@ -17,6 +17,11 @@ struct PageArguments {
   MSGPACK_DEFINE_MAP(type, after, limit)
 };
 
+struct FaultArguments {
+  std::uint64_t after = 0;
+  MSGPACK_DEFINE_MAP(after)
+};
+
 }  // namespace
 
 Result<std::string> admin_entities(std::string_view payload, DataPlane& plane) {
@@ -38,6 +43,25 @@ Result<std::string> admin_entities(std::string_view payload, DataPlane& plane) {
   out.value(std::string_view("ids"));
   out.array(ids.size());
   for (const std::string& id : ids) out.bytes(id);
+  return std::string(out.result());
+}
+
+Result<std::string> admin_move_faults(std::string_view payload, DataPlane& plane) {
+  const auto given = unpack<FaultArguments>(payload);
+  if (!given) return given.error();
+  const auto wanted = [&](const MoveFault& fault) { return fault.serial > given->after; };
+  const std::deque<MoveFault>& faults = plane.move_faults().recent();
+  AdminWriter out;
+  out.array(static_cast<std::size_t>(std::ranges::count_if(faults, wanted)));
+  for (const MoveFault& fault : faults) {
+    if (!wanted(fault)) continue;
+    out.map(5);
+    out.entry("serial", fault.serial);
+    out.entry("type", fault.shard.type);
+    out.entry("shard", fault.shard.shard.value);
+    out.entry("refused", fault.refused);
+    out.entry("text", fault.text);
+  }
   return std::string(out.result());
 }
 

@@ -162,7 +162,7 @@ void OrderAnswers::open_moves() {
   out_.value(std::string_view("open"));
   out_.array(open.size());
   for (const coordinator::Handoff& handoff : open) {
-    out_.map(8);
+    out_.map(9);
     shard(handoff.shard);
     out_.entry("kind", kKinds.at(static_cast<std::size_t>(handoff.op.kind)));
     node("from", handoff.op.from);
@@ -170,6 +170,8 @@ void OrderAnswers::open_moves() {
     out_.entry("for_ms", ms_since(handoff.op.started));
     out_.entry("why", to_text(handoff.op.cause));
     out_.entry("actor", handoff.op.actor);
+    out_.value(std::string_view("progress_ms"));
+    handoff.op.advanced == Time{} ? out_.nil() : out_.value(ms_since(handoff.op.advanced));
   }
 }
 

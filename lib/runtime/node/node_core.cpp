@@ -63,6 +63,8 @@ std::uint64_t start_time() {
 Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
   Status valid = transport::validate(options);
   if (!valid) return valid;
+  if (options.max_state_bytes == 0)
+    return Status(Errc::invalid_argument, "max_state_bytes is 0; allowed: 1 or more");
   auto core = std::make_shared<NodeCore>(std::move(options));
   Status opened = core->open();
   if (!opened) return opened;
@@ -216,6 +218,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   config.pending_asks = options_.pending_asks;
   config.ping_interval = options_.ping_interval;
   config.handoff_timeout = options_.handoff_timeout;
+  config.max_state_bytes = options_.max_state_bytes;
   // Until then nobody else may have the shards of this node, should it stand still.
   config.worker_lease = options_.failure_timeout + options_.stable_after - options_.gossip_interval;
   config.clock = transport::now;
@@ -394,16 +397,28 @@ Status NodeCore::leave(milliseconds deadline) {
   if (inside_callback()) return {Errc::would_deadlock, "leave() inside a callback or handler"};
   if (stopped_.load()) return {};
   const Time until = transport::now() + deadline;
+  const auto faults_before = std::make_shared<std::uint64_t>(0);
+  link_->run([until, faults_before](DataPlane& plane) {
+    *faults_before = plane.move_faults().last_serial();
+    plane.leave_by(until);
+  });
   control_->leave();
   const bool left = control_->wait_left(until);
   if (left) {
     part(until);
   } else {
-    link_->run_and_wait([](DataPlane& plane) { plane.give_up_states(); });
+    link_->run_and_wait([](DataPlane& plane) {
+      plane.name_stranded();
+      plane.give_up_states();
+    });
   }
+  std::string losses;
+  link_->run_and_wait(
+      [&](DataPlane& plane) { losses = plane.move_faults().losses_after(*faults_before); });
   stop();
-  if (left) return {};
-  return {Errc::timeout, "shards were not handed over within the deadline"};
+  if (left) return losses.empty() ? Status() : Status(Errc::timeout, losses);
+  return {Errc::timeout, "shards were not handed over within the deadline" +
+                             (losses.empty() ? losses : "; " + losses)};
 }
 
 void NodeCore::part(Time until) {

@@ -76,6 +76,7 @@ void Regions::release_to_drain(Type& type, ShardId id) {
 }
 
 void Regions::carry_out(Type& type, ShardId id, core::Region::Outputs& outputs) {
+  if (!arrivals_.empty()) arrivals_.settle(type, id);
   for (core::RegionOutput& output : outputs) outbox_.push_back({&type, id, std::move(output)});
   outputs.clear();
   finish_moves();
@@ -93,10 +94,12 @@ void Regions::finish_moves() {
     }
   } while (take_stopped() || !outbox_.empty());
   carrying_ = false;
+  if (!context_.in_user_code) arrivals_.poll();
 }
 
 bool Regions::take_stopped() {
-  std::optional<StoppedShard> stopped = entities_.moves.take_stopped();
+  std::optional<StoppedShard> stopped = entities_.moves.take_stopped(
+      [this](EntityShard& shard, bool idle) { return departures_.clear(shard, idle); });
   if (!stopped) return false;
   Type& type = shards_.types()[stopped->type->index];
   core::Region& region = type.shards[stopped->id.value].region;
@@ -107,9 +110,36 @@ bool Regions::take_stopped() {
                                " reason=the next owner has no timers or operation ids; upgrade it");
   }
   core::Region::Outputs outputs;
+  stopped->stays ? region.refuse(outputs) : departures_.finish(*stopped, region.next());
   region.on_stopped(std::move(stopped->states), std::move(stopped->unstarted), outputs);
   carry_out(type, stopped->id, outputs);
   return true;
+}
+
+void Regions::tick_moves() {
+  constexpr Duration kReportInterval = milliseconds(50);
+  departures_.tick();
+  arrivals_.tick();
+  for (EntityShard* const shard : entities_.moves.draining()) {
+    DrainProgress& progress = shard->progress;
+    if (progress.advanced - progress.reported < kReportInterval) continue;
+    progress.reported = progress.advanced;
+    Type& type = shards_.types()[shard->kind.info->index];
+    const core::Region& region = type.shards[shard->id.value].region;
+    const Generation move = region.stopping() ? region.next_generation() : region.generation();
+    if (move.known()) answer_coordinator(type, shard->id, {RegionAnswerKind::progress, move});
+  }
+}
+
+void Regions::begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out) {
+  constexpr Duration kRecent = std::chrono::seconds(1);
+  if (links_.gone().contains(command.next)) return;  // the states would go nowhere
+  region.begin(command.generation, command.next, out);
+  // Queued messages and records can take long too.
+  if (region.state() == RegionState::sending && region.generation() == command.generation &&
+      links_.streams_advanced(command.next) + kRecent > context_.now) {
+    out.emplace_back(core::AnswerCoordinator{RegionAnswerKind::progress, command.generation});
+  }
 }
 
 bool Regions::keep_singletons_alive() {
@@ -191,30 +221,29 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
     apply(type->shards[name.shard.value].region, outputs);
     carry_out(*type, name.shard, outputs);
   };
-  std::visit(Overloaded{
-                 [&](const BeginHandoff& c) {
-                   run(c.shard, c.generation, 0,
-                       [&](auto& region, auto& out) { region.begin(c.generation, c.next, out); });
-                 },
-                 [&](const PrepareHandoff& c) {
-                   run(c.shard, c.generation, 0, [&](auto& region, auto& out) {
-                     if (prepares_late(region, c.generation)) return;
-                     region.prepare(c.generation, c.from, out);
-                     if (links_.gone().contains(c.from)) region.on_dead(c.from, out);
-                   });
-                 },
-                 [&](const FreezeShard& c) {
-                   run(c.shard, c.generation, 0,
-                       [&](auto& region, auto& out) { region.freeze(c.generation, out); });
-                 },
-                 [&](const RehomeShard& c) {
-                   run(c.shard, c.generation, c.shard_count, [&](auto& region, auto& out) {
-                     region.rehome(c.generation, c.frozen, out);
-                   });
-                 },
-                 [](const auto&) {},
-             },
-             command);
+  std::visit(
+      Overloaded{
+          [&](const BeginHandoff& c) {
+            run(c.shard, c.generation, 0, [&](auto& region, auto& out) { begin(region, c, out); });
+          },
+          [&](const PrepareHandoff& c) {
+            run(c.shard, c.generation, 0, [&](auto& region, auto& out) {
+              if (prepares_late(region, c.generation)) return;
+              region.prepare(c.generation, c.from, out);
+              if (links_.gone().contains(c.from)) region.on_dead(c.from, out);
+            });
+          },
+          [&](const FreezeShard& c) {
+            run(c.shard, c.generation, 0,
+                [&](auto& region, auto& out) { region.freeze(c.generation, out); });
+          },
+          [&](const RehomeShard& c) {
+            run(c.shard, c.generation, c.shard_count,
+                [&](auto& region, auto& out) { region.rehome(c.generation, c.frozen, out); });
+          },
+          [](const auto&) {},
+      },
+      command);
 }
 
 void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) {
@@ -307,12 +336,28 @@ void Regions::on_stream_envelope(NodeKey from, const wire::Envelope& envelope) {
   release_to_drain(*type, id);
 }
 
+void Regions::on_transfer_envelope(NodeKey from, const wire::Envelope& envelope) {
+  wire::StateAck ack;
+  wire::StatePart part;
+  if (envelope.kind == wire::Kind::state_ack && wire::decode(envelope, ack) == Errc::ok) {
+    departures_.sender().on_ack(from, ack);
+  } else if (envelope.kind == wire::Kind::state_part && wire::decode(envelope, part) == Errc::ok) {
+    Type* const type = sender_->add_type(part.shard.type, part.shard_count);
+    if (type != nullptr && type->shard_count == part.shard_count)
+      arrivals_.on_part(from, *type, part);
+  } else {
+    context_.count(Count::malformed_frames);
+  }
+}
+
 void Regions::answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer) {
   RegionAnswer message{answer.kind, {type.name, id}, answer.generation, context_.self()};
   if (coordinator_ == context_.self()) {
     return context_.listener->on_control(coordinator_, std::move(message));
   }
-  if (coordinator_ != kNoNode) (void)links_.send_control(coordinator_, message);
+  const bool understood =
+      answer.kind <= RegionAnswerKind::frozen || links_.transfers(coordinator_).value_or(false);
+  if (coordinator_ != kNoNode && understood) (void)links_.send_control(coordinator_, message);
 }
 
 void Regions::tell_moved(NodeKey asker, std::uint64_t slot, Type& type, ShardId id,

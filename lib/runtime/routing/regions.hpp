@@ -5,6 +5,8 @@
 #include <string_view>
 
 #include "runtime/entity/entity_runtime.hpp"
+#include "runtime/routing/arrivals.hpp"
+#include "runtime/routing/departures.hpp"
 #include "runtime/routing/shard_table.hpp"
 
 namespace shardbus::runtime {
@@ -24,7 +26,13 @@ class Regions {
  public:
   Regions(DataContext& context, Links& links, AskTable& asks, ShardTable& shards,
           EntityRuntime& entities)
-      : context_(context), links_(links), asks_(asks), shards_(shards), entities_(entities) {}
+      : context_(context),
+        links_(links),
+        asks_(asks),
+        shards_(shards),
+        entities_(entities),
+        departures_(context, links, shards, entities),
+        arrivals_(context, links, shards, entities) {}
 
   void set_sender(LocalSender& sender) { sender_ = &sender; }
 
@@ -37,11 +45,19 @@ class Regions {
   }
   void on_fence(NodeKey from, const wire::Fence& fence);
   void on_stream_envelope(NodeKey from, const wire::Envelope& envelope);
+  void on_transfer_envelope(NodeKey from, const wire::Envelope& envelope);
+  void on_link_reset(NodeKey node) { departures_.sender().on_link_reset(node); }
   void on_region_command(NodeKey from, const ControlMessage& command);
   void carry_out(Type& type, ShardId id, core::Region::Outputs& outputs);
 
   // Sends the shards whose entities have stopped to their next owners.
   void finish_moves();
+  [[nodiscard]] bool any_moving() const {
+    return entities_.moves.any_draining() || !arrivals_.empty();
+  }
+  // Keeps transfers going, and tells the coordinator of their progress.
+  void tick_moves();
+  [[nodiscard]] Time next_deadline() const { return arrivals_.next_deadline(); }
   // Starts the singletons of owned shards. False: no hosted type has any.
   bool keep_singletons_alive();
   // Tells the stores which shards this node owns. Returns how many it looked at.
@@ -65,6 +81,7 @@ class Regions {
               const wire::Message& message);
   void release_to_drain(Type& type, ShardId id);
   bool take_stopped();
+  void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
   void send_item(Type& type, ShardId id, core::SendItem& send);
   void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);
@@ -77,6 +94,8 @@ class Regions {
   AskTable& asks_;
   ShardTable& shards_;
   EntityRuntime& entities_;
+  Departures departures_;
+  Arrivals arrivals_;
   LocalSender* sender_ = nullptr;
   std::deque<Decision> outbox_;
   bool carrying_ = false;

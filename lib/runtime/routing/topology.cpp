@@ -47,6 +47,7 @@ void Topology::on_peer_session_replaced(NodeKey node) {
 }
 
 void Topology::resend_streams(NodeKey node) {
+  regions_.on_link_reset(node);
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
     for (std::uint32_t i = 0; i < type.shard_count; ++i) {

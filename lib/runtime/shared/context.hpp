@@ -53,6 +53,7 @@ struct DataConfig {
   std::vector<CustomPartitioner> partitioners = {};
   StoreOptions store = {};        // `custom` is the opened store, or null
   RememberOptions remember = {};  // likewise
+  std::uint64_t max_state_bytes = std::uint64_t{256} << 20;
 };
 
 // Reasons and outcomes that are counted; names are what operators see in `status`.
@@ -98,6 +99,7 @@ enum class Count : std::uint8_t {
   reminders_fired,
   remember_failures,
   remember_restarts,
+  moves_refused,
   count_of_counts,
 };
 inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::count_of_counts)>
@@ -143,6 +145,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "reminders_fired",
         "remember_failures",
         "remember_restarts",
+        "moves_refused",
     };
 
 struct DataContext {
@@ -159,6 +162,7 @@ struct DataContext {
   std::uint64_t cluster_id = 0;         // set by the control loop once known
   std::vector<NodeKey> agreed_members;  // of the last set that a full majority counted
   std::size_t parked_bytes = 0;         // of messages at shards that move
+  Time state_flowed{};        // when a part of a moving state last reached a node or a worker
   bool in_user_code = false;  // or in the entity runtime: messages for entities are only queued
   std::weak_ptr<Congestion> congestion;  // of the last message's mailbox; reset by whoever asks
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};

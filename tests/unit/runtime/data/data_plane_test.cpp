@@ -406,8 +406,9 @@ TEST_F(DataPlaneTest, UserCodeThatThrowsHarmsNobody) {
     }
   };
   pass(a_, [&] { move(5); });
-  EXPECT_EQ(a_.plane->status().counters["states_lost"], 1U);
-  EXPECT_EQ(a_.plane->status().shards_owned, kShards);  // those of "none"
+  EXPECT_EQ(a_.plane->status().counters["states_lost"], 0U);
+  EXPECT_EQ(a_.plane->status().counters["moves_refused"], 1U);
+  EXPECT_EQ(a_.plane->status().shards_owned, kShards + 1);  // those of "none", and the refused one
 }
 
 // A joiner that was slow is forgotten and then comes in all the same.

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "plane_fixture.hpp"
+#include "wire/transfer_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -72,8 +73,16 @@ class WorkerPartingTest : public TwoPlanesTest {
   Envelopes received(std::uint32_t connection) {
     return Envelopes(std::exchange(a_.wire.front[connection], {}));
   }
+  // B acknowledges states, so that their stream follows.
   Envelopes sent_to_b() {
     std::vector<std::string> frames;
+    for (const auto& [node, bytes] : a_.wire.link) frames.push_back(bytes);
+    if (Envelopes(frames).of(wire::Kind::state_part).empty()) {
+      frames.clear();
+    } else {
+      move(a_, b_);
+      move(b_, a_);
+    }
     for (auto& [node, bytes] : std::exchange(a_.wire.link, {})) frames.push_back(bytes);
     return Envelopes(std::move(frames));
   }
@@ -122,11 +131,11 @@ std::vector<std::string> payloads(const std::vector<wire::Envelope>& messages) {
 std::vector<std::string> streamed(const Envelopes& envelopes) {
   std::vector<std::string> found;
   for (const wire::Envelope& envelope : envelopes.all) {
-    wire::StreamState state;
+    wire::StatePart state;
     wire::StreamMessage message;
-    if (envelope.kind == wire::Kind::stream_state) {
+    if (envelope.kind == wire::Kind::state_part) {
       EXPECT_EQ(wire::decode(envelope, state), Errc::ok);
-      found.push_back(std::string(state.id) + "=" + std::string(state.state));
+      found.push_back(std::string(state.id) + "=" + std::string(state.bytes));
     } else if (envelope.kind == wire::Kind::stream_message) {
       EXPECT_EQ(wire::decode(envelope, message), Errc::ok);
       found.emplace_back(wire::own_envelope(message.envelope).message.payload);

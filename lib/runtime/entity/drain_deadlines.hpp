@@ -1,0 +1,31 @@
+// Decides how long a draining shard may wait, and when a leaving node stops refusing moves.
+#pragma once
+
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+class DrainDeadlines {
+ public:
+  explicit DrainDeadlines(DataContext& context) : context_(context) {}
+
+  // One `save` or `load` shows no progress while it runs, so it gets this many handoff_timeouts.
+  static constexpr std::uint32_t kStatePatience = 6;
+
+  // This node stops at `deadline`, which may be kNever.
+  void leave_by(Time deadline);
+  // Whether shards must go even without their faulty entities, so that the others survive.
+  [[nodiscard]] bool forced() const { return context_.now >= forced_from_; }
+
+  void begin(EntityShard& shard) const;
+  [[nodiscard]] Time due(const EntityShard& shard) const;
+  // Whether its turns must be abandoned now. May grant more time instead.
+  [[nodiscard]] bool expire(EntityShard& shard) const;
+
+ private:
+  DataContext& context_;
+  Time forced_from_ = kNever;
+  Time cutoff_ = kNever;  // for handlers
+};
+
+}  // namespace shardbus::runtime
