@@ -13,16 +13,15 @@ import inspect
 import logging
 import sys
 import threading
-from collections.abc import Awaitable, Hashable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Sequence
 from typing import Any
 
 from . import convert, pool, replies, wire
 from .binding import EntityClass
-from .client import unpack
 from .context import Context
 from .invocation import BatchInvocation, Invocation
 from .job import ANY, LOOP, THREAD, Job, Place, Step
-from .reports import FAILED, INACTIVE, Failure
+from .reports import FAILED, INACTIVE, SKIPPED, Failure
 from .scope import SCOPE, Scope
 
 LOG = logging.getLogger("shardbus")
@@ -52,7 +51,8 @@ def _needs_this_thread(entity: object) -> bool:
 
 
 class Activation:
-    __slots__ = ("kind", "context", "entity", "_state", "_variables", "_mutable", "key", "pinned")
+    __slots__ = ("kind", "context", "entity", "_state", "_variables", "_mutable", "key", "pinned",
+                 "state_limit")
 
     def __init__(self, kind: EntityClass, context: Context, variables: contextvars.Context) -> None:
         self.kind = kind
@@ -63,6 +63,7 @@ class Activation:
         self._mutable = False  # whether they include a decimal context
         self.key: Hashable = (context.type, context.id_bytes)
         self.pinned = False
+        self.state_limit = wire.PAYLOAD_BYTES  # the node may allow more
 
     def __str__(self) -> str:
         return f"{self.context.type} {self.context.id!r}"
@@ -73,6 +74,29 @@ class Activation:
 
     def activate(self, scope: Scope | None = None) -> Job:
         steps = self._start_steps() if self.entity is None else [(ANY, lambda _: None)]
+        return Job(self, steps, self._start_failed, False, scope)
+
+    def load(self, scope: Scope) -> Job:
+        """Returns the job that makes the object from its state, without activating it."""
+        steps = self._start_steps(hooks=False)
+        after_constructor = len(steps) - 1
+
+        def failed(job: Job, error: BaseException) -> Failure:
+            if len(job.steps) == after_constructor:  # the old object may hold what it needs
+                return Failure(SKIPPED, replies.describe(error))
+            LOG.error("%s: load failed: %r", self, error, exc_info=error)
+            return Failure(INACTIVE, replies.describe(error))
+
+        return Job(self, steps, failed, False, scope)
+
+    def resume(self, scope: Scope) -> Job:
+        """Returns the job that activates the object which `load` or `deactivate` has left."""
+        def publish(_: object) -> None:
+            if self.entity is None:
+                raise RuntimeError("the worker no longer has the object")
+            self._publish(self.entity)
+
+        steps = [*self._activation_hooks(lambda: self.entity), (ANY, publish)]
         return Job(self, steps, self._start_failed, False, scope)
 
     def invoke(self, calls: Sequence[wire.TurnCall], deadline: float,
@@ -120,7 +144,14 @@ class Activation:
     def _place(self, method: str) -> Place:
         return LOOP if self.kind.is_async(method) and not self.pinned else THREAD
 
-    def _start_steps(self) -> list[Step]:
+    def _activation_hooks(self, entity: Callable[[], Any]) -> list[Step]:
+        def hook(name: str, _: object) -> Any:
+            return getattr(entity(), name)()
+
+        return [(self._place(name), functools.partial(hook, name))
+                for name in self.kind.on_activate]
+
+    def _start_steps(self, hooks: bool = True) -> list[Step]:
         entity: Any = None
         state = self._state
 
@@ -131,18 +162,15 @@ class Activation:
         def load(_: object) -> Any:
             if state is None or not hasattr(entity, "load"):
                 return None
-            return entity.load(self.kind.binding("load", entity.load).single(unpack(state)))
-
-        def hook(name: str, _: object) -> Any:
-            return getattr(entity, name)()
+            value = convert.unpack_state(state)
+            return entity.load(self.kind.binding("load", entity.load).single(value))
 
         def publish(_: object) -> None:
             self._publish(entity)
 
         place = ANY if state is None else self._place("load")
-        hooks = [(self._place(name), functools.partial(hook, name))
-                 for name in self.kind.on_activate]
-        return [(THREAD, construct), (place, load), *hooks, (ANY, publish)]
+        activation = self._activation_hooks(lambda: entity) if hooks else []
+        return [(THREAD, construct), (place, load), *activation, (ANY, publish)]
 
     def _construct(self) -> Any:
         entity = self.kind.cls(self.context)
@@ -187,11 +215,14 @@ class Activation:
         if job.value is NotImplemented:
             return None
         state = convert.pack(job.value)
-        if len(state) <= wire.PAYLOAD_BYTES:
+        if len(state) <= self.state_limit:
             return state
-        LOG.error("%s: its state of %d bytes is lost in the move, limit %d", self, len(state),
-                  wire.PAYLOAD_BYTES)
-        return Failure(FAILED, f"state of {len(state)} bytes, limit {wire.PAYLOAD_BYTES}")
+        remedy = ("upgrade the node" if self.state_limit == wire.PAYLOAD_BYTES
+                  else "raise max_state_bytes")
+        text = (f"its state has {len(state)} bytes, more than {self.state_limit}; "
+                f"{remedy} or shrink the state")
+        LOG.error("%s: save failed: %s", self, text)
+        return Failure(FAILED, text)
 
     def _start_failed(self, _: Job, error: BaseException) -> Failure:
         what = "activation" if self._state is None else "load"
@@ -199,5 +230,5 @@ class Activation:
         return Failure(INACTIVE, self.explain(error))
 
     def _save_failed(self, _: Job, error: BaseException) -> Failure:
-        LOG.error("%s: save failed, its state is lost in the move: %r", self, error, exc_info=error)
+        LOG.error("%s: save failed: %r", self, error, exc_info=error)
         return Failure(FAILED, replies.describe(error))

@@ -35,6 +35,25 @@ def pack(value: object) -> bytes:
     return packed
 
 
+def unpack_state(state: bytes) -> Any:
+    """Decodes what `pack` made of a state. Raises DecodeFailed."""
+    if not state:
+        return None
+    try:
+        try:
+            return msgpack.unpackb(state, raw=False, strict_map_key=False)
+        except TypeError:  # a key that was a tuple; the hook would slow down all other states
+            return msgpack.unpackb(
+                state, raw=False, strict_map_key=False,
+                object_pairs_hook=lambda pairs: {_hashable(key): item for key, item in pairs})
+    except Exception as error:
+        raise DecodeFailed(str(error)) from error
+
+
+def _hashable(key: Any) -> Any:
+    return tuple(map(_hashable, key)) if isinstance(key, list) else key
+
+
 def plain(value: Any) -> Any:
     if dataclasses.is_dataclass(type(value)):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
@@ -168,13 +187,13 @@ def _map(keys: Converter, items: Converter, value: Any, path: str) -> Any:
 
 
 def _tuple(parts: list[Converter], value: Any, path: str) -> Any:
-    if not isinstance(value, list) or len(value) != len(parts):
+    if not isinstance(value, (list, tuple)) or len(value) != len(parts):
         raise _mismatch(value, path, f"a list of {len(parts)} items")
     return tuple(part(value[index], f"{path}[{index}]") for index, part in enumerate(parts))
 
 
 def _collection(make: type, part: Converter, value: Any, path: str) -> Any:
-    if not isinstance(value, list):
+    if not isinstance(value, (list, tuple)):
         raise _mismatch(value, path, "a list")
     items = [part(item, f"{path}[{index}]") for index, item in enumerate(value)]
     return _construct(make, items, path)

@@ -24,7 +24,7 @@ class Slot:
     """An activation and its unreported turns. The session's credit bounds them."""
 
     __slots__ = ("number", "activation", "gate", "queue", "overtakers", "running", "starting",
-                 "failed")
+                 "failed", "dormant")
 
     def __init__(self, number: int, activation: Activation) -> None:
         self.number = number
@@ -35,6 +35,7 @@ class Slot:
         self.running: set[Turn] = set()  # with a job in the executor
         self.starting: Turn | None = None  # the one of them whose handler has not been called
         self.failed = False  # a handler raised, and the type restarts on failure
+        self.dormant = False  # its object only waits for the outcome of a move
 
     def put(self, turn: Turn) -> None:
         self.queue.append(turn)
@@ -76,7 +77,7 @@ class Turn(Scope):
 
     __slots__ = ("_owner", "slot", "size", "arrival", "received", "calls", "_state", "reason",
                  "concurrent", "is_invoke", "claim", "started", "outcome", "data", "entry",
-                 "_earliest", "_taken")
+                 "_earliest", "_taken", "dormancy", "state_limit")
 
     def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
                  arrival: int) -> None:
@@ -86,7 +87,7 @@ class Turn(Scope):
         self.arrival = arrival
         self.received = clock.now()
         (self.number, self.activation, _, _, concurrent, self.calls, self._state,
-         self.reason) = request
+         self.reason, self.dormancy, self.state_limit) = request
         self.context = slot.activation.context
         self.gate = slot.gate
         # A class without such marks was not written for overlap, whatever the node assumes.
@@ -124,10 +125,15 @@ class Turn(Scope):
     def next_job(self, now: float) -> Job:
         activation = self.slot.activation
         if self.reason is not None:
+            activation.state_limit = self.state_limit or wire.PAYLOAD_BYTES
             return activation.deactivate(self.reason, self)
         if not self.is_invoke:
             if self._state is not None:
                 activation.restore(self._state)
+            if self.dormancy == wire.KEEP:
+                return activation.load(self)
+            if self.dormancy == wire.RESUME:
+                return activation.resume(self)
             return activation.activate(self)
         calls = self.calls
         if len(calls) == 1:
@@ -172,7 +178,7 @@ class Turn(Scope):
             self.outcome, self.data = result.outcome, result.data
             if result.outcome == INACTIVE:
                 self.calls = ()
-            elif self.slot.activation.kind.restarts:
+            elif result.outcome == FAILED and self.slot.activation.kind.restarts:
                 self.slot.failed = True
         elif self.outcome != FAILED:
             self.outcome, self.data = DONE, result

@@ -13,8 +13,8 @@ from . import clock, wire
 from .activation import Activation
 from .durable_turn import DurableTurn
 from .executor import Executor
-from .parts import Parts
-from .reports import FAILED, INACTIVE, SKIPPED, Reports
+from .parts import INLINE_STATE_BYTES, Parts
+from .reports import DONE, FAILED, INACTIVE, SKIPPED, Reports
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:
@@ -55,6 +55,8 @@ class TurnDelivery:
             activation = self._protocol.new_activation(request.type, request.id)
             activation.context._activation = request.activation
             slot = self._slots[request.activation] = Slot(request.activation, activation)
+        if request.dormancy == wire.RESUME:
+            slot.dormant = slot.failed = slot.activation.context._interrupted = False
         form = DurableTurn if slot.activation.kind.durable else Turn
         slot.put(form(self, slot, request, size, arrival))
         self.busy[slot] = None
@@ -63,6 +65,9 @@ class TurnDelivery:
     def cancel(self, cancel: wire.Cancel) -> None:
         slot = self._slots.get(cancel.activation)
         if slot is None:
+            return
+        if cancel.discard and slot.dormant:  # it ended gracefully, so its kept ports still work
+            self._forget(slot)
             return
         if cancel.discard:
             slot.activation.context._discarded = True
@@ -99,7 +104,7 @@ class TurnDelivery:
         self.drop_all()
         self._reports.clear()
         self._states.clear()
-        self.parts.received.clear()
+        self.parts.clear()
 
     # --- from turns ---
 
@@ -127,7 +132,9 @@ class TurnDelivery:
             self._report(turn, turn.outcome)
         if slot.failed and turn.outcome == FAILED:
             turn.context._interrupted = True  # only now: the failure precedes the skipped turns
-        if turn.reason is not None:
+        if turn.dormancy == wire.KEEP:
+            slot.dormant = turn.outcome == DONE if turn.reason is None else turn.data is not None
+        if turn.reason is not None and not slot.dormant:
             self._forget(slot)
         self._advance(slot)
 
@@ -193,6 +200,10 @@ class TurnDelivery:
         if turn.durable:
             data = cast(DurableTurn, turn).close(outcome, self._session)
             data = data and self.parts.send_excess(turn.number, data)
+        elif turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES:
+            number = turn.number
+            self.parts.send_state(number, data, lambda: reports.add(number, DONE, b""))
+            return
         reports.add(turn.number, outcome, data)
         if turn.is_invoke:
             self._protocol.credit.finished(turn.size)

@@ -11,6 +11,8 @@ MAX_INTEGER = (1 << 53) - 1
 MAX_UINT64 = (1 << 64) - 1
 LIFECYCLE = "lifecycle"
 DURABLE = "durable"
+TRANSFER = "transfer"
+KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
 FLAG_GREETED = 1
 FRAME_BYTES = 1 << 20
@@ -55,6 +57,8 @@ class Kind(enum.IntEnum):
     STREAM_END = 44
     STREAM_ACK = 45
     STREAM_RECORDS = 46
+    STATE_PART = 47
+    STATE_ACK = 48
     BEGIN = 50
     PREPARE = 51
     FREEZE = 52
@@ -80,6 +84,7 @@ class Kind(enum.IntEnum):
     COMPLETED = 78
     EFFECT = 79
     PART = 80
+    PART_ACK = 81
 
 
 TABLE_BYTE = bytes([Kind.TABLE])
@@ -360,7 +365,8 @@ def _common_invoke(value: list, size: int) -> Optional[Envelope]:
                 and (port is None or _is_port_or_generation(port, 2))):
             return None
         calls.append(_new(TurnCall, item))
-    request = _new(TurnRequest, (turn, activation, name, entity_id, concurrent, calls, None, None))
+    request = _new(TurnRequest,
+                   (turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0))
     return _new(Envelope, (_INVOKE, flags, None, value[3:], size, request))
 
 
@@ -432,6 +438,7 @@ class Welcome(NamedTuple):
     worker_lease_ms: int
     lifecycle: bool = False
     durable: bool = False
+    transfer: bool = False
 
 
 class Refusal(NamedTuple):
@@ -471,6 +478,8 @@ class TurnRequest(NamedTuple):
     calls: Sequence[TurnCall] = ()
     state: Optional[bytes] = None
     reason: Optional[str] = None
+    dormancy: int = 0
+    state_limit: int = 0
 
 
 class Cancel(NamedTuple):
@@ -555,7 +564,8 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("frame_bytes", FRAME_BYTES), limit("batch", 1024),
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
-        *(name in as_list(fields.get("features", []), 0) for name in (LIFECYCLE, DURABLE)))
+        *(name in as_list(fields.get("features", []), 0)
+          for name in (LIFECYCLE, DURABLE, TRANSFER)))
 
 
 def _refuse_zero() -> int:
@@ -602,8 +612,11 @@ def parse_turn(envelope: Envelope) -> TurnRequest:
         calls = as_list(as_list(envelope.body, 6)[5], 1)
         return TurnRequest(*head, as_bool(detail), [_turn_call(call) for call in calls])
     if envelope.kind == Kind.DEACTIVATE:
-        return TurnRequest(*head, reason=STOP_REASONS[as_int(detail, len(STOP_REASONS) - 1)])
-    return TurnRequest(*head, state=None if detail is None else as_bytes(detail, PAYLOAD_BYTES))
+        limit, keep = envelope.body[5:7] if len(envelope.body) > 6 else (0, False)
+        return TurnRequest(*head, reason=STOP_REASONS[as_int(detail, len(STOP_REASONS) - 1)],
+                           dormancy=KEEP if as_bool(keep) else 0, state_limit=as_int(limit))
+    return TurnRequest(*head, state=None if detail is None else as_bytes(detail, PAYLOAD_BYTES),
+                       dormancy=as_int(envelope.body[5], RESUME) if len(envelope.body) > 5 else 0)
 
 
 def parse_cancel(envelope: Envelope) -> Cancel:
@@ -616,12 +629,17 @@ def parse_part(envelope: Envelope) -> Part:
     return Part(as_int(turn, MAX_UINT64), as_bytes(data, PAYLOAD_BYTES))
 
 
+def parse_part_ack(envelope: Envelope) -> int:
+    return as_int(as_list(envelope.body, 1)[0])
+
+
 PARSERS = {
     Kind.TELL: parse_message, Kind.ASK: parse_message, Kind.REPLY: parse_reply,
     Kind.ERROR: parse_reply, Kind.WELCOME: parse_welcome, Kind.REJECT: parse_refusal,
     Kind.NO_SESSION: parse_refusal, Kind.CREDIT: parse_credit, Kind.RESTORE: parse_restore,
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
+    Kind.PART_ACK: parse_part_ack,
 }
 
 

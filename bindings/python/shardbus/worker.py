@@ -26,8 +26,9 @@ from .executor import Executor
 from .link import Link
 from .placement import Placement, RebalancePolicy
 from .pool import Pool
-from .session import Session, Settings
+from .session import Settings
 from .worker_protocol import WorkerProtocol
+from .worker_session import WorkerSession
 
 STOP_PATIENCE = 5.0
 FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
@@ -124,7 +125,7 @@ class Worker(Caller):
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
                             behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored)
-        self._session = Session(settings)
+        self._session = WorkerSession(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
         self._pool = Pool(checks.whole("threads", threads, 1, MAX_THREADS), "shardbus-entity")
@@ -164,7 +165,8 @@ class Worker(Caller):
         """Finishes one window of messages, hands the entities back to the node and ends.
 
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
-        An entity whose handler is not done then loses its state.
+        An entity whose handler is not done then loses its state. Large states that are on their way
+        to the node extend the time.
         """
         if self.link.runs():
             parted = blocking.Event()
@@ -172,11 +174,20 @@ class Worker(Caller):
             if not parted.wait(timeout * FINISH_SHARE):
                 self.link.call(self._protocol.return_unstarted)
                 self.link.call(self._pool.rescue)
-                if not parted.wait(timeout * (1 - FINISH_SHARE)):
+                if not self._wait_for_states(parted, timeout * (1 - FINISH_SHARE)):
                     self.link.call(self._protocol.abandon)
             self.link.stop()
         if self._executor is not None:
             self._executor.close()
+
+    def _wait_for_states(self, parted: blocking.Event, patience: float) -> bool:
+        parts = self._protocol.turns.parts
+        while True:
+            before = parts.progress
+            if parted.wait(patience):
+                return True
+            if parts.progress == before:
+                return False
 
     def run(self, timeout: float = 5.0) -> None:
         """Runs until Ctrl-C or SIGTERM. Only the main thread hears of these."""

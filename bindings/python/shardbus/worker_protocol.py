@@ -116,6 +116,8 @@ class WorkerProtocol(Handler):
             self.turns.cancel(value)
         elif isinstance(value, wire.Part):
             self.turns.parts.add(value)
+        elif envelope.kind is wire.Kind.PART_ACK:
+            self.turns.parts.acknowledged(value)
         else:
             self.shards.received(value, size, self._arrived)
 
