@@ -33,6 +33,7 @@ target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
+               ctl/move_watch.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp

@@ -10,6 +10,7 @@
 
 #include "ctl/commands.hpp"
 #include "ctl/coordinator.hpp"
+#include "ctl/move_watch.hpp"
 #include "ctl/render.hpp"
 #include "ctl/render_moves.hpp"
 
@@ -128,7 +129,7 @@ void add_uncordon(CLI::App& app, const Globals& globals) {
 }
 
 // Shards that a node owns, or owned when it died, by type.
-using Owned = std::map<std::string, std::size_t>;
+using Owned = std::map<std::string, std::vector<std::string>>;
 
 // Nothing: the node contacted knows of no type, as it may have just come.
 std::optional<Owned> owned_by(Session& session, const std::string& node) {
@@ -137,23 +138,36 @@ std::optional<Owned> owned_by(Session& session, const std::string& node) {
   if (types.empty()) return std::nullopt;
   for (const Json& type : types) {
     for (const Json& shard : type.at("shards")) {
-      if (shard.at(1) == node || shard.at(1) == node + " (gone)") ++owned[type.value("type", "")];
+      if (shard.at(1) == node || shard.at(1) == node + " (gone)") {
+        const std::string name = type.value("type", "");
+        owned[name].push_back(name + ":" + cell(shard.at(0)));
+      }
     }
   }
   return owned;
 }
 
+std::vector<std::string> shards_in(const Owned& owned) {
+  std::vector<std::string> all;
+  for (const auto& [type, shards] : owned) all.insert(all.end(), shards.begin(), shards.end());
+  return all;
+}
+
 std::size_t sum(const Owned& owned) {
-  std::size_t total = 0;
-  for (const auto& [type, count] : owned) total += count;
-  return total;
+  return shards_in(owned).size();
+}
+
+// Whether shards are left, and their owner has refused to move every one of them.
+bool only_refused(const Owned& left, const MoveWatch& faults) {
+  const auto refused = [&](const std::string& shard) { return faults.refused().contains(shard); };
+  return !left.empty() && std::ranges::all_of(shards_in(left), refused);
 }
 
 // What is in the way of a drain, for a person.
 std::string why_left(Session& session, const Owned& left) {
   std::string text;
-  for (const auto& [type, count] : left)
-    text += (text.empty() ? "" : ", ") + std::to_string(count) + " of " + type;
+  for (const auto& [type, shards] : left)
+    text += (text.empty() ? "" : ", ") + std::to_string(shards.size()) + " of " + type;
   const Json moves = ask_coordinator(session, "moves", nullptr);
   const Json& open = moves.at("open");
   if (open.empty()) return text + "; no move is under way: does another node host these types?";
@@ -224,6 +238,7 @@ void drain(const Globals& globals, const OperateArguments& given) {
   const std::optional<Owned> had = owned_by(session, given.node);
   const std::size_t before = sum(had.value_or(Owned()));
   DrainWatch watch(session, given.node);
+  MoveWatch faults(session, given.node);
   (void)ask_coordinator(session, "order", order("drain", given));
   Owned left = had.value_or(Owned());
   std::string over;
@@ -232,7 +247,8 @@ void drain(const Globals& globals, const OperateArguments& given) {
     if (had && !now) return false;
     left = now.value_or(Owned());
     over = watch.why_over(left.empty());
-    return (left.empty() && watch.reachable()) || !over.empty();
+    if (watch.reachable()) faults.poll();
+    return (left.empty() && watch.reachable()) || !over.empty() || only_refused(left, faults);
   };
   const auto progress = [&] {
     return "drain " + given.node + ": " + std::to_string(before - std::min(before, sum(left))) +
@@ -240,14 +256,22 @@ void drain(const Globals& globals, const OperateArguments& given) {
   };
   if (shows_progress(globals))
     print_progress("drain " + given.node + ": 0 of " + std::to_string(before) + " shards moved");
-  if (!wait_until(given.deadline, done, progress_of(globals, progress))) {
-    const std::string why = why_left(session, left);
+  const auto shown = progress_of(globals, progress);
+  const bool ended = given.deadline_given->count() > 0
+                         ? wait_until(given.deadline, done, shown)
+                         : wait_while_moving(session, given.node, given.deadline, done, shown);
+  if (!ended || (over.empty() && !left.empty())) {
+    std::string why = ended ? ": " : " in time: " + why_left(session, left);
+    const std::string refusals = faults.refusals(shards_in(left));
+    why += (ended || refusals.empty() ? "" : "; ") + refusals;
     if (given.undo) (void)ask_coordinator(session, "order", order("uncordon", given));
-    fail(Exit::not_met, given.node + " is not drained in time: " + why +
+    fail(Exit::not_met, given.node + " is not drained" + why +
                             (given.undo ? "; undone, moves under way come to their end"
                                         : "; it goes on, `uncordon` undoes it"));
   }
   if (!over.empty()) fail(Exit::not_met, over);
+  if (!faults.losses().empty())
+    fail(Exit::not_met, given.node + " is drained, but " + faults.losses());
   const auto ms = std::chrono::duration_cast<milliseconds>(Clock::now() - begin).count();
   print(globals, {{"drained", given.node}, {"shards", before}, {"ms", ms}}, [&](const Json&) {
     return given.node + " is drained: " + std::to_string(before) + " shards moved in " +
@@ -279,6 +303,8 @@ void move(const Globals& globals, const OperateArguments& given) {
   Session session(globals);
   const auto begin = Clock::now();
   const Json before = existing(session, shard);
+  const std::string owner = before.at(1).is_string() ? before.at(1).get<std::string>() : "";
+  MoveWatch faults(session, owner);
   (void)ask_coordinator(session, "order", order(given.pin ? "pin" : "move", given));
   Json result = {
       {"shard", given.shard}, {"from", before.at(1)}, {"to", given.node}, {"pinned", given.pin}};
@@ -291,18 +317,23 @@ void move(const Globals& globals, const OperateArguments& given) {
     });
   }
   Json now = before;
+  const std::string name = shard.type + ":" + std::to_string(shard.number);
   const auto done = [&] {
     const Json rows = rows_of(session, shard.type);
     if (shard.number < rows.size()) now = rows.at(shard.number);
-    return now.at(1) == given.node;
+    faults.poll();
+    return now.at(1) == given.node || faults.refused().contains(name);
   };
-  if (!wait_until(globals.timeout, done, {})) {
+  if (!wait_while_moving(session, owner, globals.timeout, done, {})) {
     const bool waits = given.pin;
     fail(Exit::not_met, given.shard + " is still owned by " + cell(now.at(1)) +
                             (waits ? "; it goes to " + given.node + " once that node may have it"
                                    : "; see `shardbusctl moves`"));
   }
   const auto ms = std::chrono::duration_cast<milliseconds>(Clock::now() - begin).count();
+  if (now.at(1) != given.node) fail(Exit::not_met, faults.refusals({name}));
+  if (!faults.losses(name).empty())
+    fail(Exit::not_met, given.shard + " moved to " + given.node + ", but " + faults.losses(name));
   result["generation"] = now.at(2);
   result["ms"] = ms;
   print(globals, result, [&](const Json&) {

@@ -273,7 +273,7 @@ def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_
             with pytest.raises(shardbus.UnknownOutcome):
                 hanging.result(20)
             assert bus.entity(TYPE, stubborn).ask("peek", timeout=10)[0] == other.name
-            assert owner.daemon.wait() == 0
+            assert owner.daemon.wait() == 6  # a state was lost
         owner.daemon.wait_for_log(f"type={TYPE} shard={shard} saved=20 running={stubborn}")
         assert owner.daemon.log().count("worker.forced_stop") == 1
         assert_single_owner(cluster)

@@ -10,7 +10,7 @@ import threading
 import time
 
 import pytest
-from daemons import BIN, PATIENCE, SOURCE, Daemon, ctl_json, environment, read_line
+from daemons import BIN, PATIENCE, SOURCE, Daemon, ctl, ctl_json, environment, read_line
 
 sys.path.insert(0, str(SOURCE / "bindings/python"))
 import shardbus  # noqa: E402
@@ -61,11 +61,15 @@ class Cluster:
     def stats(self, type_name):
         return next(row for row in self.admin("stats")["types"] if row["type"] == type_name)
 
-    def move(self, entity):
+    def try_move(self, entity):
         where = self.admin("where", {"type": entity.type, "id": entity.id})
         target = "a" if where["owner"] == "b" else "b"
-        ctl_json("--timeout", "30s", "move", f"{entity.type}:{where['shard']}", target,
-                 node=self.addresses[0])
+        return target, ctl("--timeout", "30s", "move", f"{entity.type}:{where['shard']}", target,
+                           node=self.addresses[0])
+
+    def move(self, entity):
+        target, done = self.try_move(entity)
+        assert done.returncode == 0, done.stderr
         eventually(lambda: self.admin("where", {"type": entity.type, "id": entity.id})["owner"]
                    == target)
 
@@ -303,10 +307,11 @@ def test_a_state_that_does_not_load_is_never_served(two):  # B10
     entity = two.new()
     ask(entity, add=-1)
     for _ in range(2):
-        two.move(entity)
-        with pytest.raises(shardbus.HandlerFailed, match="a negative total"):
-            ask(entity)
+        _, done = two.try_move(entity)
+        assert done.returncode == 5 and "a negative total" in done.stderr
+        assert ask(entity) == -1
     assert entity.passivate() and ask(entity) == 0
+    two.move(entity)
 
 
 def test_a_long_mailbox_loses_no_tell(one):  # B14
@@ -346,7 +351,9 @@ def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
     stuck, neighbour = (two.client.entity("plain", "{same}" + name) for name in ("stuck", "idle"))
     running, queued = send(stuck, sleep_ms=60_000), send(stuck, add=1)
     assert ask(neighbour, add=5, sleep_ms=50) == 5
-    two.move(stuck)
+    _, done = two.try_move(stuck)  # a suspended C++ handler leaves a state that can be saved
+    assert done.returncode == (5 if two.backend == "worker" else 0), done.stderr
+    assert done.returncode == 0 or "'{same}stuck' of type plain lost its state" in done.stderr
     assert isinstance(running.exception(), shardbus.UnknownOutcome)
     assert (queued.result(), ask(neighbour)) == (1, 5)
     eventually(lambda: "id={same}stuck shard=" in two.log())
