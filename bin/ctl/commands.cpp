@@ -348,7 +348,7 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, milliseconds& 
             const auto duration = shardbus_tools::parse_duration(text);
             if (!duration)
               throw CLI::ValidationError(
-                  name, "'" + text + "' is not a duration such as 5s; " + "units: ms, s, m, h");
+                  name, "'" + text + "' is not a duration such as 5s; " + "units: ms, s, m, h, d");
             if (*duration == milliseconds(0))
               throw CLI::ValidationError(name, "it has to be more than 0");
             value = *duration;

@@ -22,6 +22,7 @@ namespace shardbus {
 class SHARDBUS_EXPORT Node {
  public:
   // Binds the addresses, starts the threads, and begins to join; returns without waiting for that.
+  // It waits up to 10 s for a host name in a listen address.
   // Errors: bad_address, address_in_use, invalid_argument (names the option), exhausted, and
   // those of open_store.
   static Result<Node> start(NodeOptions options);

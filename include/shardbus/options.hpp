@@ -39,12 +39,14 @@ struct NodeOptions {
   std::string cluster = "shardbus";  // 1..64 bytes; nodes of another cluster are refused
   // Node id, 1..64 bytes of [A-Za-z0-9._:-]; empty: host and port of the listen address.
   std::string name{};
-  // Address for clients and workers; port 0 takes a free one (tests).
+  // Address for clients and workers; port 0 takes a free one (tests). In every address "tcp://" is
+  // optional, and an IPv6 literal goes in brackets.
   std::string listen = "tcp://127.0.0.1:7400";
   // Addresses for other nodes and for gossip; empty: the ports after `listen`'s (0 if that is 0).
   std::string peer_listen{};
   std::string gossip_listen{};
-  // Host under which others reach this node; empty: the host of `listen`. Needed for 0.0.0.0.
+  // HOST or HOST:PORT under which others reach this node; a port shifts all three ports. Empty: the
+  // host of `listen`, which then must not be a wildcard.
   std::string advertise{};
   // Listen addresses of nodes to join: "tcp://HOST:PORT", where all addresses of a host name are
   // tried; "dns://NAME:PORT", the same, but any of them may come and go; "file:///PATH", a file
