@@ -172,14 +172,14 @@ Exit serve(Node& node, Signals& signals, const Config& config) {
 
 // A silent database holds up the start for store_timeout, which a signal must not wait for.
 shardbus::Result<Node> start_node(const DaemonOptions& options, Signals& signals) {
-  if (options.node.store.url.empty() && options.node.remember.url.empty())
-    return Node::start(options.node);
   std::packaged_task<shardbus::Result<Node>()> start([&] { return Node::start(options.node); });
   auto started = start.get_future();
   const Background starting([&] { start(); });
   if (const int signal = signals.wait(&starting); signal != 0) {
     if (started.wait_for(kLeaveBeforeReady / 2) != std::future_status::ready) {
-      log_signal(options, signal, "the store has not opened yet: stopping");
+      log_signal(options, signal,
+                 options.node.store.url.empty() ? "still starting: stopping"
+                                                : "the store has not opened yet: stopping");
       std::_Exit(static_cast<int>(Exit::ok));
     }
     (void)std::raise(signal);  // for serve(), as the node may have joined by now
