@@ -199,12 +199,26 @@ void AskTable::send_early_replies(NodeKey node) {
   }
 }
 
+// Only to an older node, so that a reply cannot travel in a circle.
+void AskTable::relay_early_replies() {
+  NodeInfo oldest = context_.config.self;
+  for (const NodeInfo& node : links_.nodes()) {
+    if (links_.stays(node.key) && node.incarnation < oldest.incarnation) oldest = node;
+  }
+  if (oldest.key == context_.self()) return;
+  for (const std::string& early : early_replies_.take_unclaimed(context_.now)) {
+    if (!links_.send(oldest.key, wire::own_envelope(early).reply))
+      context_.count(Count::late_answers);
+  }
+}
+
 void AskTable::tick() {
   asks_.expire(context_.now, [this](Asks::Ask&& ask) {
     const bool sent = ask.target != kNoNode;
     if (sent) return fail(std::move(ask), Errc::timeout, "");
     fail(std::move(ask), Errc::expired, why_unsent(""));
   });
+  if (early_replies_.size() > 0) relay_early_replies();
   context_.count(Count::late_answers, early_replies_.expire(context_.now));
 }
 

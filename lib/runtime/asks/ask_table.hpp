@@ -77,6 +77,7 @@ class AskTable {
   };
 
   void complete(Asks::Ask&& ask, const ReplyView& reply);
+  void relay_early_replies();
   void answer_own(std::uint64_t slot, const ReplyView& reply);
   void count_ending(const AskOrigin& origin, const ReplyView& reply) {
     if (!origin.admin) context_.count(reply.ok() ? Count::replies : Count::errors_answered);

@@ -1,5 +1,6 @@
 // Replies for nodes that this one has not been told of yet: an ask of a node that has just joined
-// may come through another one, and be answered, before the membership has arrived here.
+// may come through another one, and be answered, before the membership has arrived here. The
+// node may also have left just before this one joined; then only an older member can reach it.
 #pragma once
 
 #include <algorithm>
@@ -26,6 +27,10 @@ class EarlyReplies {
   std::vector<std::string> take(NodeKey node) {
     return take_if([node](const Held& held) { return held.node == node; });
   }
+  // Those that have waited long enough for the membership to arrive.
+  std::vector<std::string> take_unclaimed(Time now) {
+    return take_if([now](const Held& held) { return held.until - kPatience + kRelayAfter <= now; });
+  }
   // Forgets the overdue ones; returns how many they were.
   std::size_t expire(Time now) {
     return take_if([now](const Held& held) { return held.until <= now; }).size();
@@ -36,6 +41,7 @@ class EarlyReplies {
  private:
   static constexpr std::size_t kBytesMax = std::size_t{4} << 20;
   static constexpr Duration kPatience = std::chrono::seconds(2);
+  static constexpr Duration kRelayAfter = std::chrono::seconds(1);
   struct Held {
     NodeKey node;
     std::string envelope;
