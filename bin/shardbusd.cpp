@@ -148,7 +148,8 @@ Exit leave(Node& node, Signals& signals, const DaemonOptions& options, milliseco
   leaving.reset();  // joins: a readable descriptor alone does not order what the thread wrote
   if (left) return Exit::ok;
   return fail(left.code() == Errc::timeout ? Exit::leave_timeout : Exit::runtime_failure,
-              "leaving the cluster: " + left.message());
+              "leaving the cluster: " + left.message() +
+                  (left.text().starts_with("shards were not") ? "; raise --leave-timeout" : ""));
 }
 
 Exit serve(Node& node, Signals& signals, const Config& config) {

@@ -176,6 +176,7 @@ class FileReader {
       if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
       wrong_type = shown + " is neither true nor false";
     } else if (std::holds_alternative<std::uint32_t*>(field) ||
+               std::holds_alternative<std::uint64_t*>(field) ||
                std::holds_alternative<std::int64_t*>(field)) {
       if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
       wrong_type = shown + " is not a whole number";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <concepts>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -124,7 +125,7 @@ std::vector<Option> time_options() {
       {"death_proof", [](O& o) -> Field { return &o.node.death_proof; },
        "Whether a refused connection proves a death; off behind proxies."},
       {"handoff_timeout", [](O& o) -> Field { return &o.node.handoff_timeout; },
-       "Longest planned move of one shard.", 100, 600 * kSecond},
+       "How long a planned move waits without progress.", 100, 600 * kSecond},
       {"leave_timeout", [](O& o) -> Field { return &o.leave_timeout; },
        "How long SIGTERM or SIGINT may take to hand all shards over.", 100, 3600 * kSecond},
       {"ping_interval", [](O& o) -> Field { return &o.node.ping_interval; },
@@ -145,6 +146,8 @@ std::vector<Option> bound_options() {
        1, 1U << 20},
       {"pending_asks", [](O& o) -> Field { return &o.node.pending_asks; },
        "Asks of this node that wait for their reply.", 1, (1U << 24) - 1},
+      {"max_state_bytes", [](O& o) -> Field { return &o.node.max_state_bytes; },
+       "Largest saved state of an entity that a planned move takes along.", 1, 1ULL << 32},
       {"log.level",
        [](O& o) -> Field { return &o.log_level; },
        "Least level that is written to stderr.",
@@ -242,12 +245,21 @@ std::string set(const Option& option, std::string_view text, std::string* value)
   return "";
 }
 
-std::string set(const Option& option, std::string_view text, std::uint32_t* value) {
+template <std::unsigned_integral Number>
+std::string set_number(const Option& option, std::string_view text, Number* value) {
   const auto number = parse_digits(text);
   if (!number) return in_quotes(text) + " is not a whole number; use " + describe_values(option);
   if (*number < option.min || *number > option.max) return range_error(option, text);
-  *value = static_cast<std::uint32_t>(*number);
+  *value = static_cast<Number>(*number);
   return "";
+}
+
+std::string set(const Option& option, std::string_view text, std::uint32_t* value) {
+  return set_number(option, text, value);
+}
+
+std::string set(const Option& option, std::string_view text, std::uint64_t* value) {
+  return set_number(option, text, value);
 }
 
 std::string set(const Option& option, std::string_view text, std::int64_t* value) {
@@ -335,6 +347,9 @@ std::string show(const Option&, const std::vector<std::string>* value) {
 std::string show(const Option&, const std::uint32_t* value) {
   return std::to_string(*value);
 }
+std::string show(const Option&, const std::uint64_t* value) {
+  return std::to_string(*value);
+}
 std::string show(const Option&, const milliseconds* value) {
   return in_quotes(shardbus_tools::format_duration(*value));
 }
@@ -394,7 +409,9 @@ std::string describe_values(const Option& option) {
   const Field field = option.field(any);
   const std::string min = std::to_string(option.min), max = std::to_string(option.max);
   if (std::holds_alternative<bool*>(field)) return "true or false";
-  if (std::holds_alternative<std::uint32_t*>(field)) return "number " + min + ".." + max;
+  if (std::holds_alternative<std::uint32_t*>(field) ||
+      std::holds_alternative<std::uint64_t*>(field))
+    return "number " + min + ".." + max;
   if (std::holds_alternative<std::int64_t*>(field)) return "number -1.." + max;
   if (std::holds_alternative<milliseconds*>(field))
     return "duration " + shardbus_tools::format_duration(as_duration(option.min)) + ".." +

@@ -33,7 +33,7 @@ using Field =
                  shardbus::ThreadPlacement*, shardbus::Placement*, shardbus::Consistency*,
                  shardbus::DowningPolicy*, shardbus::LogLevel*, LogFormat*, std::int64_t*,
                  shardbus::Persistence*, shardbus::Reads*, shardbus::FsyncPolicy*,
-                 shardbus::RememberMode*, shardbus::RememberFailure*>;
+                 shardbus::RememberMode*, shardbus::RememberFailure*, std::uint64_t*>;
 
 // What a text value must look like.
 enum class Form : std::uint8_t {
