@@ -54,6 +54,19 @@ TEST_F(LinksTest, WhoIsRefusedAsOverHearsThatItsJoinIs) {
   EXPECT_EQ(static_cast<Errc>(refused->code), Errc::stale_incarnation);
 }
 
+TEST_F(LinksTest, AReplyForAnUnknownNodeGoesThroughAnOlderMember) {
+  NodeInfo older = info_of(3);
+  older.incarnation = 0;
+  pass(b_, [&] { b_.plane->connect(older); });
+  pass(b_, [&] { b_.plane->asks().answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
+  const std::size_t before = b_.plane->links().waiting_streams();
+  later(1100ms);
+  pass(b_);
+  EXPECT_EQ(b_.plane->links().waiting_streams(), before + 1);
+  EXPECT_EQ(b_.plane->status().counters["early_replies"], 0U);
+  EXPECT_EQ(b_.plane->status().counters["late_answers"], 0U);
+}
+
 // Its ask came through another node, ahead of the news that it joined.
 TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   const auto answer = [&] {
