@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kShownMax = 8;
 constexpr milliseconds kPollTimeout{1000};
-constexpr milliseconds kFirstPollTimeout{250};  // a paused node must not delay the command
+constexpr milliseconds kFirstPollWait{25};  // a paused node must not delay the command
 
 std::string first_few(const std::vector<std::string>& texts) {
   std::string all;
@@ -27,17 +27,19 @@ std::string first_few(const std::vector<std::string>& texts) {
 
 MoveWatch::MoveWatch(Session& session, std::string node)
     : session_(session), node_(std::move(node)) {
-  read(kFirstPollTimeout);
+  first_ = std::async(std::launch::async, [this] { read(); });
+  first_.wait_for(kFirstPollWait);
 }
 
 void MoveWatch::poll() {
-  read(kPollTimeout);
+  if (first_.valid()) first_.get();
+  read();
 }
 
-void MoveWatch::read(milliseconds timeout) {
+void MoveWatch::read() {
   const auto payload = json_to_msgpack(Json{{"after", serial_}}.dump());
   const auto faults = session_.try_ask({kNodeType, node_, "move_faults", *payload},
-                                       std::min(timeout, session_.globals().timeout));
+                                       std::min(kPollTimeout, session_.globals().timeout));
   if (!faults) return;
   const bool history = !std::exchange(answered_, true);
   for (const Json& fault : *faults) {

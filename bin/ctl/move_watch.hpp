@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <map>
 #include <string>
 #include <vector>
@@ -25,7 +26,7 @@ class MoveWatch {
   [[nodiscard]] std::string losses(const std::string& shard = {}) const;
 
  private:
-  void read(milliseconds timeout);
+  void read();
 
   Session& session_;
   std::string node_;
@@ -33,6 +34,7 @@ class MoveWatch {
   bool answered_ = false;
   std::map<std::string, std::string> refused_;
   std::multimap<std::string, std::string> lost_;
+  std::future<void> first_;  // last, since its thread uses the members above
 };
 
 // Like wait_until, but starts over for as long as a move off `node` is making progress.

@@ -51,7 +51,7 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   const bool waits = flowing && (saving || now < cutoff_);
   const bool slow_save = saving && !forced() && shard.backend->keeps_objects(shard);
   if (!waits && !(slow_save && ++shard.progress.extensions < kStatePatience)) return true;
-  shard.progress.advanced = now;
+  shard.progress.advanced = waits ? context_.state_flowed : now;
   return false;
 }
 

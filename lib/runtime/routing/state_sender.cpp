@@ -11,6 +11,13 @@ constexpr Duration kTargetDelay = milliseconds(400);
 constexpr std::size_t kWindowMin = 2 * wire::kStatePartBytes;
 constexpr std::size_t kWindowMax = std::size_t{4} << 20;
 
+// A handler that awaits a shard in a long transfer is not stuck. A short one is no such excuse.
+void note_progress(DataContext& context, EntityShard& shard) {
+  shard.progress.advanced = context.now;
+  if (context.now - shard.draining_since >= context.config.handoff_timeout / 4)
+    context.state_flowed = context.now;
+}
+
 }  // namespace
 
 void StateSender::start(Transfer transfer) {
@@ -80,7 +87,7 @@ void StateSender::acknowledge(Transfer& transfer, std::uint64_t parts) {
     any = true;
   }
   if (!any) return;
-  context_.state_flowed = transfer.shard->progress.advanced = context_.now;
+  note_progress(context_, *transfer.shard);
   for (const Transfer& other : transfers_) {  // waiting for one's turn is no stall
     if (other.to == transfer.to && other.next.part == 0)
       other.shard->progress.advanced = context_.now;
@@ -97,8 +104,7 @@ void StateSender::on_ack(NodeKey from, const wire::StateAck& ack) {
   found->status = ack.status;
   found->failure = ack.text;
   // The next owner limits how long loading may take.
-  if (ack.status == wire::StateStatus::loading)
-    context_.state_flowed = found->shard->progress.advanced = context_.now;
+  if (ack.status == wire::StateStatus::loading) note_progress(context_, *found->shard);
   pump(from);
 }
 
