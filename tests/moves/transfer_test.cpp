@@ -23,7 +23,7 @@ class Blob final : public Entity {
     (void)delivery.port.answer({Errc::ok, {}, std::to_string(data_.size())});
   }
   bool save(std::string& state) override {
-    state = data_;
+    state = std::exchange(data_, {});  // 0.1.0 never used an object again after saving it
     return true;
   }
   Status load(std::string_view state) override {

@@ -128,6 +128,8 @@ void LocalTurn::note_rejection() {
 }
 
 Task<> LocalTurn::activate() {
+  // `save` may have moved the data out, so the dormant object serves only if its state won't load.
+  if (resumes && state && !construct()) report_.error.clear();
   if ((!resumes && !construct()) || keeps || !type_->definition.hooks) co_return;
   try {
     co_await cell->entity->run_activation_hook(environment_.context);
