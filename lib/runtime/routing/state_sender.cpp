@@ -104,7 +104,8 @@ void StateSender::on_ack(NodeKey from, const wire::StateAck& ack) {
   found->status = ack.status;
   found->failure = ack.text;
   // The next owner limits how long loading may take.
-  if (ack.status == wire::StateStatus::loading) note_progress(context_, *found->shard);
+  // Nothing flows meanwhile, so it must not extend the deadlines of other shards.
+  if (ack.status == wire::StateStatus::loading) found->shard->progress.advanced = context_.now;
   pump(from);
 }
 
