@@ -7,6 +7,7 @@ namespace shardbus::downing {
 namespace {
 
 constexpr std::size_t kMeetingsMax = 16;
+constexpr Duration kMeetingForgotten = std::chrono::seconds(10);
 
 bool share_a_member(const KeySet& some, const KeySet& others) {
   return std::ranges::any_of(some, [&](NodeKey key) { return contains(others, key); });
@@ -80,6 +81,9 @@ void SplitHealer::prune(Time now, const MemberSet& set) {
 
 SplitHealer::Verdict SplitHealer::on_answer(Time now, const ClusterSide& ours,
                                             const ClusterSide& theirs) {
+  std::erase_if(meetings_, [&](const Meeting& meeting) {
+    return meeting.ours != ours || now - meeting.since > kMeetingForgotten;
+  });
   if (ours.members.empty() || theirs.members.empty()) return Verdict::undecided;
   // Sides that share a member learn of each other through its gossip.
   if (share_a_member(ours.members, theirs.members)) return Verdict::undecided;
@@ -88,7 +92,6 @@ SplitHealer::Verdict SplitHealer::on_answer(Time now, const ClusterSide& ours,
     beaten_ = joined(beaten_.size() < kAddressesMax ? beaten_ : KeySet{}, theirs.members);
     return known ? Verdict::undecided : Verdict::wins;
   }
-  std::erase_if(meetings_, [&](const Meeting& meeting) { return meeting.ours != ours; });
   const auto met = std::ranges::find(meetings_, theirs, &Meeting::theirs);
   if (met != meetings_.end()) {
     return now - met->since >= kConfirmation ? Verdict::loses : Verdict::undecided;
