@@ -55,7 +55,7 @@ class Checker {
 
  private:
   struct Decider {
-    NodeKey key;  // the first one of the term
+    NodeKey key;   // the first one of the term
     NodeKey full;  // the first with full authority
   };
   struct Memory {
