@@ -4,7 +4,6 @@ import subprocess
 import time
 
 import pytest
-
 from answers import reported_overlaps
 from cluster import pause, stepped_down
 from counters import COUNTERS, owned_by, strict_cluster
