@@ -11,6 +11,7 @@ using testing::Contains;
 using testing::HasSubstr;
 
 constexpr std::size_t kSize = 3'000'000;
+int loads = 0;
 
 // "fill" and "shrink" change its state; every ask is answered with the state's size.
 class Blob final : public Entity {
@@ -27,6 +28,7 @@ class Blob final : public Entity {
     return true;
   }
   Status load(std::string_view state) override {
+    ++loads;
     data_ = state;
     return {};
   }
@@ -43,6 +45,7 @@ struct Objects {
 class TransferTest : protected Objects, public TwoPlanesTest {
  protected:
   TransferTest() {
+    loads = 0;
     for (TestNode* const node : {&a_, &b_}) {
       pass(*node, [&] {
         node->host_type("blob", [this](const Context&) { return std::make_unique<Blob>(objects); });
@@ -78,6 +81,7 @@ class TransferTest : protected Objects, public TwoPlanesTest {
     pass(b_, [&] { b_.owner("blob", key_of(2), 2); });
     exchange();
     EXPECT_EQ(ask(b_), kSize);
+    EXPECT_EQ(loads, 1);
   }
   void undo() {
     command(b_, FreezeShard{shard_, move_, key_of(1)});

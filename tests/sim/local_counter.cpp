@@ -66,7 +66,7 @@ class LocalCounter final : public Entity {
     const bool running = process_.messenger->plane == &process_.data;
     if (!running || !features.passivation || features.behaviour.hooks) return;
     const core::Region& region = process_.region(workload_.shard(counter_.entity()));
-    if (!counter_.dormant() || (region.owns() && !region.stopping()))
+    if (!counter_.dormant() || (region.owns() && !region.stopping() && !saved_))
       counter_.stop(StopReason::idle);
   }
 
@@ -99,6 +99,7 @@ class LocalCounter final : public Entity {
   }
 
   bool save(std::string& state) override {
+    saved_ = true;
     state = counter_.save();
     state += padding(state);
     return true;
@@ -144,6 +145,7 @@ class LocalCounter final : public Entity {
   Workload& workload_;
   Process& process_;
   bool strict_;
+  bool saved_ = false;  // a successor replaces it, also if the move is undone
   Counter counter_;
 };
 

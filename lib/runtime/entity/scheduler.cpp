@@ -146,7 +146,7 @@ void Scheduler::step(EntityShard& shard) {
 void Scheduler::load(Work& work) {
   EntityShard& shard = *work.shard;
   if (shard.mode != EntityShard::Mode::arriving || !shard.backend->keeps_objects(shard)) return;
-  if (!std::exchange(work.details.wants_load, false)) return;
+  if (!work.details.wants_load || work.details.dormant || !work.turns.empty()) return;
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
   turn->keeps = true;
   shard.backend->start(turn);

@@ -25,8 +25,9 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   turn->letters = std::move(letters);
   if (kind == Turn::Kind::invoke) turn->access = turn->letters.front()->traits.access;
   if (kind == Turn::Kind::activate) {
-    turn->state = work.details.saved;
     turn->resumes = work.details.dormant;
+    const bool loaded_in_advance = turn->resumes && work.details.wants_load;
+    if (!loaded_in_advance) turn->state = work.details.saved;
     work.details.moved_timers = activations_.timers().last_serial();
   }
   if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
@@ -102,7 +103,7 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     work.details.saved.reset();
     work.details.fault.reset();
     Activations::set_dormant(work, false);
-    work.details.load_failed = work.details.has_timers = false;
+    work.details.load_failed = work.details.has_timers = work.details.wants_load = false;
     work.details.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
     if (work.details.stop && !work.mailbox.empty() && turn.letters.empty()) {
@@ -141,6 +142,7 @@ void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view er
 // After any other outcome, the state is loaded by the first activation.
 void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
   Activations::set_dormant(work, outcome == TurnOutcome::done);
+  work.details.wants_load = work.details.dormant;
   if (outcome == TurnOutcome::inactive)
     work.details.fault = std::make_shared<const std::string>(error);
   activations_.end(*work.shard, *work.cell, std::nullopt);
