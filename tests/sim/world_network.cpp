@@ -85,12 +85,12 @@ void World::look_for_seeds(int machine, std::uint64_t starts) {
 void World::probe_former_members(int machine) {
   const std::vector<std::string>& addresses = node(machine).driver->former_members();
   if (!node(machine).awake()) return;
-  // The coordinator also asks the seeds, which here are all machines.
+  // The coordinator and nodes without a quorum also ask the seeds, which here are all machines.
   const control::ControlPlane& control = node(machine).control();
-  const bool coordinates = control.authority() != Authority::none;
+  const bool follows = control.authority() == Authority::none && control.possible_side().quorum;
   for (const Node& other : nodes_) {
     if (!other.awake() || held(other) || network_.apart(machine, other.machine)) continue;
-    const bool outside = coordinates && other.control().cluster_id() != 0 &&
+    const bool outside = !follows && other.control().cluster_id() != 0 &&
                          find_member(control.members(), other.info.key) == nullptr;
     if (!outside && std::ranges::count(addresses, other.info.front) == 0) continue;
     answer_who(other, machine, &runtime::Driver::on_former_member);

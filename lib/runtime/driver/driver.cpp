@@ -73,6 +73,9 @@ void Driver::on_former_member(Time now, const wire::Here& here) {
   if (here.cluster_id != control_->cluster_id()) return;
   // The store decides there, and a second judge could down the other side too.
   if (config_.downing.policy == DowningPolicy::lease_majority) return;
+  // Members that are only unreachable get `stable_after` to recover, and their gossip decides.
+  const auto is_member = [this](NodeKey key) { return connected_.contains(key); };
+  if (std::ranges::any_of(here.side.members, is_member)) return;
   control_->on_tick(now);
   const ClusterSide ours = control_->possible_side();
   const auto verdict = healer_.on_answer(now, ours, here.side);

@@ -324,12 +324,14 @@ void ControlLoop::ask_seeds() {
 }
 
 // Somebody else may have founded a cluster of the same name at the same time: that is told, but not
-// mended. The coordinator looks too, because a side of a split brain whose processes were all
-// restarted has no former members.
+// mended. The coordinator and nodes without a quorum look too, because a side of a split brain may
+// have removed nobody.
 void ControlLoop::look_for_others() {
-  const bool coordinates = driver_.control().authority() != Authority::none;
-  if (!(founder_ || coordinates) || transport::now() < next_seed_look_) return;
+  if (transport::now() < next_seed_look_) return;
   next_seed_look_ = transport::now() + kSeedLook;
+  const control::ControlPlane& control = driver_.control();
+  const bool follows = control.authority() == Authority::none && control.possible_side().quorum;
+  if (follows && !founder_) return;
   seeds_.ask(transport::now());
 }
 
