@@ -84,7 +84,8 @@ std::string origin_of(const Config& config, std::string_view key) {
 
 void report(const std::vector<AddressProblem>& problems, Config& config) {
   for (const auto& [key, text] : problems)
-    config.problems.push_back(origin_of(config, key) + ": " + key + ": " + text);
+    config.problems.push_back(
+        origin_of(config, key).append(": ").append(key).append(": ").append(text));
 }
 
 bool was_refused(const Config& config, const std::string& key) {
