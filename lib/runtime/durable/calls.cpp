@@ -54,7 +54,7 @@ bool Calls::begin(Record& record, Letter& letter) {
   call->caller = caller;
   call->is_tell = !caller.valid();
   call->from_outbox = headers.outbox;
-  if (!call->is_tell && !open_slot(letter, call)) return false;
+  if (!call->is_tell && !open_slot(record, letter, call)) return false;
   if (headers.operation) {
     call->operation = *headers.operation;
     call->fingerprint = fingerprint_of(letter.message());
@@ -66,9 +66,13 @@ bool Calls::begin(Record& record, Letter& letter) {
   return true;
 }
 
-bool Calls::open_slot(const Letter& letter, const Call& call) {
+bool Calls::open_slot(const Record& record, const Letter& letter, const Call& call) {
   AskOrigin origin;
   origin.admin = true;  // the caller's own ask is the one that is counted
+  // When a worker loses a shard, its asks are found by these.
+  origin.type = record.shard.entities.kind.info->index;
+  origin.shard = record.shard.entities.id;
+  origin.opaque = record.id;
   origin.callback = [this, call](const ReplyView& reply) { on_reply(call, reply); };
   Time until = std::min(letter.kept.deadline(), context_.now + milliseconds(wire::kTimeLeftMsMax));
   if (letter.traits.has_operation) until += Operations::kReplyWait;

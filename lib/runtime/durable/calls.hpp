@@ -60,7 +60,7 @@ class Calls {
 
   Verdict judge(Record& record, const wire::Headers& headers);
   void repeat(Record& record, const Letter& letter, std::string_view operation);
-  bool open_slot(const Letter& letter, const Call& call);
+  bool open_slot(const Record& record, const Letter& letter, const Call& call);
   void on_reply(const Call& call, const ReplyView& reply);
   void store_operation(Record& record, DurableCall& call);
   void close(DurableCall& call);
