@@ -1,0 +1,83 @@
+"""Reads the most frequent envelopes quickly. The result equals that of the full parser."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from .bodies import Message, Reply, TurnCall, TurnRequest
+from .kinds import (
+    ID_BYTES,
+    MAX_INTEGER,
+    METHOD_BYTES,
+    PAYLOAD_BYTES,
+    TIME_LEFT_MS,
+    TYPE_BYTES,
+    Envelope,
+    Kind,
+)
+
+_MESSAGE_KINDS = {1: Kind.TELL, 2: Kind.ASK}
+_REPLY, _INVOKE = Kind.REPLY, Kind.INVOKE
+_new = tuple.__new__  # makes a NamedTuple in half the time
+
+
+def _common_envelope(value: Any, size: int) -> Envelope | None:
+    """Fast path for valid messages and replies as nodes write them; None for anything else."""
+    if type(value) is not list or len(value) not in (4, 9, 12) or size > PAYLOAD_BYTES:
+        return None
+    if len(value) == 9:
+        return _common_invoke(value, size)
+    kind, flags, correlation, *body = value
+    payload = body[-1]
+    if not (type(kind) is type(flags) is int and 0 <= flags <= 1 and type(payload) is bytes):
+        return None
+    if len(body) == 1:
+        if kind != 3 or type(correlation) is not int:
+            return None
+        answer = _new(Reply, (correlation, 0, "", payload))
+        return _new(Envelope, (_REPLY, flags, correlation, body, size, answer))
+    name, entity_id, method, generation, sender_generation, left, hops, headers, _ = body
+    if not (kind in _MESSAGE_KINDS and sender_generation is headers is None
+            and type(name) is type(method) is str and name.isascii() and method.isascii()
+            and 0 < len(name) <= TYPE_BYTES and len(method) <= METHOD_BYTES
+            and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
+            and type(left) is type(hops) is int and 0 <= left <= TIME_LEFT_MS and 0 <= hops <= 255
+            and (correlation is None or _is_port_or_generation(correlation, 2))
+            and (generation is None or _is_port_or_generation(generation, 3))):
+        return None
+    kind = _MESSAGE_KINDS[kind]
+    return Envelope(kind, flags, correlation, body, size,
+                    Message(kind, correlation, name, entity_id, method, left, None, payload))
+
+
+def _common_invoke(value: list[Any], size: int) -> Envelope | None:
+    kind, flags, correlation, turn, activation, name, entity_id, concurrent, items = value
+    if not (type(kind) is type(flags) is type(turn) is type(activation) is int
+            and kind == 74 and flags == 0 and correlation is None and turn >= 0 and activation >= 0
+            and type(name) is str and name.isascii() and 0 < len(name) <= TYPE_BYTES
+            and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
+            and type(concurrent) is bool and type(items) is list and items):
+        return None
+    calls = []
+    for item in items:
+        if type(item) is not list or len(item) != 5:
+            return None
+        port, method, left, headers, payload = item
+        if not (type(method) is str and method.isascii() and len(method) <= METHOD_BYTES
+                and type(left) is int and 0 <= left <= TIME_LEFT_MS and type(payload) is bytes
+                and (headers is None or type(headers) is dict)
+                and (port is None or _is_port_or_generation(port, 2))):
+            return None
+        calls.append(_new(TurnCall, item))
+    request = _new(TurnRequest,
+                   (turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0))
+    return _new(Envelope, (_INVOKE, flags, None, value[3:], size, request))
+
+
+def _is_port_or_generation(value: Any, length: int) -> bool:
+    if type(value) is not list or len(value) != length:
+        return False
+    for part in value:
+        if type(part) is not int or not 0 <= part <= MAX_INTEGER:
+            return False
+    return bool(value[0])

@@ -1,0 +1,120 @@
+"""The kinds, limits and common layout of envelopes (PROTOCOL.md sections 3, 6 and 13)."""
+
+from __future__ import annotations
+
+import enum
+from typing import Any, NamedTuple, Union
+
+MAX_INTEGER = (1 << 53) - 1
+MAX_UINT64 = (1 << 64) - 1
+LIFECYCLE = "lifecycle"
+DURABLE = "durable"
+TRANSFER = "transfer"
+KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
+STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
+FLAG_GREETED = 1
+FRAME_BYTES = 1 << 20
+PAYLOAD_BYTES = FRAME_BYTES - 4096
+ID_BYTES = 256
+TYPE_BYTES = 64
+METHOD_BYTES = 128
+CORRELATION_BYTES = 40
+HEADERS_BYTES = 8192
+TEXT_BYTES = 1024
+ADDRESS_BYTES = 256
+TIME_LEFT_MS = 86_400_000
+SHARD_COUNT = 65536
+DEPTH = 32
+
+
+class Kind(enum.IntEnum):
+    TELL = 1
+    ASK = 2
+    REPLY = 3
+    ERROR = 4
+    HELLO = 10
+    WELCOME = 11
+    REJECT = 12
+    NO_SESSION = 13
+    GOODBYE = 14
+    PING = 15
+    PONG = 16
+    CREDIT = 17
+    LINK = 18
+    WHO = 19
+    HERE = 20
+    MOVED = 30
+    TABLE = 31
+    FENCE = 32
+    FENCE_OK = 33
+    PATH_LOST = 34
+    STREAM_START = 40
+    STREAM_STATE = 41
+    STREAM_MESSAGE = 42
+    STREAM_FENCE = 43
+    STREAM_END = 44
+    STREAM_ACK = 45
+    STREAM_RECORDS = 46
+    STATE_PART = 47
+    STATE_ACK = 48
+    BEGIN = 50
+    PREPARE = 51
+    FREEZE = 52
+    REHOME = 53
+    ANSWER = 54
+    REPORT_REQUEST = 55
+    REPORT = 56
+    JOIN = 57
+    JOIN_REFUSED = 58
+    TABLE_PULL = 59
+    TABLE_PART = 60
+    DOWN = 61
+    DIGEST = 62
+    TABLE_DELTA = 63
+    RESTORE = 70
+    RELEASE = 71
+    RELEASED = 72
+    OFFER = 73
+    INVOKE = 74
+    ACTIVATE = 75
+    DEACTIVATE = 76
+    CANCEL = 77
+    COMPLETED = 78
+    EFFECT = 79
+    PART = 80
+    PART_ACK = 81
+
+
+TABLE_BYTE = bytes([Kind.TABLE])
+COUNTED = frozenset({Kind.TELL, Kind.ASK, Kind.REPLY, Kind.ERROR, Kind.INVOKE})
+
+# nil, an integer, str or bin of the asker's choice, or a reply port [node key, slot].
+Correlation = Union[None, int, str, bytes, list[int]]
+
+
+class Envelope(NamedTuple):
+    kind: Kind
+    flags: int
+    correlation: Correlation
+    body: list[Any]
+    size: int  # bytes on the wire, for credit
+    value: Any = None  # what parse() made of the body; of a TABLE, which is not read yet, its bytes
+
+
+class Bad(NamedTuple):
+    """An envelope that cannot be served; `error` is the name of the answer that it gets."""
+
+    error: str
+    correlation: Correlation
+
+
+class Malformed(ValueError):
+    """The bytes are not a valid envelope."""
+
+    error = "malformed"
+
+
+class TooLarge(ValueError):
+    """A field is over its limit."""
+
+    error = "too_large"
