@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from typing import Sequence, Tuple, Union
 
 from .error_table import BadAddress
+
+_SOURCE = re.compile(r"(\[[\w:.%-]+\]|[\w:.%*-]+):(\*|(?P<port>\d{1,5}))", re.ASCII)
 
 
 def listed(addresses: Union[str, Sequence[str]]) -> Tuple[str, ...]:
@@ -17,23 +20,35 @@ def listed(addresses: Union[str, Sequence[str]]) -> Tuple[str, ...]:
     for item in [addresses] if isinstance(addresses, (str, bytes)) else addresses:
         if not isinstance(item, str):
             raise _bad(item, "is no text")
-        found += [join(*split(one)) for one in item.split(",") if one.strip()]
+        found += [join(*split(one), source_of(one)) for one in item.split(",") if one.strip()]
     if not found:
         raise BadAddress("no address of a node is given; write tcp://HOST:PORT")
     return tuple(dict.fromkeys(found))
 
 
-def join(host: str, port: int) -> str:
-    return f"tcp://[{host}]:{port}" if ":" in host else f"tcp://{host}:{port}"
+def join(host: str, port: int, source: str = "") -> str:
+    start = f"tcp://{source};" if source else "tcp://"
+    return f"{start}[{host}]:{port}" if ":" in host else f"{start}{host}:{port}"
+
+
+def source_of(address: str) -> str:
+    """Returns the local end of libzmq's form tcp://SOURCE;HOST:PORT, or "". Raises BadAddress."""
+    source, semicolon, _ = address.split("://", 1)[-1].rpartition(";")
+    source = source.strip()
+    match = _SOURCE.fullmatch(source)
+    if semicolon and (match is None or int(match["port"] or 0) > 65535):
+        raise _bad(address.strip(), "has a source before ';' that is not a local IP address or "
+                                    "interface with a port (0 for any)")
+    return source
 
 
 def split(address: str) -> Tuple[str, int]:
-    """Returns the host, without brackets, and the port. Raises BadAddress."""
+    """Returns the remote host, without brackets, and its port. Raises BadAddress."""
     address = address.strip()
     scheme, separator, rest = address.partition("://")
     if separator and scheme.lower() != "tcp":
         raise _bad(address, "has a scheme other than tcp://")
-    host, colon, port = (rest if separator else address).rpartition(":")
+    host, colon, port = (rest if separator else address).rpartition(";")[2].rpartition(":")
     if not colon or not host or port.endswith("]"):
         raise _bad(address, "has no host or no port")
     if host.startswith("[") and host.endswith("]"):

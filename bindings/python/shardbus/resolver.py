@@ -34,8 +34,9 @@ class Name:
         self.fresh_until = -math.inf
         self.failures: dict[str, tuple[bool, float]] = {}  # by record: rejected us, and when
         try:
+            normal = addresses.listed(address)
             if addresses.is_literal(addresses.split(address)[0]):
-                self.records, self.fresh_until = list(addresses.listed(address)), math.inf
+                self.records, self.fresh_until = list(normal), math.inf
         except BadAddress as error:  # advertised by a node
             self.problem, self.fresh_until = error.text, math.inf
 
@@ -82,7 +83,7 @@ class Resolver:
     def _resolve(self, name: Name) -> None:
         records: list[str] | None
         try:
-            records, problem = _records_of(*addresses.split(name.address)), ""
+            records, problem = _records_of(name.address), ""
         except (OSError, ValueError) as error:
             unknown = isinstance(error, socket.gaierror) and error.errno == socket.EAI_NONAME
             records, problem = [] if unknown else None, f"cannot resolve the name: {error}"
@@ -100,13 +101,14 @@ class Resolver:
             name.failures = {one: name.failures[one] for one in records if one in name.failures}
 
 
-def _records_of(host: str, port: int) -> list[str]:
+def _records_of(address: str) -> list[str]:
     """IPv4 comes first, because that is where nodes listen by default."""
+    (host, port), source = addresses.split(address), addresses.source_of(address)
     found = socket.getaddrinfo(host, port, socket.AF_UNSPEC, socket.SOCK_STREAM)
     records = []
     for _, _, _, _, where in sorted(found, key=lambda one: one[0] != socket.AF_INET):
         literal = str(where[0])
         if len(where) == 4 and where[3] and "%" not in literal:
             literal += f"%{where[3]}"
-        records.append(addresses.join(literal, int(where[1])))
+        records.append(addresses.join(literal, int(where[1]), source))
     return list(dict.fromkeys(records))

@@ -97,6 +97,21 @@ def test_every_record_is_tried_by_clients_and_workers(dns, broker):
             assert worker.entity("probe", "p").ask("get") == "here"
 
 
+@pytest.mark.parametrize("host", ["127.0.0.1", "bus.invalid"])
+@pytest.mark.parametrize("source, seen", [("127.0.0.2:0", "127.0.0.2"), ("lo:*", "127.0.0.1")])
+def test_an_address_may_name_the_source_of_the_connection(dns, broker, host, source, seen):
+    dns.names["bus.invalid"] = [broker.address]
+    assert works(f"tcp://{source};{host}:{broker.port}")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(30)
+        port = server.getsockname()[1]
+        dns.names["bus.invalid"] = [f"tcp://127.0.0.1:{port}"]
+        with shardbus.Client(f"tcp://{source};{host}:{port}"):
+            connection, (peer, _) = server.accept()
+            connection.close()
+    assert peer == seen
+
+
 def test_a_silent_record_does_not_use_up_the_handshake_timeout(dns, broker, monkeypatch):
     monkeypatch.setattr(session, "HELLO_PATIENCE", 3600)
     monkeypatch.setattr(session, "HELLO_INTERVAL", 0.1)

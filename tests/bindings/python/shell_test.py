@@ -57,12 +57,14 @@ def test_an_undelivered_tell_is_a_failure():
     ("tcp://a:1, tcp://b:2", ("tcp://a:1", "tcp://b:2")),
     (" host:7400\n", ("tcp://host:7400",)),
     ([",a:1,,", "", "TCP://b:2 , Tcp://a:1"], ("tcp://a:1", "tcp://b:2")),
+    ("tcp://lo:*;a:1, [::1]:0;[::1]:2", ("tcp://lo:*;a:1", "tcp://[::1]:0;[::1]:2")),
     ("[::1]:1,tcp://[fe80::1%lo]:2", ("tcp://[::1]:1", "tcp://[fe80::1%lo]:2"))])
 def test_address_lists(given, parsed):
     assert addresses.listed(given) == parsed
 
 
-@pytest.mark.parametrize("given", ["", " , ", [None], b"a:1", "a:1 b:2", "a:1/", "://a:1"])
+@pytest.mark.parametrize("given", ["", " , ", [None], b"a:1", "a:1 b:2", "a:1/", "://a:1",
+                                   "lo;a:1", ";a:1", "lo:0;", "lo:65536;a:1", "lo:0;lo:0;a:1"])
 def test_bad_address_lists(given):
     with pytest.raises(shardbus.BadAddress):
         addresses.listed(given)
