@@ -294,7 +294,7 @@ class Entity:
             raise WouldDeadlock("use tell in callbacks")
         waiting = WaitingTell()
         self._caller.tell((self.type, self.id), method, payload, operation, waiting)
-        waiting.wait(timeout)
+        waiting.wait(timeout, (self.type, self.id))
 
     async def tell_wait_async(self, method: str, payload: Any = None,
                               timeout: Optional[float] = None,
@@ -377,11 +377,14 @@ class Client(Caller):
                 self.link = self._start_link()
             return self.link
 
-    def close(self) -> None:
+    def close(self, timeout: Optional[float] = None) -> None:
         """Sends what was handed over, says goodbye, and ends every open ask.
 
-        After three seconds without progress it gives up, and logs how many tells are undelivered.
+        It waits out backpressure. After `timeout` seconds, or three without a response from a node,
+        it gives up and logs how many tells are undelivered.
         """
+        if checks.seconds(timeout) is not None:
+            self.link.limit_stop(timeout)
         self._closed = True
         self.link.stop()
 
@@ -401,8 +404,14 @@ class AsyncClient(Client):
     def entity(self, type_name: str, entity_id: EntityId) -> AsyncEntity:
         return AsyncEntity(self, *self._address(type_name, entity_id))
 
-    async def aclose(self) -> None:
-        await asyncio.get_running_loop().run_in_executor(None, self.close)
+    async def aclose(self, timeout: Optional[float] = None) -> None:
+        if checks.seconds(timeout) is not None:
+            self.link.limit_stop(timeout)
+        try:
+            await asyncio.get_running_loop().run_in_executor(None, self.close)
+        except asyncio.CancelledError:
+            self.link.limit_stop(final_flush.PATIENCE)
+            raise
 
     async def __aenter__(self) -> AsyncClient:
         return self

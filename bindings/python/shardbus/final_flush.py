@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import atexit
+import logging
 import multiprocessing
 import multiprocessing.util
 import os
 import sys
 import threading
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from . import clock
@@ -16,8 +18,11 @@ from .tell_ledger import TellLedger
 if TYPE_CHECKING:
     from .link import Link
 
+LOG = logging.getLogger("shardbus")
+
 PATIENCE = 3.0  # seconds without progress after which the remaining tells are given up
 POLL_SECONDS = 0.05
+WARNING_SECONDS = 60.0
 
 # Started and not ended. A forked child keeps its parent's, so that it never closes their sockets.
 LINKS: set[Link] = set()
@@ -25,25 +30,36 @@ exiting = False
 
 
 class FinalFlush:
-    """Lasts while nodes keep confirming the tells that were accepted before it began."""
+    """Lasts while nodes keep confirming the tells that were accepted before it began.
 
-    def __init__(self, tells: TellLedger) -> None:
+    A node that is `responsive` but gives no credit applies backpressure, which is no stall.
+    """
+
+    def __init__(self, tells: TellLedger, responsive: Callable[[], bool] = lambda: False) -> None:
         self.done = threading.Event()
         self._tells = tells
+        self._responsive = responsive
         self._flush = tells.begin_flush(self.done.set)
         self._left = tells.pending_in(self._flush)
-        self._give_up_at = clock.now() + PATIENCE
+        self.give_up_at = self._warn_at = clock.now() + PATIENCE
 
     def stalled(self) -> bool:
-        left = self._tells.pending_in(self._flush)
+        left, now = self._tells.pending_in(self._flush), clock.now()
         if left < self._left:
-            self._left, self._give_up_at = left, clock.now() + PATIENCE
-        return clock.now() >= self._give_up_at
+            self._left, self.give_up_at = left, now + PATIENCE
+            self._warn_at = max(self._warn_at, self.give_up_at)
+        elif left and self._responsive():
+            self.give_up_at = now + PATIENCE
+            if now >= self._warn_at:
+                self._warn_at = now + WARNING_SECONDS
+                LOG.warning("waiting for the node to take %d more tell(s) before closing; "
+                            "Ctrl-C gives up", left)
+        return now >= self.give_up_at
 
 
 def flush_for_exit(*links: Link) -> None:
     """Leaves working links open, because exit handlers that run later may still use them."""
-    flushes = [(link, FinalFlush(link.queue.tells)) for link in links]
+    flushes = [(link, FinalFlush(link.queue.tells, link.worth_waiting)) for link in links]
     try:
         for _, flush in flushes:
             # The threads of a finalizing interpreter no longer run.

@@ -25,6 +25,7 @@ from .session import Session
 LOG = logging.getLogger("shardbus")
 
 IDLE_WAIT = 60.0
+LAST_WAIT = 2.0  # seconds to close the sockets after the final flush
 
 
 class Link(threading.Thread):
@@ -48,6 +49,7 @@ class Link(threading.Thread):
         self._stopping = False
         self._final: Optional[final_flush.FinalFlush] = None  # exists once it is told to stop
         self._last_words = self._released = False
+        self._stop_by = math.inf  # then a stop gives up, even if the node responds
         self._over = threading.Event()  # see `runs`
         self._resolver = Resolver(self.call)
         self._poller = zmq.Poller()
@@ -123,17 +125,30 @@ class Link(threading.Thread):
     def stop(self, timeout: float = 5.0) -> None:
         """Says goodbye and ends the thread. Repeating it does no harm.
 
-        It waits for as long as a tell is confirmed every `timeout` seconds.
+        It waits for the final flush, but only `timeout` seconds if the thread is stuck.
         """
         if not self.runs():
             return
         self.call(self._begin_stop)
-        confirmed = None
-        while threading.current_thread() is not self and confirmed != self.queue.tells.confirmed:
-            confirmed = self.queue.tells.confirmed
-            if self.wait_over(timeout):
-                self.join(timeout)
-                return
+        if threading.current_thread() is self:
+            return
+        try:
+            while not self.wait_over(timeout):
+                if self._final is None or clock.now() >= self._final.give_up_at + LAST_WAIT:
+                    return
+        except BaseException:  # interrupted: the exit of the process must not wait all over again
+            self.limit_stop(final_flush.PATIENCE)
+            raise
+        self.join(timeout)
+
+    def limit_stop(self, seconds: float) -> None:
+        """Makes a stop give up on the pending tells after that time."""
+        self._stop_by = min(self._stop_by, clock.now() + seconds)
+
+    def worth_waiting(self) -> bool:
+        """True if pending tells only lack credit, and nobody has limited the wait for it."""
+        now = clock.now()
+        return now < self._stop_by and any(one.responsive(now) for one in self.session.sessions)
 
     def release(self) -> None:
         """Its client was collected: stops once the tells are delivered. Takes no lock."""
@@ -191,7 +206,7 @@ class Link(threading.Thread):
     def _begin_stop(self) -> None:
         if self._final is None:
             self.queue.close()
-            self._final = final_flush.FinalFlush(self.queue.tells)
+            self._final = final_flush.FinalFlush(self.queue.tells, self.worth_waiting)
 
     def _stop_if_read(self) -> None:
         """Stops once the nodes have read everything: what a closed socket leaves may be lost."""
@@ -200,7 +215,8 @@ class Link(threading.Thread):
             self._begin_stop()
         if self._final is None:
             return
-        now, stalled = clock.now(), self._final.stalled()
+        now = clock.now()
+        stalled = self._final.stalled() or now >= self._stop_by
         if self.session.waiting and not stalled:
             return
         sessions = self.session.sessions

@@ -34,8 +34,8 @@ class Delivery(NamedTuple):
 
 
 class Events(Protocol):
-    def may_start(self, now: float) -> bool:
-        """True while the worker's lease is valid. Called from any thread."""
+    def may_start(self, work: Delivery | bytes, now: float) -> bool:
+        """True while the lease is valid and a reply would have room. Called from any thread."""
 
     def handled(self, delivery: Delivery) -> None: ...
 
@@ -95,7 +95,7 @@ class Mailboxes:
         self._events = events
         self._post = post
         self.busy: dict[Mailbox, None] = {}
-        self.stalled: dict[Mailbox, None] = {}  # waiting for the lease
+        self.stalled: dict[Mailbox, None] = {}  # waiting until `may_start` allows it
 
     def put(self, box: Mailbox, work: Delivery | bytes) -> None:
         box.queue.append(work)
@@ -137,7 +137,7 @@ class Mailboxes:
             elif now >= work.deadline:
                 self._events.expired(work)
                 continue
-            if not self._events.may_start(now):
+            if not self._events.may_start(work, now):
                 box.queue.appendleft(work)
                 self.stalled[box] = None
             elif isinstance(work, bytes):
@@ -160,7 +160,7 @@ class Mailboxes:
         """Checks the lease and the deadline again, since the job may have waited for a thread."""
         work, now = turn.work, clock.now()
         late = isinstance(work, Delivery) and now >= work.deadline
-        if isinstance(work, Move) or (not late and self._events.may_start(now)):
+        if isinstance(work, Move) or (not late and self._events.may_start(work, now)):
             return turn.claim.acquire(False)
         self._post(lambda: self._not_admitted(box, turn))
         return False

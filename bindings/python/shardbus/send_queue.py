@@ -5,10 +5,10 @@ from __future__ import annotations
 import collections
 import functools
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING
 
-from . import blocking, clock
+from . import blocking, clock, pool
 from .error_table import Overloaded, Stopped
 from .errors import ShardbusError
 from .inbox import LoopEvent
@@ -35,10 +35,11 @@ class WaitingTell:
         if self.wake is not None:
             self.wake()
 
-    def wait(self, timeout: float | None) -> None:
+    def wait(self, timeout: float | None, target: Hashable) -> None:
         if self.queue is not None:
             try:
-                event = blocking.Event()
+                # Credit may return only after the target has run, which may need a handler thread.
+                event = blocking.Event(target) if pool.current() else blocking.Event()
                 self.wake = event.set
                 if not self.ended:
                     event.wait(timeout)

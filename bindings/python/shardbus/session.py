@@ -13,6 +13,7 @@ import math
 from typing import Any, Callable, NamedTuple, Optional
 
 from . import wire
+from .answer_backlog import AnswerBacklog
 from .error_table import (ConfigMismatch, Expired, Malformed, Overloaded, Stopped, TooLarge,
                           UnknownOutcome)
 from .errors import ShardbusError, error_from_code
@@ -108,6 +109,9 @@ class Handler:
     def lease_renewed(self) -> None:
         """Handlers may begin again, in case they might not."""
 
+    def answers_drained(self) -> None:
+        """`Session.answers` is no longer full. The session must not be called from here."""
+
 
 class Session:
     def __init__(self, settings: Settings, handler: Optional[Handler] = None):
@@ -122,6 +126,7 @@ class Session:
         self._rejections = Rejections(settings.addresses)
         self.counters: collections.Counter = collections.Counter()
         self.flushed = 0  # messages that left the queue, ever
+        self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
         self._asks = OpenAsks()
         self._tells = SentTells()
         self._tell_bytes = 0  # payloads of those that wait
@@ -135,7 +140,7 @@ class Session:
         self._giving_back = False
         # Of a worker: until then nobody else has its entities, should the node stand still.
         self._lease_until = math.inf
-        # Those without an answer, as (time, tells sent before it).
+        # Those without an answer, as (time, tells sent before it, bytes overdrawn before it).
         self._pings: collections.deque = collections.deque()
         self._hello_at = self._patience_ends = 0.0
         self._heard_at = self._sent_at = self._pinged_at = self._ticked_at = 0.0
@@ -194,12 +199,18 @@ class Session:
             self.flushed += 1
             self._out.append(envelope)
         else:
-            self._waiting.append(envelope)
+            self._queue_answer(envelope)
             self._flush(now)
+
+    def _queue_answer(self, envelope: bytes) -> None:
+        self._waiting.append(envelope)
+        self.answers.queued(len(envelope))
 
     def answer_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
         self._spent = (self._spent[0] + 1, self._spent[1] + len(envelope))
+        if self._spent[1] > self._granted[1]:
+            self.answers.overdraw(len(envelope))
         self.send(envelope)
 
     def answer_free(self, envelope: bytes, now: float) -> None:
@@ -230,6 +241,7 @@ class Session:
                  for item in self._waiting if not isinstance(item, bytes)]
         self._waiting.clear()
         self._tell_bytes = 0
+        self.answers.clear()
         return [item if isinstance(item, Call) else item.call for item in items if item]
 
     def end_sent(self, which: Callable[[Call], bool], error: ShardbusError) -> None:
@@ -293,12 +305,18 @@ class Session:
 
     def confirm_tells(self, now: float) -> None:
         """Sends a PING whose PONG confirms the tells before it; one per round trip at most."""
-        if not self._pings and self._tells.unconfirmed:
+        if not self._pings and (self._tells.unconfirmed or self.answers.needs_confirmation):
             self.ask_last_word(now)
 
     @property
     def owes_word(self) -> bool:
         return self.state == "open" and bool(self._pings)
+
+    def responsive(self, now: float) -> bool:
+        """True if the node is being pinged and has answered every PING. Any thread may ask."""
+        welcome = self.welcome
+        return (self.state == "open" and welcome is not None and not self._pings
+                and now - self._heard_at < SILENT_PINGS * welcome.ping_ms / 1000)
 
     def take_frames(self) -> list:
         """Gives what is to be sent, in frames as large as the node takes them."""
@@ -427,6 +445,7 @@ class Session:
         self._asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
         self._waiting = collections.deque(
             item for item in self._waiting if not isinstance(item, bytes))
+        self.answers.clear()
         self.handler.session_lost()
 
     def _take_no_session(self, refusal: wire.Refusal, now: float) -> None:
@@ -466,12 +485,13 @@ class Session:
 
     def _ping(self, now: float) -> None:
         self._pinged_at = now
-        self._pings.append((now, self._tells.total))
+        self._pings.append((now, self._tells.total, self.answers.overdrawn))
         self.send(wire.envelope(Kind.PING))
 
     def _take_pong(self) -> None:
-        sent, tells = self._pings.popleft() if self._pings else (None, 0)
+        sent, tells, overdrawn = self._pings.popleft() if self._pings else (None, 0, 0)
         self._tells.confirm(tells)
+        self.answers.confirm(overdrawn)
         if sent is not None and self._lease:
             self._lease_until = sent + self._lease
             self.handler.lease_renewed()
@@ -550,7 +570,7 @@ class Session:
             return
         if correlation is not None and self.settings.role == "worker":
             code = TooLarge.code if item.error == "too_large" else Malformed.code
-            self._waiting.append(wire.error(correlation, code))
+            self._queue_answer(wire.error(correlation, code))
 
     # --- what is sent ---
 
@@ -576,6 +596,8 @@ class Session:
             elif isinstance(item, Call):
                 self._tells.add(item.batch)
                 self._tell_bytes -= len(item.payload)
+            else:
+                self.answers.sent(len(item))
             self._out.append(envelope)
 
     def _encoded(self, item: Any, now: float) -> Optional[bytes]:

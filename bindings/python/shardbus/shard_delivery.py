@@ -67,7 +67,11 @@ class ShardDelivery:
 
     # --- from the mailboxes ---
 
-    def may_start(self, now: float) -> bool:
+    def may_start(self, work: Delivery | bytes, now: float) -> bool:
+        # Tells go on: the node may be withholding credit until they are handled.
+        if (not self._session.answers.has_room() and isinstance(work, Delivery)
+                and work.message.kind == wire.Kind.ASK):
+            return False
         return self._session.leased(now)
 
     def handled(self, delivery: Delivery) -> None:

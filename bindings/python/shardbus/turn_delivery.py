@@ -31,7 +31,7 @@ class TurnDelivery:
         self.post = protocol.worker.link.call
         self._slots: dict[int, Slot] = {}
         self.busy: dict[Slot, None] = {}
-        self._stalled: dict[Slot, None] = {}  # waiting for the lease
+        self._stalled: dict[Slot, None] = {}  # waiting for the lease, or for room for replies
         # Reports overtake messages that wait for credit: the node may be withholding it until a
         # mailbox drains. Only a state stays behind them, so that its next host cannot overtake.
         self._reports = Reports(session.send, self.post)
@@ -109,6 +109,10 @@ class TurnDelivery:
     # --- from turns ---
 
     def may_start(self, turn: Turn, now: float) -> bool:
+        # Tells go on: the node may be withholding credit until they are handled.
+        if not self._session.answers.has_room() and any(
+                call.correlation is not None for call in turn.calls):
+            return False
         return self._session.leased(now) or turn.reason == "moved"
 
     def not_admitted(self, turn: Turn) -> None:
@@ -161,7 +165,7 @@ class TurnDelivery:
                 self._skip_unstarted(slot)
             elif self.may_start(turn, now):
                 self._start(turn, now)
-            else:
+            elif not self._report_if_expired(turn, now):
                 slot.put_back(turn)
                 self._stalled[slot] = None
                 return
@@ -170,10 +174,15 @@ class TurnDelivery:
             if not self.busy:
                 self._protocol.idle()
 
-    def _start(self, turn: Turn, now: float) -> None:
+    def _report_if_expired(self, turn: Turn, now: float) -> bool:
         turn.drop_expired(now)
-        if turn.is_invoke and not turn.calls:
+        expired = turn.is_invoke and not turn.calls
+        if expired:
             self._report(turn, turn.outcome)
+        return expired
+
+    def _start(self, turn: Turn, now: float) -> None:
+        if self._report_if_expired(turn, now):
             return
         turn.slot.running.add(turn)
         turn.slot.starting = turn

@@ -166,7 +166,7 @@ class Worker(Caller):
 
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
         An entity whose handler is not done then loses its state. Large states that are on their way
-        to the node extend the time.
+        to the node extend the time, and so do tells that wait for credit from a live node.
         """
         if self.link.runs():
             parted = blocking.Event()
@@ -230,11 +230,13 @@ class Worker(Caller):
 
     def answer(self, envelope: bytes, epoch: int) -> None:
         """Sends a reply or error of the session `epoch`."""
+        self._session.answers.posted(len(envelope))
         self.link.call(functools.partial(Worker._send_answer, self, envelope, epoch))
 
     def _send_answer(self, envelope: bytes, epoch: int) -> None:
         if epoch == self._protocol.epoch:
             self._session.answer(envelope, clock.now())
+        self._session.answers.arrived(len(envelope))
 
     def _send_effect(self, envelope: bytes, epoch: int) -> None:
         self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))

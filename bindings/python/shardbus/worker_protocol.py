@@ -97,6 +97,9 @@ class WorkerProtocol(Handler):
         for mode in self._modes:
             mode.resume()
 
+    def answers_drained(self) -> None:
+        self.worker.link.call(self.lease_renewed)
+
     def given_back(self) -> None:
         if self._left is not None:
             self._node_has_all = True
