@@ -28,7 +28,7 @@ from .owners import Owners
 from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
 from .send_queue import WaitingTell
-from .session import MAX_WAITING_BYTES, Call, Session, Settings
+from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -70,14 +70,19 @@ def new_sender() -> int:
 
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
-              **rest: Any) -> Call:
-    checks.operation(operation)
-    headers = None if operation is None else {"op": operation}
+              deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
+    headers = None
+    if operation is not None:
+        checks.operation(operation)
+        headers = {"op": operation}
     payload = pack(value)
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")
-    return Call(type_name, entity_id, checks.text("method", method, 0, wire.METHOD_BYTES),
-                payload, headers=headers, **rest)
+    if not (type(method) is str and method.isascii() and len(method) <= wire.METHOD_BYTES):
+        checks.text("method", method, 0, wire.METHOD_BYTES)
+    # Half the cost of the constructor.
+    return tuple.__new__(
+        Call, (type_name, entity_id, method, payload, deadline, done, headers, None, False, None))
 
 
 class Caller:
@@ -225,14 +230,17 @@ class Caller:
             failure._from_call = True
             raise
 
-    @_marks_errors
     def tell(self, address: tuple, method: str, value: Any, operation: Optional[EntityId],
              waiting: Optional[WaitingTell] = None) -> None:
-        call, scope = make_call(*address, method, value, operation), SCOPE.get()
-        if scope is None:
-            self.submit(call, waiting)
-        elif not scope.holds(call, self):
-            self.submit(scope.stamp(call, self, False), waiting)
+        try:
+            call, scope = make_call(address[0], address[1], method, value, operation), SCOPE.get()
+            if scope is None:
+                self.submit(call, waiting)
+            elif not scope.holds(call, self):
+                self.submit(scope.stamp(call, self, False), waiting)
+        except ShardbusError as error:  # `_marks_errors` would cost a tenth of the tell
+            error._from_call = True
+            raise
 
 
 class Entity:

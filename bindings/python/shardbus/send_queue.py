@@ -133,9 +133,10 @@ class SendQueue:
         return self._link.waiting + self._session.waiting
 
     def _is_full(self, call: Call) -> bool:
-        size = self._bytes()
+        link, session = self._link, self._session  # `_bytes` and `_count`, inlined
+        size = self._bytes_in - self._bytes_out + link.timer_bytes + session.waiting_bytes
         # An empty queue takes any message, so that a low byte limit cannot block one for good.
-        return (self._count() >= self._max_count
+        return (link.waiting + session.waiting >= self._max_count
                 or (size > 0 and size + len(call.payload) > self._max_bytes))
 
     def _overloaded(self) -> Overloaded:

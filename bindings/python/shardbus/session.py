@@ -127,6 +127,7 @@ class Session:
         self.counters: collections.Counter = collections.Counter()
         self.flushed = 0  # messages that left the queue, ever
         self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
+        self._pack = wire.packer()
         self._asks = OpenAsks()
         self._tells = SentTells()
         self._tell_bytes = 0  # payloads of those that wait
@@ -185,6 +186,13 @@ class Session:
         if len(call.payload) > most:
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
         if call.done is None:
+            if not self._waiting and self.state == "open" and self._leaves_at is None:
+                envelope = self._encoded_tell(call)
+                if self._pay(len(envelope)):
+                    self.flushed += 1
+                    self._tells.add(call.batch)
+                    self._out.append(envelope)
+                    return
             self._waiting.append(call)
             self._tell_bytes += len(call.payload)
         else:
@@ -605,8 +613,7 @@ class Session:
         if isinstance(item, bytes):
             return item
         if isinstance(item, Call):
-            return wire.tell(item.type, item.id, item.method, item.payload, item.headers,
-                             generation=item.generation)
+            return self._encoded_tell(item)
         ask = self._asks.get(item)
         if ask is None:
             return None
@@ -622,6 +629,10 @@ class Session:
                 return None
         return wire.ask(item, call.type, call.id, call.method, call.payload,
                         min(left, wire.TIME_LEFT_MS), call.headers, generation=call.generation)
+
+    def _encoded_tell(self, call: Call) -> bytes:
+        return wire.tell(call.type, call.id, call.method, call.payload, call.headers,
+                         wire.FLAG_GREETED, call.generation, self._pack)
 
     def _pay(self, size: int) -> bool:
         spent = (self._spent[0] + 1, self._spent[1] + size)

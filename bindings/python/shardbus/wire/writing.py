@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import msgpack
@@ -12,10 +13,16 @@ if TYPE_CHECKING:
     from .bodies import Message
 
 
+def packer() -> Callable[[Any], bytes]:
+    """Returns a `pack` for one thread. Reusing it saves allocating a buffer for each value."""
+    # As in `unpacker_for`, so that a received header that is not UTF-8 can be packed again.
+    function: Callable[[Any], bytes] = msgpack.Packer(
+        use_bin_type=True, unicode_errors="surrogateescape").pack
+    return function
+
+
 def pack(value: Any) -> bytes:
-    # As in `_unpacker`, so that a received header that is not UTF-8 can be packed again.
-    packed: bytes = msgpack.Packer(use_bin_type=True, unicode_errors="surrogateescape").pack(value)
-    return packed
+    return packer()(value)
 
 
 def envelope(kind: Kind, *body: Any, correlation: Correlation = None, flags: int = 0) -> bytes:
@@ -24,9 +31,9 @@ def envelope(kind: Kind, *body: Any, correlation: Correlation = None, flags: int
 
 def tell(type_name: str, entity_id: bytes, method: str, payload: bytes,
          headers: dict[Any, Any] | None = None, flags: int = FLAG_GREETED,
-         generation: tuple[int, ...] | None = None) -> bytes:
-    return envelope(Kind.TELL, type_name, entity_id, method, generation, None, 0, 0, headers,
-                    payload, flags=flags)
+         generation: tuple[int, ...] | None = None, pack: Callable[[Any], bytes] = pack) -> bytes:
+    return pack((1, flags, None, type_name, entity_id, method, generation, None, 0, 0, headers,
+                 payload))
 
 
 def ask(correlation: Correlation, type_name: str, entity_id: bytes, method: str, payload: bytes,
