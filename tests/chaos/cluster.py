@@ -13,7 +13,7 @@ import threading
 
 from daemons import BIN, Daemon, ctl, environment, free_port, read_line
 from network import die_with_parent
-from raw_peer import wait_until
+from raw_peer import ask_once, wait_until
 
 HERE = pathlib.Path(__file__).parent
 FAILURE_TIMEOUT = 1.5  # seconds; what nodes have by default
@@ -172,23 +172,21 @@ class Cluster:
 
     def view(self, member):
         """Gives what a node knows of the members: name -> (state, reachable, incarnation)."""
-        done = ctl("--json", "--timeout", "2s", "members", node=member.address)
-        if done.returncode != 0:
+        rows = ask_once(member.address, "$node", "", "members", patience=2)
+        if not rows:
             return None
-        return {row["name"]: (row["state"], row["reachable"], row["incarnation"])
-                for row in json.loads(done.stdout)}
+        return {row["name"]: (row["state"], row["reachable"], row["incarnation"]) for row in rows}
 
     def status(self, member):
-        done = ctl("--json", "--timeout", "2s", "status", node=member.address)
-        return json.loads(done.stdout) if done.returncode == 0 else None
+        return ask_once(member.address, "$node", "", "status", patience=2)
 
     def agree(self, members):
         """Whether these nodes see each other, only each other, all up and with one view."""
         wanted = {member.name for member in members}
-        views = [self.view(member) for member in members]
-        return all(view is not None and set(view) == wanted and view == views[0]
-                   and all(state == "up" and reachable for state, reachable, _ in view.values())
-                   for view in views)
+        first = self.view(members[0])
+        return (first is not None and set(first) == wanted
+                and all(state == "up" and reachable for state, reachable, _ in first.values())
+                and all(self.view(member) == first for member in members[1:]))
 
     def settled(self, members):
         """Whether besides all shards are where they are to be."""

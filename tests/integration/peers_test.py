@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import itertools
 import pathlib
 import signal
 import sys
@@ -11,7 +12,7 @@ import time
 import pytest
 
 from daemons import SOURCE, Daemon, ctl, ctl_json, free_port, run_daemon
-from raw_peer import wait_until
+from raw_peer import ask_once, wait_until
 
 sys.path.insert(0, str(pathlib.Path(SOURCE) / "bindings/python"))
 import shardbus  # noqa: E402  (from the source tree)
@@ -41,7 +42,8 @@ class Cluster:
 
     def wait(self, members):
         """Waits until there are so many members, all agree, and no shard is on its way."""
-        wait_until(lambda: len(ctl_json("members", node=self.any)) == members, "members")
+        wait_until(lambda: len(ask_once(self.any, "$node", "", "members") or ()) == members,
+                   "members")
         done = ctl("wait", "--members", str(members), "--timeout", "20s", node=self.any)
         assert done.returncode == 0, done.stderr
         wait_until(lambda: not ctl_json("moves", node=self.any)["open"], "no open moves")
@@ -63,12 +65,16 @@ class Cluster:
         return next(one["name"] for one in ctl_json("members", node=self.any)
                     if one["coordinator"])
 
+    def owner(self, counter):
+        where = {"type": "counter", "id": counter.encode()}
+        return ask_once(self.any, "$node", "", "where", where)["owner"]
+
     def owned_by(self, name, count):
         """Gives ids of counters that a node owns."""
-        owners = (ctl_json("where", "counter", f"c{i}", node=self.any)["owner"] for i in range(200))
-        found = [f"c{i}" for i, owner in enumerate(owners) if owner == name]
-        assert len(found) >= count
-        return found[:count]
+        owned = (f"c{i}" for i in range(200) if self.owner(f"c{i}") == name)
+        found = list(itertools.islice(owned, count))
+        assert len(found) == count
+        return found
 
 
 @pytest.fixture(name="start")
@@ -78,8 +84,9 @@ def fixture_start():
 
 
 def add(node, name, amount=1):
-    return ctl_json("ask", "counter", name, "add", f'{{"amount": {amount}}}',
-                    node=node.address)["reply"]
+    total = ask_once(node.address, "counter", name, "add", {"amount": amount})
+    assert total is not None, f"no reply from {name}"
+    return total
 
 
 # --- entities ----------------------------------------------------------------------------------
@@ -94,8 +101,7 @@ def test_the_first_message_starts_one_entity_at_its_owner(start):
     names = [f"c{i}" for i in range(100)]
     for name in names:
         add(cluster.nodes["n1"], name)
-    at = collections.Counter(ctl_json("where", "counter", name, node=cluster.any)["owner"]
-                             for name in names)
+    at = collections.Counter(map(cluster.owner, names))
     assert cluster.entities() == at and len(at) == 2
 
 

@@ -11,8 +11,8 @@ import threading
 import pytest
 import zmq
 
-from daemons import BIN, Daemon, ctl, ctl_json, free_port
-from raw_peer import wait_until
+from daemons import BIN, Daemon, ctl_json, free_port
+from raw_peer import ask_once, wait_until
 
 
 class Impostor:
@@ -91,10 +91,9 @@ class Publisher:
 def assert_echo(node, i):
     # Links that still greet anew end an ask in unknown_outcome; an echo may be repeated.
     def answered():
-        done = ctl("ask", "echo", f"e{i}", "echo", str(i), node=node.address)
-        return done.returncode == 0 and done.stdout
+        return ask_once(node.address, "echo", f"e{i}", "echo", [i], patience=5)
 
-    assert wait_until(answered, "an echo").strip() == str(i)
+    assert wait_until(answered, "an echo") == [i]
 
 
 IMPOSTORS = {"http": lambda port: Impostor(http, port), "close": lambda port: Impostor(close, port),

@@ -1,6 +1,7 @@
 """Peers of a broker that speak raw frames, right or wrong, and one way to wait for a condition."""
 
 import contextlib
+import io
 import os
 import random
 import socket
@@ -163,6 +164,22 @@ class RawPeer:
         self.send(ask("nothing-more", payload=b"\x01"))
         answer = self.receive()
         assert answer[:3] == [REPLY, 0, "nothing-more"], answer
+
+
+def ask_once(address, type_name, entity, method, payload=None, patience=PATIENCE):
+    """Asks over a new connection; gives None after an error, a disconnect or `patience` seconds.
+
+    For polling and loops: starting shardbusctl for each ask takes ten times the CPU.
+    """
+    with RawPeer(address) as peer:
+        peer.send(ask(1, entity, method, msgpack.packb(payload), type_name))
+        poller = zmq.Poller()
+        for source in (peer.socket, peer.monitor):
+            poller.register(source, zmq.POLLIN)
+        if peer.socket not in dict(poller.poll(patience * 1000)):
+            return None
+        answer = msgpack.Unpacker(io.BytesIO(peer.next_parts()[-1])).unpack()
+        return msgpack.unpackb(answer[3]) if answer[0] == REPLY else None
 
 
 class FakeNode:
