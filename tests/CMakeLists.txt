@@ -14,7 +14,9 @@ set(SHARDBUS_TEST_ENVIRONMENT
     SHARDBUS_BUILD_DIR=${CMAKE_BINARY_DIR}
     SHARDBUS_SOURCE_DIR=${PROJECT_SOURCE_DIR}
     SHARDBUS_SANITIZER=${SHARDBUS_SANITIZER}
-    PYTHONDONTWRITEBYTECODE=1
+    # Hundreds of Python processes share their bytecode, outside the source tree.
+    PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/pycache
+    PYTHONDONTWRITEBYTECODE=
     ASAN_OPTIONS=detect_stack_use_after_return=1:${SHARDBUS_ASAN_MEMORY}
     UBSAN_OPTIONS=print_stacktrace=1
     TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${SHARDBUS_TSAN_KNOWN})
@@ -23,14 +25,23 @@ set(SHARDBUS_TEST_ENVIRONMENT
 #   TIMEOUT s   default 120
 #   NEEDS ...   targets that tests/run builds first
 #   FULL        only with tests/run --full
-#   SLOTS n     its share of the four that tests/run has: 1 mostly waits, 2 (default) keeps a core
-#               busy, 4 runs alone because it asserts on time or uses two cores
+#   SLOTS n     its share of the four that tests/run has: 1 uses up to about half a core,
+#               2 (default) keeps a core busy, 4 runs alone because it asserts on time or uses two
+#               cores
+#   COST s      about how long it takes, if above 10 s. ctest starts the longest tests first, and
+#               has no timings of its own in a new build folder
 macro(shardbus_register_test label name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
   if(NOT arg_SLOTS OR (SHARDBUS_SANITIZER AND arg_SLOTS EQUAL 1))
     set(arg_SLOTS 2)
+  endif()
+  if(arg_SLOTS EQUAL 4)
+    set(arg_COST 1000)  # first: later, all four slots are free only when everything else has ended
+  endif()
+  if(arg_COST)
+    set_tests_properties(${label}.${name} PROPERTIES COST ${arg_COST})
   endif()
   if(SHARDBUS_SANITIZER)
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")  # about what the sanitizers cost
@@ -64,7 +75,7 @@ target_precompile_headers(shardbus_test_headers PRIVATE <gmock/gmock.h> <gtest/g
 # one process per case would cost more than the cases. OWN_MAIN: the sources bring main().
 # OPTIMISED: it runs for longer than it compiles.
 function(shardbus_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "OWN_MAIN;OPTIMISED;FULL" "TIMEOUT;SLOTS"
+  cmake_parse_arguments(PARSE_ARGV 2 arg "OWN_MAIN;OPTIMISED;FULL" "TIMEOUT;SLOTS;COST"
                         "SOURCES;ARGS;LIBS;NEEDS")
   set(target ${label}_${name})
   add_executable(${target} ${arg_SOURCES})
@@ -88,7 +99,7 @@ endfunction()
 # Runs a pytest file, which finds programs in SHARDBUS_BIN_DIR and files in SHARDBUS_SOURCE_DIR.
 # It also needs the targets in SHARDBUS_SCRIPT_NEEDS, which a folder sets for all its scripts.
 function(shardbus_python_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "SCRIPT;TIMEOUT;SLOTS" "ARGS;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "SCRIPT;TIMEOUT;SLOTS;COST" "ARGS;NEEDS")
   add_test(NAME ${label}.${name}
            COMMAND ${SHARDBUS_PYTHON} -m pytest -q -p no:cacheprovider
                    --junitxml=${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml ${arg_SCRIPT}
@@ -100,7 +111,7 @@ endfunction()
 
 # shardbus_command_test(<label> <name> COMMAND ...): any program or target; exit code 0 passes.
 function(shardbus_command_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "TIMEOUT;SLOTS" "COMMAND;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "TIMEOUT;SLOTS;COST" "COMMAND;NEEDS")
   add_test(NAME ${label}.${name} COMMAND ${arg_COMMAND}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   list(GET arg_COMMAND 0 program)

@@ -23,7 +23,8 @@ target_link_libraries(bench_path PRIVATE bench_planes)
 shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it was recorded
   shardbus_command_test(bench instructions NEEDS bench_path
-                        COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>)
+                        COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>
+                        COST 20)
   set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 

@@ -11,6 +11,11 @@ for folder in (HERE, HERE.parent / "support", HERE.parents[1] / "bindings/python
 import network as networks  # noqa: E402  (from the folders above)
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "full: runs only in tests/run --full")
+    config.addinivalue_line("markers", "alone: asserts on time, so no other test runs beside it")
+
+
 @pytest.fixture(name="network")
 def fixture_network():
     """A network in which single ways can be cut; skips where none can be had."""

@@ -38,8 +38,13 @@ SCENES = {"split": Scene(cut=(4, 5)),
           "declared gone": Scene(cut=(5,), declared=(5,)),
           "declared gone, soon healed": Scene(cut=(5,), declared=(5,), short=True)}
 UNTOLD = pytest.mark.xfail(strict=False, reason="overlaps below a gossip interval are not told")
+# The default run has each kind of cut, a kill and a forced removal; --full has every combination.
+DEFAULT = {("strict", "split"), ("available", "only heard"), ("strict", "only hearing"),
+           ("strict", "oldest cut, second killed"), ("available", "declared gone"),
+           ("strict", "declared gone, soon healed")}
 CASES = [pytest.param(consistency, scene, id=f"{consistency}, {name}",
-                      marks=[UNTOLD] if consistency == "available" and scene.short else [])
+                      marks=([UNTOLD] if consistency == "available" and scene.short else [])
+                      + ([] if (consistency, name) in DEFAULT else [pytest.mark.full]))
          for consistency in ("strict", "available") for name, scene in SCENES.items()]
 
 

@@ -90,8 +90,16 @@ def clients_at(stack, folder, *members):
     return clients
 
 
-@pytest.mark.parametrize("minority", [(4, 5), (1, 2)], ids=["youngest", "oldest"])
-@pytest.mark.parametrize("policy", POLICIES)
+MINORITIES = {"youngest": (4, 5), "oldest": (1, 2)}
+# The default run has one minority per policy; --full has both.
+DEFAULT = {"keep-majority": "oldest", "static-quorum": "youngest", "keep-oldest": "oldest",
+           "down-all": "youngest"}
+
+
+@pytest.mark.parametrize("policy, minority", [
+    pytest.param(policy, minority, id=f"{policy}-{name}",
+                 marks=[] if DEFAULT[policy] == name else [pytest.mark.full])
+    for policy in POLICIES for name, minority in MINORITIES.items()])
 def test_three_of_five_go_on_and_all_agree_soon_after_healing(network, tmp_path, policy, minority):
     flags = downing_flags(policy, 5)
     with Cluster(5, tmp_path, network, flags) as cluster, contextlib.ExitStack() as stack:
@@ -123,7 +131,9 @@ def test_three_of_five_go_on_and_all_agree_soon_after_healing(network, tmp_path,
         assert not found.broken, "\n".join(found.broken)
 
 
-@pytest.mark.parametrize("cut, killed", [(1, 2), (5, 1)], ids=["oldest cut", "oldest killed"])
+@pytest.mark.parametrize("cut, killed", [
+    pytest.param(1, 2, id="oldest cut", marks=pytest.mark.full),
+    pytest.param(5, 1, id="oldest killed")])
 def test_a_crash_within_a_partition_leaves_one_owner_within_two_seconds(network, tmp_path, cut,
                                                                        killed):
     with Cluster(5, tmp_path, network) as cluster, contextlib.ExitStack() as stack:

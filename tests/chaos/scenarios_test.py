@@ -119,10 +119,14 @@ def restart(cluster, member, delay, half_way_out=False):
     return took
 
 
-@pytest.mark.parametrize("half_way_out", [False, True])
-def test_h096_a_node_killed_and_started_again_is_back_within_two_failure_timeouts(tmp_path,
-                                                                                  half_way_out):
-    delays = [0, 0.5, 1, 2] * (1 if half_way_out else 5)
+@pytest.mark.alone
+@pytest.mark.parametrize("half_way_out, delays", [
+    pytest.param(False, [0, 2], id="killed"),
+    pytest.param(True, [0], id="killed while leaving"),
+    pytest.param(False, [0, 0.5, 1, 2] * 5, id="killed, 20 times", marks=pytest.mark.full),
+    pytest.param(True, [0, 0.5, 1, 2], id="killed while leaving, 4 times", marks=pytest.mark.full)])
+def test_h096_a_node_killed_and_started_again_is_back_within_two_failure_timeouts(
+        tmp_path, half_way_out, delays):
     with cluster_of(3, tmp_path) as cluster:
         took = [restart(cluster, cluster[2], delay * FAILURE_TIMEOUT, half_way_out)
                 for delay in delays]
@@ -241,6 +245,7 @@ def test_h002_what_is_queued_when_a_shard_moves_is_handled_once_and_in_order(tmp
 
 # --- H018: an entity that does not stop --------------------------------------------------------
 
+@pytest.mark.alone
 def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_path):
     limit = 2
     flags = ("--handoff-timeout", f"{limit}s", "--leave-timeout", "30s")
@@ -382,6 +387,7 @@ def leave_under_load(cluster, bus, names):
     return took, longest[0]
 
 
+@pytest.mark.alone
 def test_a_client_that_stands_still_does_not_delay_a_move(tmp_path):
     with cluster_of(3, tmp_path) as cluster, contextlib.ExitStack() as stack:
         names = [f"c{number}" for number in range(100)]

@@ -1,10 +1,10 @@
 # Durable entities on real brokers and databases; see README.md.
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(durable refusals SCRIPT refusals_test.py SLOTS 1)
+shardbus_python_test(durable refusals SCRIPT refusals_test.py SLOTS 1 COST 15)
 foreach(suite IN ITEMS bank outage ownership restart)
   shardbus_python_test(durable ${suite} SCRIPT ${suite}_test.py ARGS -m "not full" TIMEOUT 300
-                       SLOTS 1)
+                       SLOTS 1 COST 25)
   shardbus_python_test(durable ${suite}_full SCRIPT ${suite}_test.py ARGS -m full TIMEOUT 1200
                        SLOTS 4 FULL)
 endforeach()

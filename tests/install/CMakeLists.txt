@@ -6,6 +6,7 @@ foreach(way IN ITEMS cmake pkg_config)
                                 "${SHARDBUS_SANITIZER}")
 endforeach()
 shardbus_python_test(install setup SCRIPT setup_test.py)
-shardbus_python_test(install embedding SCRIPT embedding_test.py ARGS -k "not builds_and_runs")
+shardbus_python_test(install embedding SCRIPT embedding_test.py ARGS -k "not builds_and_runs"
+                     COST 20)
 shardbus_python_test(install embedded_builds SCRIPT embedding_test.py ARGS -k builds_and_runs
                      FULL SLOTS 4 TIMEOUT 1800)

@@ -41,7 +41,9 @@ def cluster_name(done):
     return found.group(1)
 
 
-@pytest.mark.parametrize("victim", ["1", "2", "3"])
+@pytest.mark.alone
+@pytest.mark.parametrize("victim", ["1", pytest.param("2", marks=pytest.mark.full),
+                                    pytest.param("3", marks=pytest.mark.full)])
 def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
     figures = tmp_path / "figures.json"
     done = run("--no-setup", "--bin", str(BIN), "--seconds", "1", "--kill", victim,

@@ -7,7 +7,7 @@ target_compile_definitions(remember_store PRIVATE
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 foreach(name IN ITEMS restart faults)
   shardbus_python_test(remember ${name} SCRIPT ${name}_test.py ARGS -k "not postgresql"
-                       TIMEOUT 300 SLOTS 1)
+                       TIMEOUT 300 SLOTS 1 COST 15)
 endforeach()
 shardbus_python_test(remember postgresql SCRIPT restart_test.py ARGS faults_test.py -k postgresql
                      TIMEOUT 300 SLOTS 1 FULL)

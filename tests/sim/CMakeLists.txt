@@ -17,10 +17,21 @@ set_target_properties(shardbus-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_B
 target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CLI11
                       nlohmann_json::nlohmann_json)
 
+# Left to --full: all but the first two blocks of seeds, the policies (sampled below), and the two
+# broken rules that take dozens of seeds to show.
+string(JOIN : long_cases Blocks/Seeds.Hold/2 Blocks/Seeds.Hold/3 Blocks/Seeds.Hold/4
+       Blocks/Seeds.Hold/5 Blocks/Seeds.Hold/6 Blocks/Seeds.Hold/7 Blocks/Seeds.Hold/8
+       Blocks/Seeds.Hold/9 Beside/Policies.* */answer_unchecked */timer_lost)
 shardbus_test(sim seeds SOURCES sim_test.cpp LIBS shardbus_sim TIMEOUT 600 OPTIMISED
-              NEEDS shardbus-sim)
+              ARGS --gtest_filter=-${long_cases} COST 45)
+shardbus_command_test(sim seeds_full COMMAND sim_seeds --gtest_filter=${long_cases} TIMEOUT 600
+                      FULL)
+foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lease-majority)
+  string(REPLACE - _ name ${policy})
+  shardbus_command_test(sim ${name} COMMAND shardbus-sim --downing ${policy} --seeds 6 --jobs 1)
+endforeach()
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
               waiting_test.cpp lease_majority_test.cpp split_brain_test.cpp LIBS shardbus_sim)
-shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim)
+shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim COST 15)
 shardbus_command_test(sim durable_3000 COMMAND shardbus-sim --durable --seeds 3000 --jobs 2
                       TIMEOUT 900 SLOTS 4 FULL)

@@ -5,7 +5,7 @@ endif()
 
 shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* TIMEOUT 240 SLOTS 1
               SOURCES conformance_test.cpp databases.cpp fixture_test.cpp memory_test.cpp
-                      postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp)
+                      postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp COST 30)
 shardbus_unity(store_drivers)
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
                            SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")

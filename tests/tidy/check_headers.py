@@ -1,13 +1,21 @@
-"""Compiles each public header alone: C++ headers as C++20, C headers as C11 and as C++20."""
+"""Compiles each public header alone: C++ headers as C++20, C headers as C11 and as C++20.
 
+Without --all: the umbrella header, and each header that has changed since the last linted commit or
+includes one that has.
+"""
+
+import argparse
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import scope
+from check_clang_tidy import with_headers
 from common import ROOT, finish, name_of, project_files
 
 FLAGS = ["-fsyntax-only", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-DMSGPACK_NO_BOOST",
          "-I", str(ROOT / "include")]
+UMBRELLA = ROOT / "include/shardbus/shardbus.hpp"
 
 
 def compile_alone(job):
@@ -22,18 +30,26 @@ def compile_alone(job):
     return f"{name_of(path)} does not compile alone as {standard}:\n{run.stderr}"
 
 
-def jobs():
-    for path in project_files(".hpp", ".h"):
-        if not name_of(path).startswith("include/"):
-            continue
+def headers(changed):
+    """Gives the public headers to compile; all of them if `changed` is None."""
+    return [path for path in project_files(".hpp", ".h") if name_of(path).startswith("include/")
+            and (changed is None or path == UMBRELLA or not changed.isdisjoint(with_headers(path)))]
+
+
+def jobs(paths):
+    for path in paths:
         yield "c++", "c++20", path
         if path.suffix == ".h":
             yield "c", "c11", path
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--all", action="store_true", help="compile unchanged headers, too")
+    paths = headers(None if parser.parse_args().all else scope.changed_files())
+    print(f"headers: {len(paths)} files", flush=True)
     with ThreadPoolExecutor(max_workers=2) as pool:
-        problems = [problem for problem in pool.map(compile_alone, jobs()) if problem]
+        problems = [problem for problem in pool.map(compile_alone, jobs(paths)) if problem]
     finish(problems, "A public header includes all that it uses, and nothing of lib.")
 
 

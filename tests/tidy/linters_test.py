@@ -1,6 +1,7 @@
 """The linters reach the files that they should, and report what is wrong in them."""
 
 import check_clang_tidy
+import check_headers
 import check_python
 from common import ROOT
 
@@ -24,6 +25,15 @@ def test_a_changed_header_is_checked_through_a_source():
     sources = check_clang_tidy.compile_commands()
     chosen = check_clang_tidy.covering({ROOT / "lib/transport/router.hpp"}, sources)
     assert chosen == {ROOT / "lib/transport/router.cpp"}
+
+
+def test_a_public_header_is_compiled_when_something_that_it_includes_has_changed():
+    public = ROOT / "include/shardbus"
+    assert check_headers.headers(None) == sorted(public.glob("*.hpp"))
+    assert check_headers.headers({ROOT / "README.md"}) == [public / "shardbus.hpp"]
+    chosen = set(check_headers.headers({public / "options.hpp"}))
+    assert chosen >= {public / "options.hpp", public / "node.hpp"}
+    assert public / "export.hpp" not in chosen
 
 
 def test_clang_tidy_reports_a_bad_source(tmp_path):

@@ -2,7 +2,7 @@
 if(SHARDBUS_BUILD_TOOLS)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
   shardbus_python_test(tools options SCRIPT options_test.py SLOTS 1)
-  shardbus_python_test(tools stored_data SCRIPT stored_data_test.py SLOTS 1)
+  shardbus_python_test(tools stored_data SCRIPT stored_data_test.py SLOTS 1 COST 15)
   shardbus_python_test(tools mistakes SCRIPT mistakes_test.py SLOTS 1)
   shardbus_python_test(tools deduplicates SCRIPT deduplicates_test.py SLOTS 1)
   shardbus_python_test(tools bench_durable SCRIPT bench_durable_test.py)

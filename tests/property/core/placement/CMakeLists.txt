@@ -1,3 +1,3 @@
 shardbus_test(property placement SOURCES convergence_test.cpp hashed_test.cpp operators_test.cpp
                                          placement_test.cpp weighted_test.cpp zones_test.cpp
-              OPTIMISED)
+              OPTIMISED COST 20)
