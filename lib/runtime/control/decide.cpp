@@ -538,6 +538,7 @@ void ControlPlane::learn_dead(NodeKey node, const std::string& why) {
     return;
   }
   if (!insert(dead_, node)) return;
+  pull_at_ = set_pull_at_ = {};  // an open pull may have gone to that node
   // Also of who came and died between two looks: the table may still name it.
   const auto connection = connected_.find(node);
   if (connection == connected_.end()) {

@@ -193,7 +193,7 @@ void ControlPlane::miss_set(const Digest& digest) {
 
 // Who gets a digest over the link and has a newer set answers with its own, in full.
 void ControlPlane::ask_for_set(NodeKey from) {
-  if (now_ < set_pull_at_) return;
+  if (now_ < set_pull_at_ || contains(dead_, from)) return;
   set_pull_at_ = now_ + config_.pull_interval;
   send(from, numbered_digest(false));
 }
@@ -301,6 +301,13 @@ void ControlPlane::adopt_table(NodeKey from, const AllocationTable& table) {
   } else {
     ++ignored_.old_table;
   }
+  // Only unanswered pulls are rate-limited. Versions that were announced while this one was open
+  // would otherwise wait for the next periodic digest.
+  pull_at_ = {};
+  for (const auto& [key, peer] : peers_) {
+    if (peer.table > table_.version && takes_part(membership_.set(), key))
+      pull_table(key, table_.version);
+  }
 }
 
 // Who decides in an older term would go back behind this table.
@@ -309,7 +316,7 @@ void ControlPlane::see_table_of(Term term) {
 }
 
 void ControlPlane::pull_table(NodeKey from, const TableVersion& have) {
-  if (now_ < pull_at_) return;
+  if (now_ < pull_at_ || contains(dead_, from)) return;
   pull_at_ = now_ + config_.pull_interval;
   send(from, TablePull{have});
 }
