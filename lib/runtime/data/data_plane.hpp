@@ -155,7 +155,7 @@ class DataPlane {
   // Ends a `connect`: of a node that may come again; of one that left in good order; of a dead one.
   void let_go(NodeKey node) { links_.let_go(node); }
   void part_from(NodeKey node) { topology_.on_departing(node); }
-  void bury(NodeKey node) { topology_.on_gone(node, "the owner's node died"); }
+  void bury(NodeKey node) { topology_.on_death(node); }
 
   [[nodiscard]] const DataConfig& config() const { return context_.config; }
   [[nodiscard]] milliseconds uptime() const {

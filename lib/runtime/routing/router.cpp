@@ -236,6 +236,11 @@ void Router::check_fences() {
   }
 }
 
+void Router::on_death(NodeKey node) {
+  trails_.fail_through(node);
+  check_fences();
+}
+
 void Router::send_fence(Type& type, ShardId id) {
   Shard& shard = type.shards[id.value];
   check_fence_later(type, id);
@@ -257,6 +262,7 @@ void Router::on_fence_ok(const wire::FenceOk& answer) {
     if (known) on_client_fence_ok(type->shards[id.value], answer);
     return sessions_.on_fence_ok(answer);
   }
+  if (answer.lost && answer.id == 0) return check_fences();  // see Topology::on_death
   if (!known) return;
   Shard& shard = type->shards[id.value];
   if (answer.id >= core::kOwnFenceIds) {
@@ -279,7 +285,7 @@ void Router::on_moved(const wire::Moved& moved) {
     }
     return;
   }
-  if (Asks::Ask* ask = asks_.slots().find(moved.slot)) ask->target = owner;
+  trails_.follow(moved.slot, owner);
   if (!moved.entry.generation.known()) return;
   Type* type = shards_.find_type(moved.shard.type);
   if (type == nullptr || moved.shard.shard.value >= type->shard_count) return;
@@ -311,6 +317,7 @@ void Router::tick() {
   next_sweep_ = context_.now + kSweep;
   if (held_.size() > 0) held_.expire_held();
   regions_.sweep_regions();
+  trails_.sweep();
 }
 
 }  // namespace shardbus::runtime

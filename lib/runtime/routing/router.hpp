@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/routing/ask_trails.hpp"
 #include "runtime/routing/held_queues.hpp"
 #include "runtime/routing/regions.hpp"
 
@@ -29,7 +30,8 @@ class Router final : public LocalSender {
         asks_(parts.asks),
         shards_(parts.shards),
         held_(parts.held),
-        regions_(parts.regions) {}
+        regions_(parts.regions),
+        trails_(parts.asks) {}
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -51,6 +53,8 @@ class Router final : public LocalSender {
   void on_moved(const wire::Moved& moved) override;
   void check_fence_later(const Type& type, ShardId id) override;
 
+  // Ends the asks, and repeats the fences, that may have been on their way through a dead node.
+  void on_death(NodeKey node);
   // Carries out what a route decided.
   void act(Type& type, ShardId id, core::Route::Step step);
   void tick();
@@ -84,6 +88,7 @@ class Router final : public LocalSender {
   ShardTable& shards_;
   HeldQueues& held_;
   Regions& regions_;
+  AskTrails trails_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

@@ -141,6 +141,18 @@ void Topology::on_gone(NodeKey node, std::string_view why) {
   sessions_.on_table();  // clients are told which nodes there are with it
 }
 
+// A forwarder does not remember whose fences it passed to the dead node, so it tells every peer.
+void Topology::on_death(NodeKey node) {
+  on_gone(node, "the owner's node died");
+  router_.on_death(node);
+  if (shards_.types().empty()) return;
+  wire::FenceOk notice{{shards_.types().front().name, ShardId{0}}, 0, 0, {}, context_.self(), true};
+  for (const NodeInfo& peer : links_.nodes()) {
+    notice.sender = peer.key.value;
+    if (links_.takes(peer.key)) (void)links_.send(peer.key, notice);
+  }
+}
+
 void Topology::on_table(const AllocationTable& table) {
   core::Region::Outputs outputs;
   shards_.set_table(table);  // first: what is decided below goes by it

@@ -29,6 +29,8 @@ class Topology final : public LinkEvents {
   void on_table(const AllocationTable& table);
   // An incarnation is gone for good: proven dead, removed, or left.
   void on_gone(NodeKey node, std::string_view why);
+  // As on_gone, for a node that did not leave gracefully: what it was forwarding is lost.
+  void on_death(NodeKey node);
   // A member leaves gracefully. It gets our GOODBYE once nothing of ours passes through it, and is
   // gone after its own (PROTOCOL.md "Leaving").
   void on_departing(NodeKey node);
