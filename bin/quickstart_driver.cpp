@@ -224,7 +224,8 @@ class Demo {
       if (killed || steady_clock::now() < kill_at) return;
       killed = true;
       kill_and_wait(arguments_.kill_pid, *workload_);
-      workload_->death_is_confirmed(clients_[(lane + 1) % clients_.size()].messenger());
+      workload_->death_is_confirmed(clients_[(lane + 1) % clients_.size()].messenger(),
+                                    [&] { clients_[lane].stop(); });
     });
     clients_.erase(clients_.begin() + static_cast<std::ptrdiff_t>(lane));
     std::printf("\n== %s killed by SIGKILL in mid-load\n", arguments_.kill_name.c_str());

@@ -56,14 +56,19 @@ Report Workload::run(steady_clock::duration length, steady_clock::duration patie
   }
   for (std::size_t i = 0; i < lanes_.size(); ++i) refill(i);
   std::unique_lock lock(mutex_);
-  while (!load_may_stop(steady_clock::now(), begin + length, begin + length + patience)) {
-    changed_.wait_for(lock, kTick);
+  const auto client_may_stop = [this] { return stop_client_ && unanswered_ == 0; };
+  while (client_may_stop() ||
+         !load_may_stop(steady_clock::now(), begin + length, begin + length + patience)) {
+    const bool stops_client = changed_.wait_for(lock, kTick, client_may_stop);
+    const auto stop_client = stops_client ? std::exchange(stop_client_, {}) : nullptr;
     const std::uint64_t ended = ended_;
     lock.unlock();
+    if (stop_client) stop_client();
     tick(ended);
     lock.lock();
   }
   stopping_ = true;
+  stop_client_ = {};
   report_.never_answered = death_.node.empty() ? 0 : unanswered_;
   changed_.wait(lock, [this] { return in_flight_ == 0; });
   report_.wall = steady_clock::now() - begin;
@@ -89,12 +94,14 @@ void Workload::kill_is_sent() {
   unanswered_ = entities_.size();
 }
 
-void Workload::death_is_confirmed(std::shared_ptr<shardbus::Messenger> other_way) {
+void Workload::death_is_confirmed(std::shared_ptr<shardbus::Messenger> other_way,
+                                  std::function<void()> stop_client) {
   std::size_t lane = 0;
   {
     const std::lock_guard lock(mutex_);
     lane = death_.lane;
     lanes_[lane].via = std::move(other_way);
+    stop_client_ = std::move(stop_client);
     death_.confirmed = steady_clock::now();
   }
   refill(lane);
@@ -167,9 +174,31 @@ void Workload::send(std::size_t index, const Plan& plan) {
     if (told) ++entity.told;
     if (told && index != death_.lane) ++entity.told_safely;
   }
-  lane.via->ask(
-      {entity.kind->type, entity.id, entity.kind->add, shardbus::pack(Add{1})}, kAskTimeout,
-      [this, index, slot = plan.slot](const ReplyView& reply) { end(index, slot, reply); });
+  ask(index, plan);
+}
+
+void Workload::ask(std::size_t index, const Plan& plan) {
+  const Entity& entity = entities_[plan.entity];
+  plan.via->ask({entity.kind->type, entity.id, entity.kind->add, shardbus::pack(Add{1})},
+                kAskTimeout,
+                [this, index, slot = plan.slot, via = plan.via.get()](const ReplyView& reply) {
+                  const bool unsent = reply.error == shardbus::Errc::stopped;
+                  if (!unsent || !repeat_unsent(index, slot, via)) end(index, slot, reply);
+                });
+}
+
+// False if the lane has no other way.
+bool Workload::repeat_unsent(std::size_t index, std::uint32_t slot,
+                             const shardbus::Messenger* stopped) {
+  Plan again;
+  {
+    const std::lock_guard lock(mutex_);
+    const Lane& lane = lanes_[index];
+    if (lane.via.get() == stopped) return false;
+    again = {slot, lane.slots[slot].entity, false, lane.via};
+  }
+  ask(index, again);
+  return true;
 }
 
 void Workload::end(std::size_t index, std::uint32_t slot, const ReplyView& reply) {
@@ -181,12 +210,13 @@ void Workload::end(std::size_t index, std::uint32_t slot, const ReplyView& reply
     const auto took = std::chrono::duration_cast<std::chrono::microseconds>(now - ended.sent);
     lane.report.latency_us.add(static_cast<std::uint64_t>(took.count()));
     ++(reply.ok() ? lane.report.replies : lane.report.errors);
+    const bool recovering = unanswered_ > 0;
     note_end(ended, reply, now);
     lane.free.push_back(slot);
     ++ended_;
     --in_flight_;
     // Under the lock: when run() sees zero, this object may be gone.
-    if (in_flight_ == 0 || unanswered_ == 0) changed_.notify_all();
+    if (in_flight_ == 0 || (recovering && unanswered_ == 0)) changed_.notify_all();
     if (stopping_) return;
   }
   refill(index);

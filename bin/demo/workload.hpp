@@ -3,6 +3,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -60,8 +61,11 @@ class Workload {
   void will_die(std::string node, std::size_t lane);
   // Notes the death for the record; the load goes on. From tick().
   void kill_is_sent();
-  // The lane of the dead broker goes on by another way.
-  void death_is_confirmed(std::shared_ptr<shardbus::Messenger> other_way);
+  // The lane of the dead broker goes on by another way. Its client buffers the asks that it had not
+  // sent until their deadline, in case the broker returns. So once every entity has answered, run()
+  // calls `stop_client`, and repeats the asks that end in `stopped`. From tick().
+  void death_is_confirmed(std::shared_ptr<shardbus::Messenger> other_way,
+                          std::function<void()> stop_client = {});
   [[nodiscard]] const Death& death() const { return death_; }
 
  private:
@@ -84,6 +88,8 @@ class Workload {
   bool plan(Lane& lane, Plan& plan);
   std::size_t next_entity();
   void send(std::size_t lane, const Plan& plan);
+  void ask(std::size_t lane, const Plan& plan);
+  bool repeat_unsent(std::size_t lane, std::uint32_t slot, const shardbus::Messenger* stopped);
   void end(std::size_t lane, std::uint32_t slot, const shardbus::ReplyView& reply);
   void note_end(const Slot& slot, const shardbus::ReplyView& reply, steady_clock::time_point now);
   [[nodiscard]] bool load_may_stop(steady_clock::time_point now, steady_clock::time_point until,
@@ -99,6 +105,7 @@ class Workload {
   std::uint64_t ended_ = 0, in_flight_ = 0;
   bool stopping_ = false;
   Death death_;
+  std::function<void()> stop_client_;
   Report report_;
   steady_clock::time_point last_reply_;
 };

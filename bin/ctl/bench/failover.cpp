@@ -118,7 +118,10 @@ Run run_once(const Globals& globals, const FailoverArguments& arguments) {
         } else if (!shardbus_tools::wait_stopped(process.pid(), kStopPatience)) {
           fail(Exit::failed, "the node did not stop");
         }
-        workload.death_is_confirmed(clients[(victim + 1) % clients.size()].messenger());
+        // The client of a paused node is left to detect that by itself.
+        workload.death_is_confirmed(clients[(victim + 1) % clients.size()].messenger(), [&] {
+          if (arguments.signal == "kill") clients[victim].stop();
+        });
       });
   clients.erase(clients.begin() + static_cast<std::ptrdiff_t>(victim));
   Run run;
