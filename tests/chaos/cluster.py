@@ -34,6 +34,7 @@ class Member:
         network = cluster.network
         host = network.add(number) if network else "127.0.0.1"
         port = 7400 if network else free_port()
+        self.host = host
         self.address = f"tcp://{host}:{port}"
         self._enter = network.entering(number) if network else die_with_parent
         self.daemon = None
@@ -126,9 +127,12 @@ class Member:
 
 
 class Cluster:
-    """All members, their common folder, and questions to them; without workers if so told."""
+    """All members, their common folder, and questions to them; without workers if so told.
 
-    def __init__(self, size, folder, network=None, flags=(), start=True, workers=True):
+    With `dns`, a MockDns that all child processes must use, all but n1 advertise host names.
+    """
+
+    def __init__(self, size, folder, network=None, flags=(), start=True, workers=True, dns=None):
         self.folder = pathlib.Path(folder)
         self.network = network
         self.flags = list(flags)
@@ -136,6 +140,9 @@ class Cluster:
         self.witness = self.folder / "witness.jsonl"
         self.witness.touch()
         self.members = [Member(self, number) for number in range(1, size + 1)]
+        self._dns = dns
+        self._names = {member: f"{member.name}.test" for member in self.members[1:] if dns}
+        self._answer_lookups()
         if start:
             with contextlib.ExitStack() as undo:
                 undo.callback(self.close)
@@ -156,8 +163,22 @@ class Cluster:
         """Members have the numbers from 1."""
         return self.members[number - 1]
 
-    def flags_of(self, _member):
-        return ["--seeds", ",".join(member.address for member in self.members), *self.flags]
+    def flags_of(self, member):
+        name = ["--advertise", self._names[member]] if member in self._names else []
+        return ["--seeds", ",".join(one.address for one in self.members), *name, *self.flags]
+
+    def _answer_lookups(self):
+        for member, name in self._names.items():
+            self._dns.set(name, member.host)
+
+    @contextlib.contextmanager
+    def stalled_lookups(self):
+        for name in self._names.values():
+            self._dns.set(name, "stall")
+        try:
+            yield
+        finally:
+            self._answer_lookups()
 
     def start_all(self):
         for member in self.members:

@@ -112,12 +112,11 @@ def report(run, broke_in):
     overlaps = sorted(round(one.ms, 1) for one in run.totals.overlaps)
     return {
         "held": broke_in is None, "seed": options.seed, "nodes": options.nodes,
-        "faults": run.kinds, "not_run": {} if run.network else {
-            kind: run.no_network for kind in options.faults if KINDS[kind][1]},
+        "faults": run.kinds, "not_run": run.not_run,
         "rounds": run.rounds, "counts": dict(sorted(counts.items())),
         "overlaps": {"count": len(overlaps), "longest_ms": overlaps[-1] if overlaps else 0,
                      "documented": counts["overlaps_documented"],
-                     "frozen": counts["overlaps_frozen"]},
+                     "frozen": counts["overlaps_frozen"], "split": counts["overlaps_split"]},
         "broken": run.totals.broken,
         "repeat": repeat_command(options, broke_in) if broke_in else None}
 
@@ -133,8 +132,8 @@ def print_table(result):
         print(f"{name:32} {count}")
     overlaps = result["overlaps"]
     print(f"{'two owners at once':32} {overlaps['count']}: {overlaps['documented']} in a partition "
-          f"with a crash, {overlaps['frozen']} at a frozen process; longest "
-          f"{overlaps['longest_ms']} ms")
+          f"with a crash, {overlaps['frozen']} at a frozen process, {overlaps['split']} in a "
+          f"split brain; longest {overlaps['longest_ms']} ms")
     for kind, why in result["not_run"].items():
         print(f"not run: {kind}: {why}")
     for text in result["broken"]:

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import os
 import random
 import signal
 import subprocess
@@ -12,13 +13,15 @@ import time
 import shardbus
 
 import history
+import mock_dns
 import witness
 from cluster import HERE, Cluster, downing_flags, pause
 from daemons import environment, read_line
 from faults import KINDS, Injector, plan
+from firewall import NFT
 from history import Fault, Round
 from ledger_worker import SHARDS, TYPE
-from network import die_with_parent, open_network
+from network import TC, die_with_parent, open_network
 from raw_peer import resident
 from shardbus import shard_of
 
@@ -26,6 +29,8 @@ ROUND_SECONDS = 12  # of faults; with what comes before and after it is about 20
 WHOLE = 20  # seconds after the last fault in which all nodes agree again
 ANSWERED = 10  # seconds after that in which one entity of each shard answers through each node
 MEMORY = 200 << 20  # bytes that a node may grow by
+LEAVE = 10  # seconds that a graceful shutdown may take; the default of --leave-timeout
+LEAVE_LOADED = 50  # the same with large states, a long queue or a narrow link
 RATE = 60  # messages a second of each of the six senders
 EXIT_HELD, EXIT_BROKE, EXIT_CANNOT = 0, 1, 77
 
@@ -99,11 +104,17 @@ class Run:
         self._begin = time.monotonic()
         self.network, self.no_network = ((None, "--no-namespaces") if options.no_namespaces
                                          else open_network(stack))
-        self.kinds = [kind for kind in options.faults if self.network or not KINDS[kind][1]]
+        self.not_run = {kind: why for kind in options.faults if (why := self._obstacle(kind))}
+        self.kinds = [kind for kind in options.faults if kind not in self.not_run]
         if not self.kinds:
-            raise CannotRun(f"{', '.join(options.faults)}: needs namespaces: {self.no_network}")
+            reasons = "; ".join(dict.fromkeys(self.not_run.values()))
+            raise CannotRun(f"{', '.join(options.faults)}: {reasons}")
         flags = downing_flags(options.downing, options.nodes)
-        self.cluster = stack.enter_context(Cluster(options.nodes, folder, self.network, flags))
+        if {"large", "slow", "narrow"} & set(self.kinds):
+            flags += ["--leave-timeout", f"{LEAVE_LOADED}s"]
+        dns = self._start_dns() if "lookup" in self.kinds else None
+        self.cluster = stack.enter_context(Cluster(options.nodes, folder, self.network, flags,
+                                                   dns=dns))
         self.clients = []
         stack.callback(lambda: [client.close() for client in self.clients])
         addresses = [member.address for member in self.cluster.members]
@@ -117,6 +128,22 @@ class Run:
         self._lives, self._seen = None, frozenset()
         self.rounds = []
         self.totals = history.Findings()
+
+    def _obstacle(self, kind):
+        """Gives why a kind of fault cannot be injected here, or an empty text."""
+        if KINDS[kind][1] and not self.network:
+            return f"needs namespaces: {self.no_network}"
+        needed = {"narrow": TC, "refuse": NFT, "lookup": mock_dns.LIBRARY}.get(kind)
+        if needed and not os.path.exists(needed):
+            return f"needs {needed}, which `tests/run --full chaos` provides"
+        return ""
+
+    def _start_dns(self):
+        """Clients learn the advertised names too, so every child process gets the mock."""
+        (self.folder / "dns").mkdir()
+        dns = mock_dns.MockDns(self.folder / "dns")
+        os.environ.update(dns.variables)
+        return dns
 
     # --- progress ---
 
@@ -219,6 +246,8 @@ class Run:
         self.say(f"{names} left with {codes} in {(time.monotonic_ns() - begin) / 1e9:.2f} s")
         if any(codes):
             raise Broke(f"{names} were to leave in order and ended with {codes}")
+        if time.monotonic_ns() - begin > (LEAVE + history.LATE) * history.SECOND:
+            raise Broke(f"{names} took more than {LEAVE} s to leave")
         for member in members:
             member.start(wait=False)
         for member in members:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from cluster import FAILURE_TIMEOUT, pause
 from history import Fault
 from network import both_ways, one_way
+from trials import LARGE, REFUSED, Trials
 
 # Which kinds there are, what each does, and whether it needs namespaces.
 KINDS = {
@@ -21,6 +22,12 @@ KINDS = {
     "outage": ("SIGKILL of all nodes but one, or of all; SIGSTOP of all", False),
     "crash-cut": ("a node cut off, and another one killed meanwhile", True),
     "leave": ("SIGTERM of a node while another one is killed, frozen, or stopped in order", False),
+    "large": ("SIGTERM of a node that holds 20 MB of state, which must survive", False),
+    "slow": ("a burst of tells to a slow entity, which may move meanwhile; none may be lost",
+             False),
+    "narrow": ("a node's link limited to 8 Mbit/s, and filled by asks or by a move", True),
+    "refuse": ("a firewall that resets a node's connections; the others must stay", True),
+    "lookup": ("name lookups that stall, with or without a SIGKILL; the others must stay", False),
     "rolling": ("SIGTERM and a new start of every node in turn: planned, in rounds of their own",
                 False),
 }
@@ -29,6 +36,12 @@ LENGTHS = {  # in failure timeouts
     "kill": (0, 0.5, 1, 2), "stop": (0.2, 0.6, 1, 2, 3), "client": (0.5, 2),
     "drop": (0.3, 0.8, 1.5, 3), "one-way": (0.3, 0.8, 1.5, 3), "crash-cut": (1, 3),
     "worker": (0, 1), "outage": (0, 1, 3), "leave": (0, 0.5, 2),
+    "large": (0, 1), "slow": (1, 2), "narrow": (1, 3), "refuse": (0.1, 1, 2), "lookup": (1, 3),
+}
+TRIALS = {  # the ways of the kinds that trials.py carries out
+    "large": tuple(LARGE), "slow": ("in place", "while leaving"),
+    "narrow": ("saturated", "while leaving"), "refuse": tuple(REFUSED),
+    "lookup": ("stalled", "while killed"),
 }
 
 
@@ -64,6 +77,8 @@ def plan(random, kinds, size, seconds):
 
 
 def _way(random, kind, size, minority):
+    if kind in TRIALS:
+        return random.choice(TRIALS[kind]), 1
     if kind == "kill":
         return random.choice((("node", 1), ("machine", 1), ("machine", min(2, minority))))
     if kind == "stop":
@@ -88,6 +103,7 @@ class Injector:
         self._cluster = cluster
         self._clients = clients
         self._say = say
+        self._trials = Trials(cluster)
         self.done = []
         self.frozen = set()  # client processes that stood still
 
@@ -95,12 +111,17 @@ class Injector:
         pause(step.before)
         self._say(str(step))
         begin = time.monotonic_ns()
-        getattr(self, "_" + step.kind.replace("-", "_"))(step)
+        if step.kind in TRIALS:
+            getattr(self._trials, step.kind)(step)
+        else:
+            getattr(self, "_" + step.kind.replace("-", "_"))(step)
         self.done.append(Fault(str(step), begin, time.monotonic_ns(),
                                cut=step.kind in ("drop", "one-way", "crash-cut"),
                                end=(step.kind in ("kill", "worker", "crash-cut", "leave")
-                                    or step.how == "killed"),
-                               pause=step.kind == "stop" or "frozen" in step.how))
+                                    or step.kind == "large" or step.how == "while leaving"
+                                    or step.how.endswith("killed")),
+                               pause=step.kind == "stop" or "frozen" in step.how,
+                               split=step.kind == "refuse"))
 
     def _members(self, step):
         return [self._cluster[number] for number in step.nodes]

@@ -34,7 +34,10 @@ class Sent(NamedTuple):
 
 
 class Fault(NamedTuple):
-    """What was done: `cut` is a partition, `end` a crash or exit, `pause` a SIGSTOP."""
+    """What was done: `cut` is a partition, `end` a crash or exit, `pause` a SIGSTOP.
+
+    `split` is a split brain; it ends when there is one cluster again.
+    """
 
     what: str
     begin_ns: int
@@ -42,6 +45,7 @@ class Fault(NamedTuple):
     cut: bool = False
     end: bool = False
     pause: bool = False
+    split: bool = False
 
 
 class Round(NamedTuple):
@@ -182,9 +186,13 @@ def _check_order(this, handled, found):
         firm = _firm_epochs(messages)
         notes = [note for message in messages for note in handled.get((sender, message.seq), [])]
         most = {}  # by epoch; None for all
+        lives = {note.seq: (note.pid, note.life) for note in notes}
         for note in sorted(notes, key=lambda note: note.ns):
             epoch = firm.get(note.seq)
-            if epoch is not None and note.seq < most.get(epoch, 0):
+            late = epoch is not None and note.seq < most.get(epoch, 0)
+            if late and lives[note.seq] != lives[most[epoch]] and _split(this, note.ns, note.ns):
+                found.counts["reordered_over_split"] += 1
+            elif late:
                 found.broke("order", f"{entity} handled {note.seq} of {sender} after {most[epoch]}")
             elif note.seq < most.get(None, 0):
                 found.counts["reordered_over_sessions"] += 1
@@ -213,13 +221,31 @@ def _thawing(overlap, faults):
                and overlap.end_ns < fault.end_ns + THAW * SECOND for fault in faults)
 
 
+def _split(this, begin_ns, end_ns):
+    """Whether a period lies within a split brain, in which both sides run available types."""
+    return any(fault.split and fault.begin_ns < begin_ns and end_ns < fault.end_ns
+               for fault in this.faults)
+
+
+def _set_aside_split_lives(this, lives, found):
+    """The losing side starts entities whose older lives on the other side rightly outlast them."""
+    for some in lives.values():
+        for life in [one for one in some if one.handled and _split(this, one.first, one.last)]:
+            some.remove(life)
+            found.counts["overlaps_split"] += any(
+                other.handled and other.first < life.last and life.first < other.last
+                for other in some)
+
+
 def _check_owners(this, lives, found):
     begin = min((message.sent_ns for message in this.sent), default=0)
     for overlap in witness.overlaps(lives):
         if overlap.end_ns < begin:
             continue  # told in the round in which it was
         found.overlaps.append(overlap)
-        if _together(overlap, this.faults):
+        if _split(this, overlap.begin_ns, overlap.end_ns):
+            found.counts["overlaps_split"] += 1
+        elif _together(overlap, this.faults):
             found.counts["overlaps_documented"] += 1
         elif _thawing(overlap, this.faults):
             found.counts["overlaps_frozen"] += 1
@@ -254,6 +280,7 @@ def judge(this):
         _check_planned(this, handled, found)
     _check_asks(this, found)
     _check_order(this, handled, found)
+    _set_aside_split_lives(this, lives, found)
     _check_owners(this, lives, found)
     _check_states(this, lives, found)
     kept = collections.defaultdict(list, {entity: some[-LIVES_KEPT:]

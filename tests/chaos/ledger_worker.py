@@ -13,11 +13,17 @@ import pathlib
 import sys
 import threading
 import time
+import zlib
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "bindings/python"))
 import shardbus  # noqa: E402  (from the source tree)
 
 TYPE, SHARDS = "ledger", 32
+
+
+def ballast(size):
+    """Gives bytes whose period is prime, so that a misplaced chunk changes the checksum."""
+    return (bytes(range(251)) * (size // 251 + 1))[:size]
 
 
 class Witness:
@@ -44,6 +50,7 @@ def make_ledger(witness):
             self._ctx = ctx
             self._life = next(lives)
             self._count = 0
+            self._ballast, self._consumed = b"", []
             self._note("start")
 
         def _note(self, what, sender="", seq=0):
@@ -60,6 +67,23 @@ def make_ledger(witness):
         def peek(self):
             return [self._ctx.node, self._count]
 
+        def fill(self, size):
+            self._ballast = ballast(size)
+
+        def consume(self, number, busy):
+            time.sleep(busy)
+            self._consumed.append(number)
+
+        def echo(self, data):
+            return data
+
+        def unload(self):
+            """Reports what `fill` and `consume` have left, and drops it."""
+            found = {"size": len(self._ballast), "crc": zlib.crc32(self._ballast),
+                     "consumed": self._consumed}
+            self._ballast, self._consumed = b"", []
+            return found
+
         def hang(self):
             """Never ends, as a handler that waits for a lock that nobody gives back."""
             self._note("handled", "hang", 0)
@@ -67,11 +91,11 @@ def make_ledger(witness):
 
         def save(self):
             self._note("stop", seq=self._count)
-            return self._count
+            return [self._count, self._ballast, self._consumed]
 
         def load(self, state):
-            self._count = state
-            self._note("load", seq=state)
+            self._count, self._ballast, self._consumed = state
+            self._note("load", seq=self._count)
 
     return Ledger
 

@@ -17,6 +17,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 NEW_USER, NEW_NETWORK = 0x10000000, 0x40000000
 SET_DEATH_SIGNAL = 1
 NOBODY = "02:00:00:00:be:ef"
+TC = "/usr/sbin/tc"
 CLIENTS = 254  # last byte of the address of this process
 
 
@@ -116,6 +117,20 @@ class Network:
         ended = set(ways) & self._dropped if ways else set(self._dropped)
         self._change(ended, "neigh del 10.77.0.{to} dev {at}")
         self._dropped -= ended
+
+    @contextlib.contextmanager
+    def narrowed(self, number, bits_per_second):
+        """Limits the link of a host in each direction; the kernel queues, then drops, the rest."""
+        def change(verb, *rule):
+            for device, enter in ((f"v{number}", None), ("eth0", self.entering(number))):
+                subprocess.run([TC, "qdisc", verb, "dev", device, "root", *rule], check=True,
+                               timeout=20, preexec_fn=enter)
+
+        change("add", "tbf", "rate", f"{bits_per_second}bit", "burst", "32kb", "latency", "50ms")
+        try:
+            yield
+        finally:
+            change("del")
 
     def _change(self, ways, command):
         for source in sorted({source for source, _ in ways}):
