@@ -3,8 +3,8 @@
 // Shape: whatever msgpack-cxx packs (MSGPACK_DEFINE_MAP for own types; other languages then see a
 // map). A struct without fields is an empty map: `struct Get {};`, with or without
 // MSGPACK_DEFINE_MAP(). A nil or empty payload gives a value-initialised message, so that
-// `ask("get")` of a language without the type works. Limits: 64 Ki elements per array or map,
-// depth 32.
+// `ask("get")` of a language without the type works. Floats stay floats. Limits: 64 Ki elements per
+// array or map, depth 32.
 #pragma once
 
 #include <exception>
@@ -18,6 +18,7 @@
 
 #include "shardbus/borrowing.hpp"
 #include "shardbus/export.hpp"
+#include "shardbus/packer.hpp"
 #include "shardbus/status.hpp"
 
 // msgpack-cxx cannot expand MSGPACK_DEFINE_MAP() without fields; for whoever includes this it can.
@@ -58,6 +59,9 @@ class SHARDBUS_EXPORT OwnPackBuffer {
   OwnPackBuffer& operator=(const OwnPackBuffer&) = delete;
 };
 
+// Turns the floats that have whole values into integers. False: there are none.
+SHARDBUS_EXPORT bool round_whole_floats(msgpack::object& object);
+
 // What a payload holds, for people: names and kinds, but no value, as logs show it.
 SHARDBUS_EXPORT std::string shown(std::string_view payload);
 
@@ -72,7 +76,7 @@ std::string_view pack(const T& value) {
   if constexpr (detail::FieldlessMessage<T>) {
     msgpack::packer<msgpack::sbuffer>(buffer).pack_map(0);
   } else {
-    msgpack::pack(buffer, value);
+    msgpack::packer<detail::ExactStream>(buffer).pack(value);
   }
   return {buffer.data(), buffer.size()};
 }
@@ -93,6 +97,17 @@ inline bool decode_in_place(msgpack::type::object_type /*type*/, std::size_t /*s
   return true;
 }
 
+// An integer field takes 2.0, which 0.1.0 sent as an integer.
+template <class T>
+void convert(msgpack::object& object, T& value) {
+  try {
+    object.convert(value);
+  } catch (const std::bad_cast&) {
+    if (!round_whole_floats(object)) throw;
+    object.convert(value);
+  }
+}
+
 // Views in the value point into `zone`, which is made only if there is something to decode, and
 // with `decode_in_place` also into `payload`. `Saved`: an entity wrote it, so whatever could be
 // packed must load.
@@ -107,12 +122,12 @@ Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view paylo
         Saved ? msgpack::unpack_limit(size, size, size, size, size, size)
               : msgpack::unpack_limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
     zone.emplace(kUnpackZone);
-    const msgpack::object object =
+    msgpack::object object =
         msgpack::unpack(*zone, payload.data(), payload.size(), in_place, nullptr, limit);
     if constexpr (detail::FieldlessMessage<T>) {
       if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     } else {
-      object.convert(value);
+      detail::convert(object, value);
     }
     return value;
   } catch (const std::bad_cast&) {  // what msgpack says is only that

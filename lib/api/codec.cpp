@@ -1,8 +1,10 @@
 #include "shardbus/codec.hpp"
 
+#include <cmath>
 #include <deque>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace shardbus::detail {
 namespace {
@@ -58,6 +60,26 @@ msgpack::sbuffer& pack_buffer() {
   if (buffers == nullptr) make_buffers();
   while (buffers->size() <= level) buffers->emplace_back();
   return (*buffers)[level];
+}
+
+bool round_whole_floats(msgpack::object& object) {
+  bool any = false;
+  for (std::vector<msgpack::object*> open{&object}; !open.empty();) {
+    msgpack::object& at = *open.back();
+    open.pop_back();
+    if (at.type == msgpack::type::ARRAY) {
+      for (msgpack::object& element : at.via.array) open.push_back(&element);
+    } else if (at.type == msgpack::type::MAP) {
+      for (msgpack::object_kv& pair : at.via.map) open.insert(open.end(), {&pair.key, &pair.val});
+    } else if (at.type == msgpack::type::FLOAT32 || at.type == msgpack::type::FLOAT64) {
+      const double value = at.via.f64;
+      if (value != std::trunc(value) || value < -0x1p63 || value >= 0x1p64) continue;
+      at = value < 0 ? msgpack::object(static_cast<std::int64_t>(value))
+                     : msgpack::object(static_cast<std::uint64_t>(value));
+      any = true;
+    }
+  }
+  return any;
 }
 
 std::string shown(std::string_view payload) {
