@@ -141,7 +141,7 @@ std::vector<Option> bound_options() {
       {"peer_credit", [](O& o) -> Field { return &o.node.peer_credit; },
        "Envelopes in flight per node and direction.", 64, kMaxCredit},
       {"buffered_messages", [](O& o) -> Field { return &o.node.buffered_messages; },
-       "Messages held for shards without an owner.", 1, 1U << 24},
+       "Queued messages at which senders are paused.", 1, 1U << 24},
       {"sessions", [](O& o) -> Field { return &o.node.sessions; }, "Clients and workers at a time.",
        1, 1U << 20},
       {"pending_asks", [](O& o) -> Field { return &o.node.pending_asks; },

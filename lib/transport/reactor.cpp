@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/quick_hash.hpp"
 #include "transport/threads.hpp"
 
 namespace shardbus::transport {
@@ -83,7 +84,9 @@ std::optional<Reactor::Pass> Reactor::enter() {
 
 void Reactor::end_pass() {
   hooks_.end_pass();
-  if (full_.load(std::memory_order_relaxed)) full_ = hooks_.full();
+  if (!full_.load(std::memory_order_relaxed) || hooks_.full()) return;
+  full_ = false;
+  for (std::atomic<bool>& full : full_for_) full.store(false, std::memory_order_relaxed);
 }
 
 void Reactor::leave(Pass& pass) {
@@ -113,7 +116,7 @@ void Reactor::run(Work work) {
 
 bool Reactor::leave_message(const Outgoing& message, milliseconds timeout, ReplyCallback& done) {
   if (inbox_.crowded()) return false;
-  if (!done && full_.load()) return false;
+  if (!done && full_.load() && full_for(message).load()) return false;
   heed(inbox_.leave(message, timeout, std::move(done)));
   return true;
 }
@@ -142,9 +145,15 @@ void Reactor::run_exclusively(Work work) {
   current_pass = before;
 }
 
+// Entities have more room than other callers.
+std::atomic<bool>& Reactor::full_for(const Outgoing& message) {
+  const std::uint64_t hash = quick_hash(message.id, quick_hash(message.type, 0));
+  return full_for_[(2 * hash + (message.from_entity ? 1 : 0)) % full_for_.size()];
+}
+
 void Reactor::run_inbox() {
   inbox_.empty([this](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
-    if (!hooks_.take(message, timeout, std::move(done))) full_ = true;
+    if (!hooks_.take(message, timeout, std::move(done))) full_ = full_for(message) = true;
   });
 }
 

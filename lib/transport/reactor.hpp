@@ -12,6 +12,7 @@
 // net whose catches are counted, since under load they mean that an event was missed.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <mutex>
@@ -151,6 +152,7 @@ class Reactor final : public DescriptorSet {
   // One whole turn under the lock: reads, runs, flushes, until nothing is left to read. True: it
   // broke off before that.
   bool turn();
+  std::atomic<bool>& full_for(const Outgoing& message);
   void run_inbox();
   void end_pass();
   void heed(bool first);
@@ -176,6 +178,8 @@ class Reactor final : public DescriptorSet {
   bool running_ = false;  // guarded by mutex_
   Inbox inbox_;
   std::atomic<bool> full_{false};  // see PassHooks::take
+  // By a hash of the entity. Tells to the others may still be left.
+  std::array<std::atomic<bool>, 256> full_for_{};
   std::atomic<bool> poller_wants_lock_{false};
   std::atomic<std::uint32_t> passes_{0};  // by try_pass, since the poller's last turn
   std::atomic<bool> stopping_{false};

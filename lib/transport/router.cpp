@@ -17,6 +17,9 @@ namespace {
 
 constexpr std::size_t kRoutingIdBytes = 5;
 constexpr std::size_t kSourcesMax = 65536;
+// ZeroMQ limits only the number of queued frames, which is enough for small ones.
+constexpr std::size_t kLargeFrameBytes = 4096;
+constexpr std::size_t kQueuedBytesMax = std::size_t{8} << 20;
 
 std::array<char, kRoutingIdBytes> routing_id(std::uint32_t connection) {
   std::array<char, kRoutingIdBytes> id{};
@@ -151,11 +154,21 @@ Sent Router::begin_message(std::uint32_t connection) {
   return sent;
 }
 
+QueuedBytes Router::queued_for(std::uint32_t connection) {
+  const auto found = sources_.find(connection);
+  if (found == sources_.end()) return nullptr;
+  QueuedBytes& queued = found->second.queued;
+  if (queued == nullptr) queued = std::make_shared<std::atomic<std::size_t>>(0);
+  return queued;
+}
+
 bool Router::send(std::uint32_t connection, bool delimited, std::string_view frame) {
+  const QueuedBytes queued = frame.size() < kLargeFrameBytes ? nullptr : queued_for(connection);
+  if (queued != nullptr && *queued >= kQueuedBytesMax) return false;
   const std::lock_guard lock(ahead_->mutex);
   if (begin_message(connection) != Sent::yes) return false;
   if (delimited) (void)try_send(socket_, {}, true);
-  (void)try_send(socket_, frame);
+  (void)(queued == nullptr ? try_send(socket_, frame) : try_send_counted(socket_, frame, queued));
   return true;
 }
 

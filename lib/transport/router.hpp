@@ -42,6 +42,7 @@ class Router {
   std::size_t drain(RouterHandler& handler, const Ready& ready, std::size_t budget);
   // Whether it has something to read though its descriptor may not say so.
   bool input_left();
+  // False: the peer is gone, or has 1,000 frames or 8 MiB of large ones unwritten.
   bool send(std::uint32_t connection, bool delimited, std::string_view frame);
   // Cuts the connection of a peer that has sent something.
   void kick(std::uint32_t connection);
@@ -63,7 +64,9 @@ class Router {
   struct Source {  // descriptors are reused: the inode tells whether it is still the same
     int descriptor = -1;
     std::uint64_t inode = 0;
+    QueuedBytes queued{};  // from its first large frame on
   };
+  QueuedBytes queued_for(std::uint32_t connection);
   Sent begin_message(std::uint32_t connection);
   void note_source(std::uint32_t connection, const Frame& frame);
   void prune_sources();

@@ -114,6 +114,25 @@ Sent try_send(Socket& socket, std::string_view bytes, bool more) {
   return taken ? Sent::yes : Sent::full;
 }
 
+Sent try_send_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued) {
+  struct Counted {
+    std::string bytes;
+    QueuedBytes queued;
+  };
+  const auto release = [](void* /*data*/, void* hint) {  // on any thread
+    const std::unique_ptr<Counted> counted(static_cast<Counted*>(hint));
+    *counted->queued -= counted->bytes.size();
+  };
+  auto counted = std::make_unique<Counted>(Counted{std::string(bytes), queued});
+  bool taken = false;
+  Frame frame(counted->bytes.data(), bytes.size(), release, counted.get());
+  *counted.release()->queued += bytes.size();
+  const int error =
+      error_of([&] { taken = socket.send(frame, zmq::send_flags::dontwait).has_value(); });
+  if (error != 0) return Sent::gone;
+  return taken ? Sent::yes : Sent::full;
+}
+
 bool try_receive(Socket& socket, Frame& frame) {
   bool received = false;
   error_of([&] { received = socket.recv(frame, zmq::recv_flags::dontwait).has_value(); });

@@ -4,8 +4,10 @@
 // Threads: one at a time per socket, with a full fence between them.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <zmq.hpp>
@@ -40,6 +42,9 @@ bool try_disconnect(Socket& socket, const std::string& endpoint);
 
 // `more`: another frame of the same message follows.
 Sent try_send(Socket& socket, std::string_view bytes, bool more = false);
+// Adds the frame's size to `queued` until ZeroMQ has written or discarded it.
+using QueuedBytes = std::shared_ptr<std::atomic<std::size_t>>;
+Sent try_send_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued);
 // False: nothing there.
 bool try_receive(Socket& socket, Frame& frame);
 // Drops what is left of a message whose last received frame had `more()`; returns how many.

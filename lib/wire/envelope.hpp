@@ -34,6 +34,7 @@ enum class Kind : std::uint8_t {
   link = 18,
   who = 19,
   here = 20,
+  pressure = 21,
   // routing
   moved = 30,
   table = 31,
@@ -161,6 +162,7 @@ struct Hello {
   std::map<std::string, Behaviour> behaviours{};  // worker, by type
   bool durable = false;                           // the feature, DURABLE.md
   bool transfer = false;                          // the feature, TRANSFER.md
+  bool pressure = false;                          // the feature, PRESSURE.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -184,6 +186,7 @@ struct Welcome {
   bool lifecycle = false;
   bool durable = false;
   bool transfer = false;
+  bool pressure = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

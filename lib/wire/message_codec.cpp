@@ -34,6 +34,7 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::link:
     case Kind::who:
     case Kind::here:
+    case Kind::pressure:
     case Kind::moved:
     case Kind::table:
     case Kind::fence:

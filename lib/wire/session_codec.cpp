@@ -21,10 +21,11 @@ void read_role(Cursor& in, Role& out) {
 template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
   out.str("features");
-  out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U));
+  out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U));
   out.str("lifecycle");
   if (from.durable) out.str("durable");
   if (from.transfer) out.str("transfer");
+  if (from.pressure) out.str("pressure");
 }
 
 template <class Handshake>
@@ -34,9 +35,11 @@ void read_features(Cursor& in, Handshake& out) {
     out.lifecycle = out.lifecycle || feature == "lifecycle";
     out.durable = out.durable || feature == "durable";
     out.transfer = out.transfer || feature == "transfer";
+    out.pressure = out.pressure || feature == "pressure";
   }
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
+  out.pressure = out.pressure && out.lifecycle;
 }
 
 void read_side(Cursor& in, ClusterSide& out) {

@@ -2,6 +2,7 @@
 
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
+#include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
 
 namespace shardbus::test {
@@ -63,6 +64,8 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::Part>(in, out);
     case Kind::part_ack:
       return through<wire::PartAck>(in, out);
+    case Kind::pressure:
+      return through<wire::PressureReport>(in, out);
     case Kind::state_part:
       return through<wire::StatePart>(in, out);
     case Kind::state_ack:

@@ -5,6 +5,7 @@
 #include "wire/durable_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/lifecycle_codec.hpp"
+#include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
 #include "wire/writer.hpp"
 
@@ -252,6 +253,17 @@ void add_durable(Samples& samples) {
   samples.add("join: durable type", encoded(ControlMessage{join}));
 }
 
+void add_pressure(Samples& samples) {
+  samples.file("pressure");
+  wire::Hello hello;
+  hello.role = wire::Role::worker;
+  hello.lifecycle = hello.pressure = true;
+  samples.add("hello: pressure", encoded(hello));
+  samples.add("pressure", encoded(wire::PressureReport{{{"cart", "cart-42", Pressure::overflow},
+                                                        {"user", std::nullopt, Pressure::high}}}));
+  samples.add("pressure: none", encoded(wire::PressureReport{}));
+}
+
 void add_transfer(Samples& samples) {
   samples.file("transfer");
   wire::Hello hello;
@@ -328,6 +340,7 @@ std::vector<ValidSample> valid_samples() {
   add_lifecycle(samples);
   add_durable(samples);
   add_transfer(samples);
+  add_pressure(samples);
   return all;
 }
 

@@ -39,6 +39,12 @@ class CreditGrant {
       : window_envelopes_(envelopes), window_bytes_(bytes) {
     renew();
   }
+  // Starts with less than the window.
+  CreditGrant(std::uint64_t envelopes, std::uint64_t bytes, std::uint64_t first_envelopes,
+              std::uint64_t first_bytes)
+      : window_envelopes_(envelopes), window_bytes_(bytes) {
+    (void)extend(0, first_envelopes, first_bytes);
+  }
   // False: the sender went over what it was granted; the envelope must be refused.
   bool receive(std::uint64_t bytes) {
     ++received_envelopes_;
@@ -48,14 +54,26 @@ class CreditGrant {
   // `open`: envelopes received whose work is not done yet; they keep their share of the window.
   [[nodiscard]] bool due(std::uint64_t open = 0) const {
     const std::uint64_t done = received_envelopes_ - std::min(open, received_envelopes_);
-    return done + window_envelopes_ / 2 >= told_envelopes_ ||
-           received_bytes_ + window_bytes_ / 2 >= told_bytes_;
+    return (done + window_envelopes_ / 2 >= told_envelopes_ ||
+            received_bytes_ + window_bytes_ / 2 >= told_bytes_) &&
+           received_envelopes_ > 0;
   }
   // Moves the window; send `told_*()` afterwards.
   void renew(std::uint64_t open = 0) {
     const std::uint64_t done = received_envelopes_ - std::min(open, received_envelopes_);
     told_envelopes_ = std::max(told_envelopes_, done + window_envelopes_);
     told_bytes_ = received_bytes_ + window_bytes_;
+  }
+  // As `renew`, but leaves the sender at most this much. False: it has that already.
+  bool extend(std::uint64_t open, std::uint64_t envelopes, std::uint64_t bytes) {
+    const std::uint64_t done = received_envelopes_ - std::min(open, received_envelopes_);
+    const std::uint64_t number =
+        std::min(done + window_envelopes_, received_envelopes_ + envelopes);
+    const std::uint64_t size = received_bytes_ + std::min(window_bytes_, bytes);
+    const bool more = number > told_envelopes_ || size > told_bytes_;
+    told_envelopes_ = std::max(told_envelopes_, number);
+    told_bytes_ = std::max(told_bytes_, size);
+    return more;
   }
   [[nodiscard]] std::uint64_t told_envelopes() const { return told_envelopes_; }
   [[nodiscard]] std::uint64_t told_bytes() const { return told_bytes_; }

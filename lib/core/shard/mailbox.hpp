@@ -9,7 +9,7 @@
 
 namespace shardbus::core {
 
-// Owns its messages. T has the members `T* next` and `sequence`.
+// Owns its messages. T has the members `T* next`, `sequence` and `bytes`.
 template <class T>
 class Mailbox {
  public:
@@ -22,10 +22,13 @@ class Mailbox {
 
   Mailbox() = default;
   Mailbox(Mailbox&& other) noexcept
-      : queue_(std::exchange(other.queue_, {})), size_(std::exchange(other.size_, 0)) {}
+      : queue_(std::exchange(other.queue_, {})),
+        size_(std::exchange(other.size_, 0)),
+        bytes_(std::exchange(other.bytes_, 0)) {}
   Mailbox& operator=(Mailbox&& other) noexcept {
     std::swap(queue_, other.queue_);
     std::swap(size_, other.size_);
+    std::swap(bytes_, other.bytes_);
     return *this;
   }
   ~Mailbox() {
@@ -34,16 +37,19 @@ class Mailbox {
 
   [[nodiscard]] bool empty() const { return queue_.empty(); }
   [[nodiscard]] std::uint32_t size() const { return size_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] T* front() const { return queue_.front(); }
   [[nodiscard]] Iterator begin() const { return {front()}; }
   [[nodiscard]] Iterator end() const { return {nullptr}; }
 
   void push(std::unique_ptr<T> message) {
     ++size_;
+    bytes_ += message->bytes;
     queue_.push(*message.release());
   }
   std::unique_ptr<T> pop() {
     --size_;
+    bytes_ -= front()->bytes;
     return std::unique_ptr<T>(&queue_.pop());
   }
   // Returns a message that did not start: ahead of all with the same or a later sequence number.
@@ -53,6 +59,7 @@ class Mailbox {
       before = at;
     }
     ++size_;
+    bytes_ += message->bytes;
     queue_.insert_after(before, *message.release());
   }
 
@@ -66,6 +73,7 @@ class Mailbox {
   std::unique_ptr<T> take(T& message) {
     if (&message == front()) return pop();
     --size_;
+    bytes_ -= message.bytes;
     queue_.erase_after(find([&](const T& at) { return at.next == &message; }));
     return std::unique_ptr<T>(&message);
   }
@@ -82,6 +90,7 @@ class Mailbox {
  private:
   LinkedQueue<T> queue_;
   std::uint32_t size_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace shardbus::core

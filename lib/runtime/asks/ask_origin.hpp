@@ -7,6 +7,7 @@
 
 #include "base/ids.hpp"
 #include "base/short_text.hpp"
+#include "core/delivery/reply_window.hpp"
 #include "shardbus/message.hpp"
 
 namespace shardbus::runtime {
@@ -15,6 +16,7 @@ namespace shardbus::runtime {
 struct ClientAsk {
   std::uint64_t session = 0;
   std::string_view correlation;
+  core::ReplyWindow::Class reply_class = 0;
 };
 
 // Who asked. Exactly one of: a session of the front door, a callback of this process, or another
@@ -26,13 +28,15 @@ struct AskOrigin {
   std::uint64_t slot = 0;
   std::uint32_t type = 0;  // of that last kind: the shard that the worker answers for
   ShardId shard{};
-  bool admin = false;  // about the node itself: no traffic of entities
+  bool admin = false;                        // about the node itself: no traffic of entities
+  core::ReplyWindow::Class reply_class = 0;  // of a session's ask
   ReplyCallback callback;
 
   // Each sets all that is read of it: an earlier ask has left this, but for its callback.
   void become(const ClientAsk& ask) {
     session = ask.session;
     opaque = ask.correlation;
+    reply_class = ask.reply_class;
     become_no_relay();
   }
   void become(ReplyCallback&& done) {

@@ -61,7 +61,7 @@ void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   AskOrigin& origin = ask->origin;
   if (origin.session != 0) {  // nothing of this comes back here
     count_ending(origin, reply);
-    sessions_.answer(origin.session, origin.opaque, reply);
+    sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
     return asks_.drop(slot);
   }
   if (origin.callback) {  // this may
@@ -77,7 +77,8 @@ void AskTable::complete(Asks::Ask&& ask, const ReplyView& reply) {
   AskOrigin& origin = ask.origin;
   count_ending(origin, reply);
   if (origin.callback) return call_back(std::move(origin.callback), reply);
-  if (origin.session != 0) return sessions_.answer(origin.session, origin.opaque, reply);
+  if (origin.session != 0)
+    return sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
   answer(origin.node, origin.slot, reply);
 }
 
@@ -135,11 +136,20 @@ void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_
       "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
 }
 
+void AskTable::refuse(const wire::Message& message, Errc code, std::string_view text) {
+  const wire::Correlation& port = message.correlation;
+  if (port.is_port()) return answer(port.node, port.slot, {code, text, {}});
+  refuse(kNoNode, 0, code,
+         std::string(text) + " type=" + std::string(message.type) +
+             " id=" + std::string(message.id) + " method=" + std::string(message.method));
+}
+
 // 0: there is no room, and the client has been told.
 std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin) {
   if (asks_.full()) {
     if (!admin) context_.count(Count::errors_answered);
-    sessions_.answer(ask.session, ask.correlation, {Errc::overloaded, core::kAsksFull, {}});
+    sessions_.answer(ask.session, ask.correlation, ask.reply_class,
+                     {Errc::overloaded, core::kAsksFull, {}});
     return 0;
   }
   const auto [slot, opened] = asks_.open(target, deadline);

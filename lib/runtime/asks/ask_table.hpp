@@ -44,6 +44,7 @@ class AskTable {
     answer(NodeKey{to.node}, to.slot, reply);
   }
   void refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text);
+  void refuse(const wire::Message& message, Errc code, std::string_view text);
 
   void fail(Asks::Ask&& ask, Errc code, std::string_view text);
   void fail_target(NodeKey target, Errc code, std::string_view text);

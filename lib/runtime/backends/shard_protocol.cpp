@@ -153,7 +153,8 @@ void ShardProtocol::take_message(const Worker& worker, const TypeInfo& type, Sha
   if (traits.has_operation) caller = entities_.operations.abort(*release->shard, message);
   message.correlation = {{}, NodeKey{caller.address.node}, caller.address.slot};
   const Backlog& backlog = *release->shard->backlog;
-  if (backlog.bytes + message.bytes() + kLetterOverhead > backlog.byte_limit) {
+  if (backlog.bytes + message.bytes() + kLetterOverhead >
+      (ask ? backlog.byte_limit : context_.tell_limit().bytes)) {
     return asks_.answer(caller.address,
                         {Errc::overloaded, "too much waits for the shard's next host", {}});
   }

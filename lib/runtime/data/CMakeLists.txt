@@ -1,1 +1,2 @@
-shardbus_module(runtime_data HOT data_plane.cpp front_door.cpp peer_door.cpp SOURCES storage.cpp)
+shardbus_module(runtime_data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_door.cpp
+  SOURCES storage.cpp)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/raised.hpp"
+#include "runtime/data/gauges.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/outgoing.hpp"
 
@@ -31,7 +32,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
     : context_(std::move(config)),
       catalog_(context_),
       links_(context_),
-      sessions_(context_, links_),
+      sessions_(context_),
       asks_(context_, links_, sessions_),
       entities_(context_, asks_, messenger, executor != nullptr),
       local_(context_, entities_, executor),
@@ -39,6 +40,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       shards_(context_, catalog_, links_),
       held_(context_, shards_, asks_),
       regions_(context_, links_, asks_, shards_, entities_),
+      gauge_(context_, links_, shards_, held_, entities_),
       router_(context_, routing()),
       topology_(context_, catalog_, routing(), router_,
                 [this](NodeKey node) { peers_.close(node); }),
@@ -62,6 +64,8 @@ void DataPlane::end() {
   if (ended_) return;
   if (held()) return context_.rare.hit(Mark::pass_held);
   std::size_t budget = kPassBudget;
+  front_.dispatch().resume();
+  context_.slice_end = context_.recent() + kSlice;
   if (storage_) storage_->receive();
   if (local_.next_wake() <= context_.now) local_.wake_sleepers();
   if (entities_.activations.timers().next_deadline() <= context_.now) entities_.fire_timers();
@@ -77,6 +81,8 @@ void DataPlane::end() {
     run(budget);
   }
   if (storage_) storage_->send();
+  front_.dispatch().review();
+  peers_.review();
   links_.flush();
   sessions_.flush();
   more_ = budget == 0;
@@ -117,14 +123,16 @@ void DataPlane::tick() {
 Time DataPlane::next_deadline() {
   if (held()) return context_.now + kHeldLook;
   if (more_) return context_.now;
-  const Time next = std::min(
-      {asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
-       entities_.table.next_sweep(), entities_.moves.next_deadline(), regions_.next_deadline(),
-       entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
-       front_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
+  const Time next =
+      std::min({asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
+                entities_.table.next_sweep(), entities_.moves.next_deadline(),
+                regions_.next_deadline(), entities_.activations.next_idle(),
+                remote_.next_deadline(), links_.next_deadline(), front_.next_deadline(),
+                peers_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
   const Time stored =
       storage_ ? std::min(storage_->next_deadline(), std::max(next_claim_, next_tick_)) : kNever;
-  return std::min({std::max(next, next_tick_), stored, local_.next_wake(),
+  return std::min({std::max(next, next_tick_), stored, local_.next_wake(), sessions_.next_send(),
+                   front_.dispatch().next_deadline(),
                    entities_.activations.timers().next_deadline()});
 }
 
@@ -188,6 +196,22 @@ void DataPlane::end_entities() {
 Errc DataPlane::tell(const Outgoing& out) {
   if (abandoned_) return Errc::stopped;
   wire::Message message = wire::message_of(out, wire::Kind::tell, flags_of(out));
+  if (gauge_.any() && !context_.accepted) return tell_under_pressure(message);
+  return router_.submit_tell(message);
+}
+
+// The queues of this node refuse a tell by themselves, but know nothing of other nodes' queues or
+// of the room that is left for entities.
+[[gnu::noinline]] Errc DataPlane::tell_under_pressure(wire::Message& message) {
+  const bool from_entity = (message.flags & wire::kFlagFromEntity) != 0;
+  const Pressure limit = from_entity ? Pressure::overflow : Pressure::full;
+  if (gauge_.on_the_way(message.type, message.id) >= limit) return Errc::overloaded;
+  const Errc outcome = router_.submit_tell(message);
+  if (outcome != Errc::overloaded || !from_entity ||
+      gauge_.read(message.type, message.id, PressureGauge::Source::here) >= limit) {
+    return outcome;
+  }
+  const Raised accepted(context_.accepted);
   return router_.submit_tell(message);
 }
 
@@ -233,6 +257,7 @@ void DataPlane::abandon(Errc code, std::string_view text) {
   entities_.replies.release();
   abandoned_ = true;
   if (storage_) storage_->abandon(text);
+  front_.dispatch().abandon();
   held_.drop_held_tells(code);
   asks_.abandon(code, text);
 }
@@ -282,22 +307,15 @@ void DataPlane::add_entity_counters(DataStatus& status) {
     if (paused) unleased += stats.queued;
     if (!paused && type.local && !entities_.table.pooled()) waiting += stats.queued;
   }
-  const auto gauge = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
-    status.counters[name] = value;
-    status.counters[name + "_limit"] = limit;
-  };
   const Backlog& local = entities_.table.local_backlog();
   const Backlog& remote = entities_.table.remote_backlog();
-  // What exceeds a limit is in that backlog's reserve.
-  const auto with_reserve = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
-    gauge(name, std::min(value, limit), limit);
-    gauge(name + "_reserve", value - std::min(value, limit), (Admission::kWithReserve - 1) * limit);
-  };
-  with_reserve("local_waiting", waiting, local.message_limit);
-  with_reserve("strict_waiting", unleased, local.message_limit);
-  with_reserve("local_waiting_bytes", local.bytes, local.byte_limit);
-  with_reserve("worker_waiting_bytes", remote.bytes, remote.byte_limit);
-  gauge("timer_bytes", entities_.activations.timers().bytes(), Activations::kTimerBytesMax);
+  const QueueSize most = context_.tell_limit();
+  Gauges gauges{status.counters};
+  gauges.add("local_waiting", waiting, local.message_limit, most.messages);
+  gauges.add("strict_waiting", unleased, local.message_limit, most.messages);
+  gauges.add("local_waiting_bytes", local.bytes, local.byte_limit, most.bytes);
+  gauges.add("worker_waiting_bytes", remote.bytes, remote.byte_limit, most.bytes);
+  gauges.add("timer_bytes", entities_.activations.timers().bytes(), Activations::kTimerBytesMax);
   status.counters["operations_remembered"] = entities_.operations.size();
 }
 
@@ -312,26 +330,25 @@ DataStatus DataPlane::status() {
   }
   shards_.add_counters(status.counters);
   const DataConfig& config = context_.config;
-  status.counters["held_messages"] = held_.size();
-  status.counters["held_messages_limit"] = config.buffered_messages;
+  const QueueSize most = context_.tell_limit();
+  Gauges gauges{status.counters};
+  gauges.add("held_messages", held_.size(), config.buffered_messages, most.messages);
+  gauges.add("held_bytes", held_.bytes(), config.buffered_bytes, most.bytes);
+  gauges.add("parked_bytes", context_.parked_bytes, config.buffered_bytes, most.bytes);
   add_entity_counters(status);
   if (storage_) storage_->add_counters(status.counters);
-  status.counters["parked_bytes"] = context_.parked_bytes;
-  status.counters["parked_bytes_limit"] = config.buffered_bytes;
-  status.counters["held_bytes"] = held_.bytes();
-  status.counters["held_bytes_limit"] = config.buffered_bytes;
   status.counters["pending_asks"] = asks_.slots().size();
   status.counters["pending_asks_limit"] = config.pending_asks;
   status.counters["link_waiting"] = links_.waiting();
   const std::uint64_t on_links = std::uint64_t{config.peer_credit} * links_.size();
   status.counters["link_waiting_limit"] = 2 * on_links;
   status.counters["link_waiting_accepted"] = links_.waiting_accepted();
-  status.counters["link_waiting_accepted_limit"] = Links::kAcceptedShare * on_links;
+  status.counters["link_waiting_accepted_limit"] = most.messages * links_.size();
   status.counters["link_waiting_streams"] = links_.waiting_streams();
   status.counters["early_replies"] = asks_.early_replies();
   status.counters["early_replies_limit"] = EarlyReplies::kNumberMax;
-  status.counters["link_stream_bytes"] = links_.stream_bytes();
-  status.counters["link_stream_bytes_limit"] = config.buffered_bytes * links_.size();
+  gauges.add("link_stream_bytes", links_.stream_bytes(), config.buffered_bytes * links_.size(),
+             most.bytes * links_.size());
   status.counters["sessions"] = front_.size();
   status.counters["sessions_limit"] = config.sessions;
   status.counters["peer_sessions"] = peers_.size();

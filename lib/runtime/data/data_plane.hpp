@@ -40,6 +40,7 @@ class DataPlane {
 
   void begin(Time now) {
     context_.now = now;
+    context_.slice_end = kNever;
     context_.held = !context_.listener->awake(now);
     if (born_ == Time{}) born_ = now;
   }
@@ -49,6 +50,7 @@ class DataPlane {
   void look(Time now, Time arrived = kNever) {
     context_.frame_age = std::chrono::floor<milliseconds>(now - std::min(now, arrived));
     context_.now = now;
+    context_.slice_end = std::min(context_.slice_end, now + kSlice);
     context_.held = context_.held || !context_.listener->awake(now);
   }
   // Nothing may be handled in this pass, and so nothing should be read; what the process itself
@@ -64,10 +66,8 @@ class DataPlane {
   // Of a caller that has gone on: full queues take it all the same, and what else is wrong with it
   // is counted and logged. False: one was full.
   bool take_tell(const Outgoing& message);
-  // Whether one is.
-  [[nodiscard]] bool full() const {
-    return links_.full() || held_.full() || entities_.table.full();
-  }
+  // Whether one may be.
+  [[nodiscard]] bool full() const { return gauge_.any(); }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
   void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);
   void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
@@ -175,13 +175,17 @@ class DataPlane {
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 
  private:
+  // For the handlers that input runs at once, and again for those that were queued.
+  static constexpr Duration kSlice = milliseconds(20);
+
   [[nodiscard]] RoutingParts routing() {
-    return {links_, sessions_, asks_, shards_, held_, regions_};
+    return {links_, sessions_, asks_, shards_, held_, regions_, gauge_};
   }
   [[nodiscard]] bool has_work() {
     return asks_.has_deferred() || !entities_.table.ready().empty() ||
            !entities_.cycles.outbox().empty();
   }
+  Errc tell_under_pressure(wire::Message& message);
   void run(std::size_t& budget);
   void tick();
   void dismiss_workers(const TypeInfo& type, const std::string& why);
@@ -200,6 +204,7 @@ class DataPlane {
   ShardTable shards_;
   HeldQueues held_;
   Regions regions_;
+  PressureGauge gauge_;
   Router router_;
   Topology topology_;
   FrontDoor front_;

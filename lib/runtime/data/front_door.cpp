@@ -2,15 +2,12 @@
 
 #include <algorithm>
 
-#include "base/raised.hpp"
 #include "shardbus/version.hpp"
 #include "wire/diagnosis.hpp"
 
 namespace shardbus::runtime {
 namespace {
 
-constexpr std::uint64_t kCreditBytes = std::uint64_t{16} << 20;
-constexpr std::size_t kUnsentBytesMax = std::size_t{8} << 20;
 constexpr std::uint32_t kStrikesMax = 1000;
 constexpr std::uint32_t kRetryMs = 1000;
 constexpr std::uint32_t kBadFramesMax = 16;
@@ -18,7 +15,6 @@ constexpr Duration kQuiet = milliseconds(100);  // for what was sent before our 
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
 constexpr Duration kSessionSweep = milliseconds(100);
-constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 
 bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
@@ -65,7 +61,7 @@ void FrontDoor::refuse_bytes(std::uint32_t connection, bool delimited, FrontSess
     text = outcome == Errc::ok ? "a frame may hold at most 1024 envelopes" : wire::diagnose(bytes);
     outcome = Errc::malformed;
   }
-  if (session != nullptr) return send_error(*session, to, outcome, text);
+  if (session != nullptr) return sessions_.send_error(*session, to, outcome, text);
   std::string answer;
   wire::encode(answer, wire::Reply{to, static_cast<std::uint16_t>(outcome), text, {}});
   send_now(connection, delimited, answer);
@@ -129,8 +125,8 @@ void FrontDoor::on_stranger(std::uint32_t connection, bool delimited, FrontSessi
 
 void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& envelope) {
   if (session->role != wire::Role::worker && only_workers_send(envelope.kind)) {
-    return send_error(*session, envelope.correlation, Errc::not_authorised,
-                      "this kind is for workers");
+    return sessions_.send_error(*session, envelope.correlation, Errc::not_authorised,
+                                "this kind is for workers");
   }
   switch (envelope.kind) {
     case wire::Kind::tell:
@@ -162,9 +158,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::fence: {
       wire::Fence fence;
       if (wire::decode(envelope, fence) != Errc::ok || session->sender == 0) break;
-      fence.sender = session->sender;
-      fence.reply = {};
-      return router_.on_client_fence(fence);
+      return dispatch_.on_fence(*session, std::move(fence), envelope.raw);
     }
     case wire::Kind::released:
     case wire::Kind::completed:
@@ -188,21 +182,22 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       return;
     default:
       // Known kinds that only nodes may send; a client has no right to them.
-      return send_error(*session, envelope.correlation, Errc::not_authorised,
-                        "this kind is not for clients");
+      return sessions_.send_error(*session, envelope.correlation, Errc::not_authorised,
+                                  "this kind is not for clients");
   }
   context_.count(Count::malformed_frames);
-  send_error(*session, envelope.correlation, Errc::malformed, "");
+  sessions_.send_error(*session, envelope.correlation, Errc::malformed, "");
 }
 
 bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelope) {
-  const bool within = session->implicit ? session->in_flight < wire::kImplicitAsksMax
+  const bool within = session->implicit ? envelope.kind == wire::Kind::tell ||
+                                              session->in_flight < wire::kImplicitAsksMax
                                         : session->credit.receive(envelope.raw.size());
   if (within) return false;
   context_.count(Count::over_credit);
   if (envelope.kind == wire::Kind::ask) {
-    send_error(*session, envelope.correlation, Errc::overloaded,
-               session->implicit ? "64 asks are in flight; greet for more" : "over the credit");
+    sessions_.send_error(*session, envelope.correlation, Errc::overloaded,
+                         session->implicit ? kImplicitAsksFull : "over the credit");
   } else {
     context_.count(Count::tells_dropped);
   }
@@ -226,112 +221,10 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
 }
 
 void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
-  wire::Message& message = envelope.message;
   if (leaving_) last_message_ = context_.now;
   if (over_credit(session, envelope)) return;
   (void)sessions_.begin(*session);  // for its credit
-  const bool ask = message.kind == wire::Kind::ask;
-  if (message.correlation.is_port() || (ask && message.correlation.none())) {
-    return send_error(*session, message.correlation, Errc::malformed,
-                      "a client's correlation is an integer, a string or bytes");
-  }
-  message.flags &= ~wire::kFlagFromEntity;
-  if (session->role == wire::Role::worker) {
-    message.flags |= wire::kFlagFromEntity;
-    if (remote_.is_fenced(message))
-      return refuse_message(*session, message, Errc::not_ready, kMovedFromWorker);
-    if (EntityShard* const sender = remote_.note_sender(message))
-      return dispatch_after_commit(*session, message, *sender);
-  }
-  dispatch(*session, message);
-}
-
-[[gnu::noinline]] void FrontDoor::refuse_message(FrontSession& session,
-                                                 const wire::Message& message, Errc code,
-                                                 std::string_view text) {
-  if (message.kind == wire::Kind::tell) return asks_.refuse(kNoNode, 0, code, text);
-  send_error(session, message.correlation, code, text);
-}
-
-[[gnu::noinline]] void FrontDoor::dispatch_after_commit(FrontSession& session,
-                                                        const wire::Message& message,
-                                                        EntityShard& sender) {
-  if (gated_bytes_ >= context_.config.buffered_bytes)
-    return refuse_message(session, message, Errc::overloaded, kCommitBacklog);
-  std::string envelope;
-  wire::encode(envelope, message);
-  gated_bytes_ += envelope.size();
-  auto send = [this, number = session.number, envelope = std::move(envelope)](bool committed) {
-    gated_bytes_ -= envelope.size();
-    FrontSession* const worker = sessions_.find(number);
-    if (worker == nullptr) return;
-    wire::Message held = wire::own_envelope(envelope).message;
-    committed ? dispatch(*worker, held)
-              : refuse_message(*worker, held, Errc::not_ready, kNotCommitted);
-  };
-  sender.kind.durable->after_commit(sender, std::move(send));
-}
-
-void FrontDoor::dispatch(FrontSession& session, wire::Message& message) {
-  const bool direct = session.wants_table && message.generation.known();
-  if (message.kind == wire::Kind::tell) {
-    context_.congestion.reset();
-    dispatch_tell(session, message, direct ? &moved_ : nullptr);
-    // Not a worker: its replies need the same credit, and may be what empties that mailbox.
-    if (!context_.congestion.expired() && session.role != wire::Role::worker) {
-      session.congestion = context_.congestion;
-    }
-  } else {
-    dispatch_ask(session, message, direct ? &moved_ : nullptr);
-  }
-  if (!moved_.entry.generation.known()) return;
-  wire::Moved moved = std::exchange(moved_, {});
-  if (const NodeInfo* info = links_.info(moved.entry.owner)) moved.front = info->front;
-  if (moved.front.empty()) return;
-  (void)sessions_.begin(session);
-  wire::encode(session.batch, moved);
-  sessions_.commit(session);
-}
-
-// `moved`: null unless the client routes by the table; filled where it is wrong about the owner.
-void FrontDoor::dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved) {
-  message.correlation = {};
-  if (moved != nullptr &&
-      router_.submit_direct(session.sender, message, kNever, {}, moved) == Router::Direct::taken) {
-    return;
-  }
-  const std::uint64_t client = session.wants_table ? session.sender : 0;
-  context_.slow_way = kNoNode;
-  Errc outcome = router_.submit_tell(message, client);
-  if (context_.slow_way != kNoNode) {
-    session.slow_way = context_.slow_way;
-    if (outcome == Errc::overloaded) {  // it came on credit, which is held back from now on
-      const Raised accepted(context_.accepted);
-      outcome = router_.submit_tell(message, client);
-    }
-  }
-  if (outcome != Errc::ok) asks_.refuse(kNoNode, 0, outcome, message.type);
-}
-
-void FrontDoor::dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved) {
-  const milliseconds left =
-      (message.time_left_ms == 0 ? kDefaultAskTimeout : milliseconds(message.time_left_ms)) -
-      context_.frame_age;
-  if (left.count() <= 0) {
-    context_.count(Count::expired_unstarted);
-    return send_error(session, message.correlation, Errc::timeout, {});
-  }
-  const Time deadline = context_.now + std::min(left, kLongestAsk);
-  message.time_left_ms =
-      static_cast<std::uint32_t>(left.count());  // the default too, for the owner
-  const ClientAsk ask{session.number, message.correlation.opaque};
-  ++session.in_flight;
-  if (moved != nullptr && router_.submit_direct(session.sender, message, deadline, ask, moved) ==
-                              Router::Direct::taken) {
-    return;
-  }
-  const std::uint64_t client = session.wants_table ? session.sender : 0;
-  router_.submit_ask(message, deadline, ask, client);
+  dispatch_.on_message(*session, envelope);
 }
 
 // --- sessions ---
@@ -341,6 +234,7 @@ void FrontDoor::close(FrontSession& session, bool kick) {
   const std::uint64_t sender = session.sender;
   const std::uint32_t connection = session.connection;
   const bool worker = session.role == wire::Role::worker;
+  dispatch_.on_closing(session);
   std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);
   if (worker) remote_.on_worker_gone(number, std::move(unsent));
@@ -408,12 +302,16 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
   session->transfer = hello.transfer;
+  if (hello.role == wire::Role::worker) {
+    session->takes_reports = hello.pressure;
+    session->pressed = core::PressedTargets(Pressure::overflow);
+  }
   sessions_.set_sender(*session, hello.sender);
   session->label =
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
   session->wants_table = hello.wants_table;
   session->max_batch = std::clamp<std::uint32_t>(hello.max_batch, 1, wire::kBatchMax);
-  session->credit = core::CreditGrant(context_.config.client_credit, kCreditBytes);
+  session->credit = first_credit(hello.role);
   session->first_grant = hello.credit;
   session->grant.grant(hello.credit.envelopes, hello.credit.bytes);
   welcome(*session);
@@ -424,12 +322,31 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   }
 }
 
+// Short-lived clients would otherwise each add a whole window to a full queue.
+core::CreditGrant FrontDoor::first_credit(wire::Role role) const {
+  const QueueSize window = FrontSession::window(context_.config);
+  const bool scarce = role == wire::Role::client && gauge_.any_full();
+  const QueueSize first = scarce ? FrontSession::kTrickle : window;
+  return {window.messages, window.bytes, first.messages, first.bytes};
+}
+
+// The reply window normally keeps a client below both amounts, but it goes by estimates.
+bool FrontDoor::is_deaf(const FrontSession& session) const {
+  constexpr std::size_t kStalledBytesMax = std::size_t{32} << 20;
+  constexpr std::size_t kUnsentBytesMax = std::size_t{256} << 20;
+  constexpr Duration kStall = milliseconds(500);
+  const bool stalled =
+      session.role != wire::Role::worker && context_.now - session.drained > kStall;
+  return session.unsent_bytes > (stalled ? kStalledBytesMax : kUnsentBytesMax);
+}
+
 void FrontDoor::welcome(FrontSession& session) {
   wire::Welcome answer;
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
+  answer.pressure = session.takes_reports;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;
@@ -492,16 +409,18 @@ void FrontDoor::tick() {
   std::vector<FrontSession*> gone;
   for (auto& [number, session] : sessions_.all()) {
     const Duration patience = session->implicit ? kImplicitIdle : 4 * context_.config.ping_interval;
-    const bool silent = context_.now - session->heard > patience && session->in_flight == 0;
+    const bool silent = context_.now - std::max(session->heard, session->drained) > patience &&
+                        session->in_flight == 0 && session->deferred.empty();
     if (!session->dirty && context_.now - session->heard > kSessionSweep) {
       session->batch.shrink_to_fit();  // it is empty, and there may be many idle ones
     }
-    const bool deaf = session->unsent_bytes > kUnsentBytesMax;
+    const bool deaf = is_deaf(*session);
     if (deaf) context_.count(Count::kicked);
     // ZeroMQ tells nobody that a peer of a ROUTER is gone. Asks wait for a worker; others may leave
     // without a word, and are looked at when room gets scarce.
     const bool worker = session->role == wire::Role::worker;
-    const bool cut = (worker || scarce) && context_.wire->front_is_gone(session->connection);
+    const bool cut = (worker || scarce || session->backed_up()) &&
+                     context_.wire->front_is_gone(session->connection);
     if (silent || deaf || cut || (worker && context_.now - session->heard > patience)) {
       const char* reason = deaf ? "does_not_read" : cut ? "disconnected" : "silent";
       context_.listener->log(LogLevel::info, "front.closed",
@@ -518,20 +437,13 @@ Time FrontDoor::next_deadline() const {
       {sessions_.next_deadline(), kick, sessions_.all().empty() ? kNever : next_sweep_});
 }
 
-void FrontDoor::send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
-                           std::string_view text) {
-  context_.count(Count::errors_answered);
-  (void)sessions_.begin(session);
-  wire::encode(session.batch, wire::Reply{correlation, static_cast<std::uint16_t>(code), text, {}});
-  sessions_.commit(session);
-}
-
 void FrontDoor::send_now(std::uint32_t connection, bool delimited, const std::string& frame) {
   (void)context_.wire->send_front(connection, delimited, frame);
 }
 
 void FrontDoor::say_goodbye() {
   leaving_ = true;
+  sessions_.begin_goodbye();
   last_message_ = context_.now;
   for (auto& [number, session] : sessions_.all()) {
     if (session->implicit) continue;
@@ -567,6 +479,8 @@ bool FrontDoor::parted() const {
   if (context_.now - last_message_ < kQuiet) return false;
   return std::all_of(sessions_.all().begin(), sessions_.all().end(), [this](const auto& entry) {
     const FrontSession& session = *entry.second;
+    if (context_.now - session.renewed < kQuiet) return false;  // it may be using new credit
+    if (!session.deferred.empty()) return false;
     const bool idle = session.in_flight == 0 && session.unsent.empty();
     return idle || context_.wire->front_is_gone(session.connection);
   });

@@ -1,8 +1,8 @@
 // Receives from clients and workers, over the FRONT ROUTER.
 //
 // A client greets and gets credit; one that sends a bare envelope without greeting gets a small
-// implicit session (PROTOCOL.md "Sessions"). What a client is owed but does not read is bounded;
-// above the bound its session ends. Workers are sessions that also take messages to run.
+// implicit session (PROTOCOL.md "Sessions"). A session ends if it is owed too much and does not
+// read. Workers are sessions that also take messages to run.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "runtime/backends/remote_backend.hpp"
-#include "runtime/routing/router.hpp"
+#include "runtime/data/front_dispatch.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -28,8 +27,10 @@ class FrontDoor {
         sessions_(parts.sessions),
         asks_(parts.asks),
         shards_(parts.shards),
+        gauge_(parts.gauge),
         router_(router),
-        remote_(remote) {}
+        remote_(remote),
+        dispatch_(context, parts, router, remote) {}
 
   // --- events of the transport ---
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame);
@@ -47,6 +48,7 @@ class FrontDoor {
   // Nothing is open for them any more, and for a moment nothing new has come.
   [[nodiscard]] bool parted() const;
 
+  [[nodiscard]] FrontDispatch& dispatch() { return dispatch_; }
   void tick();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
@@ -63,21 +65,14 @@ class FrontDoor {
                 const wire::Envelope& envelope);
   wire::Reject objection(const wire::Hello& hello, const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
-  void refuse_message(FrontSession& session, const wire::Message& message, Errc code,
-                      std::string_view text);
-  void dispatch_after_commit(FrontSession& session, const wire::Message& message,
-                             EntityShard& sender);
-  void dispatch(FrontSession& session, wire::Message& message);
-  void dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved);
-  void dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
   void close(FrontSession& session, bool kick);
+  [[nodiscard]] core::CreditGrant first_credit(wire::Role role) const;
+  [[nodiscard]] bool is_deaf(const FrontSession& session) const;
   void offer(const FrontSession& session, const std::vector<HostedType>& types);
   void welcome(FrontSession& session);
   void send_here(std::uint32_t connection, bool delimited);
   void send_table(FrontSession& session);
-  void send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
-                  std::string_view text);
   void send_now(std::uint32_t connection, bool delimited, const std::string& frame);
 
   DataContext& context_;
@@ -86,12 +81,12 @@ class FrontDoor {
   Sessions& sessions_;
   AskTable& asks_;
   ShardTable& shards_;
+  PressureGauge& gauge_;
   Router& router_;
   RemoteBackend& remote_;
+  FrontDispatch dispatch_;
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
-  wire::Moved moved_;            // what to tell the sender of the message that is being dispatched
-  std::size_t gated_bytes_ = 0;  // of messages that wait for a commit
   bool leaving_ = false;
   bool refuses_workers_ = false;
   Time last_message_{};  // while leaving

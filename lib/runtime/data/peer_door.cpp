@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "shardbus/version.hpp"
+#include "wire/pressure_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -52,6 +53,8 @@ void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::str
   wire::Envelope envelope;
   const std::uint64_t endings = endings_;
   bool streams = false;
+  // Only the time that inline handlers take slows such a node.
+  if (!session.takes_reports) context_.slice_end = kNever;
   while (!frame.empty()) {
     const Errc outcome = wire::next_envelope(frame, envelope);
     ++session.expected;
@@ -70,7 +73,9 @@ void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::str
     if (endings_ != endings && !sessions_.contains(connection)) return;
   }
   const bool overdue = streams && context_.now - session.credited >= kStreamCreditInterval;
-  if (overdue || session.credit.due()) tell_credit(connection, session);
+  if (!overdue && !session.credit.due()) return;
+  report(connection, session);  // first, or a long pass would let in one window after another
+  tell_credit(connection, session);
 }
 
 // What wants an answer needs a way back, also to a node that the membership has not told of yet.
@@ -79,6 +84,13 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
   const NodeKey from = session.node.key;
   switch (envelope.kind) {
     case wire::Kind::tell:
+      links_.reach(session.node);
+      return on_tell(connection, session, envelope.message);
+    case wire::Kind::stream_message:
+      links_.reach(session.node);
+      regions_.on_stream_envelope(from, envelope);
+      if (gauge_.any()) on_stream_message(connection, envelope);
+      return;
     case wire::Kind::ask:
       links_.reach(session.node);
       router_.on_node_message(from, envelope.message);
@@ -107,6 +119,63 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
       on_node_envelope(from, envelope);
       return;
   }
+}
+
+void PeerDoor::on_tell(std::uint32_t connection, const Session& session,
+                       const wire::Message& tell) {
+  if (!session.takes_reports && gauge_.any() &&
+      gauge_.read(tell.type, tell.id, PressureGauge::Source::peer) == Pressure::overflow) {
+    return asks_.refuse(tell, Errc::overloaded,
+                        "node " + session.node.name + " cannot be slowed; upgrade it");
+  }
+  router_.on_node_message(session.node.key, tell);
+  if (gauge_.any()) note_pressure(connection, tell);
+}
+
+// A former owner passes on what its clients still send, and has to slow them.
+void PeerDoor::on_stream_message(std::uint32_t connection, const wire::Envelope& envelope) {
+  wire::StreamMessage item;
+  wire::Envelope inner;
+  if (wire::decode(envelope, item) == Errc::ok &&
+      wire::next_envelope(item.envelope, inner) == Errc::ok && inner.kind == wire::Kind::tell) {
+    note_pressure(connection, inner.message);
+  }
+}
+
+[[gnu::noinline]] void PeerDoor::note_pressure(std::uint32_t connection,
+                                               const wire::Message& tell) {
+  const auto found = sessions_.find(connection);
+  if (found == sessions_.end() || !found->second.takes_reports) return;
+  core::PressedTargets& pressed = found->second.pressed;
+  pressed.note(tell.type, tell.id, gauge_.read(tell.type, tell.id, PressureGauge::Source::peer));
+  if (pressed.size() > 0) pressed_.insert(connection);
+}
+
+// Reports go back like credit. On this node's own link they could wait behind its messages.
+void PeerDoor::report(std::uint32_t connection, Session& session) {
+  if (!session.pressed.changed()) return;
+  std::string frame;
+  wire::encode(frame, wire::PressureReport{session.pressed.notices()});
+  if (context_.wire->send_peer(connection, frame)) session.pressed.reported();
+}
+
+void PeerDoor::review_all() {
+  const bool due = pace_.due(context_.now);
+  std::size_t readings = 0;
+  std::erase_if(pressed_, [&](std::uint32_t connection) {
+    const auto found = sessions_.find(connection);
+    if (found == sessions_.end()) return true;
+    core::PressedTargets& pressed = found->second.pressed;
+    if (due) {
+      readings += pressed.size();
+      pressed.review([this](std::string_view type, std::string_view id, Pressure before) {
+        return gauge_.read(type, id, PressureGauge::Source::peer, before);
+      });
+    }
+    report(connection, found->second);
+    return pressed.size() == 0 && !pressed.changed();
+  });
+  if (due) pace_.done(context_.now, readings);
 }
 
 void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
@@ -204,7 +273,7 @@ void PeerDoor::on_hello(std::uint32_t connection, const wire::Envelope& envelope
                   "this node has " + std::to_string(kSessionsMax) + " sessions with other nodes",
                   kPeerRetryMs);
   }
-  open(connection, hello.node);
+  open(connection, hello);
 }
 
 std::string PeerDoor::objection(const NodeInfo& node) const {
@@ -239,7 +308,8 @@ bool PeerDoor::make_room(NodeKey node) {
   return true;
 }
 
-void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
+void PeerDoor::open(std::uint32_t connection, const wire::Hello& hello) {
+  const NodeInfo& node = hello.node;
   const auto before = sessions_.find(connection);
   if (before != sessions_.end() && before->second.node.key != node.key) {
     close(before->second.node.key);
@@ -259,6 +329,7 @@ void PeerDoor::open(std::uint32_t connection, const NodeInfo& node) {
   session = {node, context_.random_number(), 1,
              core::CreditGrant(context_.config.peer_credit, kPeerCreditBytes)};
   session.told = session.credited = context_.now;
+  session.takes_reports = hello.pressure;
   welcome(connection, session);
   context_.listener->on_traffic(node.key);
 }
@@ -267,6 +338,7 @@ void PeerDoor::welcome(std::uint32_t connection, const Session& session) {
   wire::Welcome answer;
   answer.session = session.number;
   answer.lifecycle = answer.transfer = true;
+  answer.pressure = session.takes_reports;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

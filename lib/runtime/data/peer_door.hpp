@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -25,6 +26,7 @@ class PeerDoor {
         links_(parts.links),
         asks_(parts.asks),
         regions_(parts.regions),
+        gauge_(parts.gauge),
         router_(router),
         topology_(topology) {}
 
@@ -34,6 +36,13 @@ class PeerDoor {
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
   // Whether everybody who has a session here has said goodbye on it.
   [[nodiscard]] bool parted() const;
+  // At the end of a pass: reports changes of pressure to the nodes whose tells met it.
+  void review() {
+    if (!pressed_.empty()) review_all();
+  }
+  [[nodiscard]] Time next_deadline() const {
+    return pressed_.empty() ? kNever : context_.now + ReviewPace::kLatest;
+  }
 
  private:
   struct Session {
@@ -44,19 +53,26 @@ class PeerDoor {
     Time told{};          // the pass in which its traffic was last reported
     bool parted = false;  // it asks for nothing more, but may still answer
     Time credited{};
+    bool takes_reports = false;
+    core::PressedTargets pressed{Pressure::high};
   };
 
   void on_hello(std::uint32_t connection, const wire::Envelope& envelope);
   // What stands against a session with this node; empty: nothing.
   [[nodiscard]] std::string objection(const NodeInfo& node) const;
   [[nodiscard]] bool make_room(NodeKey node);
-  void open(std::uint32_t connection, const NodeInfo& node);
+  void open(std::uint32_t connection, const wire::Hello& hello);
   void refuse(std::uint32_t connection, Errc code, std::string text, std::uint32_t retry_ms);
   void no_session(std::uint32_t connection);
   void welcome(std::uint32_t connection, const Session& session);
   void on_envelopes(std::uint32_t connection, Session& session, std::string_view frame);
   void on_envelope(std::uint32_t connection, Session& session, const wire::Envelope& envelope);
   void on_node_envelope(NodeKey from, const wire::Envelope& envelope);
+  void on_tell(std::uint32_t connection, const Session& session, const wire::Message& tell);
+  void on_stream_message(std::uint32_t connection, const wire::Envelope& envelope);
+  void note_pressure(std::uint32_t connection, const wire::Message& tell);
+  void report(std::uint32_t connection, Session& session);
+  void review_all();
   void end(std::uint32_t connection);
   void tell_credit(std::uint32_t connection, Session& session);
 
@@ -64,10 +80,13 @@ class PeerDoor {
   Links& links_;
   AskTable& asks_;
   Regions& regions_;
+  PressureGauge& gauge_;
   Router& router_;
   Topology& topology_;
   std::unordered_map<std::uint32_t, Session> sessions_;  // by connection; never iterated
   std::map<NodeKey, std::uint32_t> connections_;
+  std::set<std::uint32_t> pressed_;  // connections, which may have ended
+  ReviewPace pace_;
   std::uint64_t endings_ = 0;  // of sessions, so that not every envelope has to look for its own
 };
 

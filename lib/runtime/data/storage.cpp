@@ -1,5 +1,6 @@
 #include "runtime/data/storage.hpp"
 
+#include "runtime/data/gauges.hpp"
 #include "runtime/durable/durable_runtime.hpp"
 #include "runtime/remember/remember_runtime.hpp"
 
@@ -24,7 +25,6 @@ void Storage::receive() {
 }
 
 void Storage::send() {
-  entities_.table.update_durable_congestion();
   if (durable_) durable_->send();
   if (remember_) remember_->send();
 }
@@ -59,25 +59,21 @@ void Storage::abandon(std::string_view why) {
 // These limits stop new work. What is in progress may exceed them, which shows as a reserve.
 void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const {
   const DataConfig& config = entities_.context.config;
-  const auto gauge = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
-    counters[name] = value;
-    counters[name + "_limit"] = limit;
-  };
-  const auto with_reserve = [&](const std::string& name, std::uint64_t value, std::uint64_t limit) {
-    gauge(name, std::min(value, limit), limit);
-    gauge(name + "_reserve", value - std::min(value, limit), (Admission::kWithReserve - 1) * limit);
-  };
-  if (remember_) gauge("remember_queue", remember_->unwritten(), config.remember.queue);
+  const QueueSize most = entities_.context.tell_limit();
+  Gauges gauges{counters};
+  if (remember_) gauges.add("remember_queue", remember_->unwritten(), config.remember.queue);
   if (!durable_) return;
   const DurableTable& table = durable_->table();
   const Backlog& backlog = entities_.table.durable_backlog();
   counters["leases"] = durable_->leases().held();
-  with_reserve("durable_waiting", backlog.messages, backlog.message_limit);
-  with_reserve("durable_waiting_bytes", backlog.bytes, backlog.byte_limit);
-  with_reserve("uncommitted", table.uncommitted().items, config.buffered_messages);
-  with_reserve("uncommitted_bytes", table.uncommitted().bytes, config.buffered_bytes);
-  gauge("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
-  gauge("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
+  gauges.add("durable_waiting", backlog.messages, backlog.message_limit, most.messages);
+  gauges.add("durable_waiting_bytes", backlog.bytes, backlog.byte_limit, most.bytes);
+  gauges.add("uncommitted", table.uncommitted().items, config.buffered_messages,
+             Admission::kWithReserve * config.buffered_messages);
+  gauges.add("uncommitted_bytes", table.uncommitted().bytes, config.buffered_bytes,
+             Admission::kWithReserve * config.buffered_bytes);
+  gauges.add("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
+  gauges.add("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
 }
 
 }  // namespace shardbus::runtime

@@ -60,7 +60,7 @@ Status DurableGate::tell(const Outgoing& message) {
   const std::size_t bytes = bytes_of(owned);
   after_commit(bytes, [this, owned = std::move(owned)](bool committed) {
     const Status sent =
-        committed ? gate_->tell(view_of(owned)) : Status(Errc::not_ready, kNotCommitted);
+        committed ? gate_->keep_tell(view_of(owned)) : Status(Errc::not_ready, kNotCommitted);
     if (!sent)
       (void)gate_->node().answer({}, {sent.code(), sent.text(), {}});  // counts and logs it
   });

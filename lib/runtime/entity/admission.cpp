@@ -23,7 +23,7 @@ void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Me
   Cell* const cell = shard.cells.find(message.id);
   if (cell == nullptr) return deliver_any(shard, sender, message, deadline);
   if (may_run_now()) {
-    if (cell->work != nullptr || deadline <= context_.pulse()) {
+    if (cell->work != nullptr || std::min(deadline, context_.slice_end) <= context_.pulse()) {
       return deliver_any(shard, sender, message, deadline);
     }
     const Raised queue_only(context_.in_user_code);
@@ -33,14 +33,19 @@ void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Me
   std::unique_ptr<Letter> letter = table_.make_letter(shard, sender, message, deadline);
   letter->traits = {};
   Work& work = table_.plain_work(shard, *cell);
-  work.mailbox.push(std::move(letter));
+  table_.enqueue(work, std::move(letter));
   table_.schedule(work);
 }
 
 [[gnu::noinline]] void Admission::deliver_any(EntityShard& shard, std::uint64_t sender,
                                               const wire::Message& message, Time deadline) {
-  const bool now = may_run_now();
-  if (!has_room(shard, message)) return refuse(message, Errc::overloaded, kBacklogFull);
+  const bool tell = message.kind == wire::Kind::tell;
+  if (!(tell ? keeps_tell(shard) : has_room(shard, message))) {
+    return refuse(message, Errc::overloaded, kBacklogFull);
+  }
+  const bool yields =
+      shard.direct && context_.slice_over() && (tell || fits(*shard.backlog, message, 1));
+  const bool now = may_run_now() && !yields;
   const Raised queue_only(context_.in_user_code);
   LetterTraits traits;
   if (!classify(shard, message, traits)) return;
@@ -54,13 +59,7 @@ void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Me
     if (now && pooled && message.kind == wire::Kind::ask) {
       return refuse(message, Errc::mailbox_full, message.id);
     }
-    std::shared_ptr<Congestion>& congestion = cell.work->details.congestion;
-    if (congestion == nullptr) congestion = std::make_shared<Congestion>(Congestion{shard.backlog});
-    context_.congestion = congestion;
-  }
-  if (shard.kind.durable != nullptr) {
-    if (const auto& congestion = table_.update_durable_congestion())
-      context_.congestion = congestion;
+    context_.long_mailbox = true;
   }
   const bool first = shard.ready.empty();
   queue(shard, cell, table_.make_letter(shard, sender, message, deadline), traits);
@@ -72,9 +71,10 @@ void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
   context_.count(Count::delivered);
   const Raised queue_only(context_.in_user_code);
   const wire::Message message = wire::own_envelope(parked.envelope).message;
-  if (!fits(*shard.backlog, message, kWithReserve) && !is_exempt(shard, message)) {
-    return refuse(message, Errc::overloaded, kBacklogFull);
-  }
+  const bool room = message.kind == wire::Kind::tell
+                        ? keeps_tell(shard)
+                        : fits(*shard.backlog, message, kWithReserve) || is_exempt(shard, message);
+  if (!room) return refuse(message, Errc::overloaded, kBacklogFull);
   LetterTraits traits;
   if (!classify(shard, message, traits)) return;
   queue(shard, shard.cell(message.id),
@@ -88,14 +88,42 @@ void Admission::post(EntityShard& shard, const Outgoing& message, std::uint64_t 
   queue(shard, shard.cell(message.id), std::move(letter), traits_of(shard.kind, tell));
 }
 
+Pressure Admission::pressure(const EntityShard& shard, std::string_view id) const {
+  if (shard.backlog == nullptr) return Pressure::none;
+  const Backlog& backlog = *shard.backlog;
+  const QueueSize limit = context_.buffer_limit();
+  const Cell* const cell = shard.cells.find(id);
+  const QueueSize mailbox =
+      cell == nullptr || cell->work == nullptr ? QueueSize{} : cell->work->queued();
+  Pressure level = Pressure::none;
+  if (table_.has_share(mailbox)) {
+    level = pressure_of(backlog.size(), limit);
+  } else if (table_.has_share(shard.kind.queued)) {
+    level = pressure_of(backlog.without_excess(), limit);
+  }
+  // Any durable entity may wait for the store, so no mailbox shows that.
+  const bool slow =
+      mailbox.messages > shard.kind.behaviour.mailbox_messages ||
+      (shard.kind.durable != nullptr && backlog.without_excess().reaches_half_of(limit));
+  return slow ? std::max(level, Pressure::slow) : level;
+}
+
+// Whether the backlog is full because of other entities, or other types.
+bool Admission::is_blameless(const EntityShard& shard, const wire::Message& message) const {
+  const Cell* const cell = shard.cells.find(message.id);
+  if (cell != nullptr && cell->work != nullptr && table_.has_share(cell->work->queued()))
+    return false;
+  QueueSize size = shard.backlog->without_excess();
+  size.bytes += message.bytes() + kLetterOverhead;
+  return (!size.reaches(shard.backlog->limit()) || !table_.has_share(shard.kind.queued)) &&
+         keeps_tell(shard);
+}
+
 // Entities that keep up must not be refused because others have filled the node's backlog.
 bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message) const {
-  if (context_.accepted) return true;
-  if (shard.kind.durable != nullptr) {  // senders of tells are slowed, but have credit left
-    const bool needed =
-        message.kind == wire::Kind::tell && (message.flags & wire::kFlagGreeted) != 0;
-    return (needed || traits_of(shard.kind, message).chained) &&
-           fits(*shard.backlog, message, kWithReserve);
+  if (context_.accepted || is_blameless(shard, message)) return true;
+  if (shard.kind.durable != nullptr) {
+    return traits_of(shard.kind, message).chained && fits(*shard.backlog, message, kWithReserve);
   }
   if (!shard.local() || shard.pause != Pause::none) return false;
   const Cell* const cell = shard.cells.find(message.id);
@@ -128,7 +156,7 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
   Work& work = table_.plain_work(shard, cell);
   letter->traits = traits;
   EntityTable::note(work, *letter);
-  work.mailbox.push(std::move(letter));
+  table_.enqueue(work, std::move(letter));
   table_.schedule(work);
   if (traits.chained && work.details.executing) shard.backend->expedite(cell);
   const bool stalled = shard.pause == Pause::no_lease || shard.pause == Pause::no_host;
@@ -136,7 +164,7 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
 }
 
 void Admission::refuse(const wire::Message& message, Errc code, std::string_view text) {
-  asks_.refuse(message.correlation.node, message.correlation.slot, code, text);
+  asks_.refuse(message, code, text);
 }
 
 }  // namespace shardbus::runtime

@@ -8,8 +8,8 @@ namespace shardbus::runtime {
 
 class Admission {
  public:
-  // A backlog may reach this multiple of its limits, with messages that must not be refused: a
-  // former owner's backlog, what was buffered during the move, and calls of waiting handlers.
+  // A backlog may reach this multiple of its limits with asks that should not be refused: those
+  // that come with a shard, and calls of waiting handlers. Tells have DataContext::tell_limit.
   static constexpr std::size_t kWithReserve = 4;
 
   Admission(DataContext& context, AskTable& asks, EntityTable& table, Scheduler& scheduler,
@@ -23,9 +23,11 @@ class Admission {
   // Queues a tell of the runtime itself; `tick` is its timer's serial, or 0.
   void post(EntityShard& shard, const Outgoing& message, std::uint64_t tick);
 
+  // Whether it may be accepted. A tell that comes to `deliver` has been, whatever this says.
   [[nodiscard]] bool has_room(const EntityShard& shard, const wire::Message& message) const {
     return fits(*shard.backlog, message, 1) || is_exempt(shard, message);
   }
+  [[nodiscard]] Pressure pressure(const EntityShard& shard, std::string_view id) const;
 
  private:
   static bool fits(const Backlog& backlog, const wire::Message& message, std::size_t share) {
@@ -33,6 +35,10 @@ class Admission {
            backlog.bytes + message.bytes() + kLetterOverhead <= share * backlog.byte_limit;
   }
   [[nodiscard]] bool is_exempt(const EntityShard& shard, const wire::Message& message) const;
+  [[nodiscard]] bool is_blameless(const EntityShard& shard, const wire::Message& message) const;
+  [[nodiscard]] bool keeps_tell(const EntityShard& shard) const {
+    return !shard.backlog->size().reaches(context_.tell_limit());
+  }
   [[nodiscard]] bool may_run_now() const {
     return !context_.in_user_code && !context_.held && !context_.accepted;
   }

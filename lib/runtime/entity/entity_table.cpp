@@ -4,6 +4,16 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+constexpr std::size_t kShares = 32;
+
+QueueSize part_of(QueueSize limit, std::size_t parts) {
+  return {(limit.messages + parts - 1) / parts, (limit.bytes + parts - 1) / parts};
+}
+
+}  // namespace
+
 std::string describe(const EntityShard& shard, const Cell& cell) {
   return "type=" + shard.kind.info->name + " id=" + std::string(cell.id());
 }
@@ -37,7 +47,9 @@ EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node
       pooled_(pooled),
       local_backlog_{context.config.buffered_messages, context.config.buffered_bytes},
       remote_backlog_(local_backlog_),
-      durable_backlog_(local_backlog_) {}
+      durable_backlog_(local_backlog_),
+      share_(part_of(context.buffer_limit(), kShares)),
+      half_(part_of(context.buffer_limit(), 2)) {}
 
 EntityKind& EntityTable::kind(const TypeInfo& type) {
   while (kinds_.size() <= type.index) kinds_.emplace_back();
@@ -79,16 +91,6 @@ void EntityTable::open_gate(EntityShard& shard) {
 Backlog& EntityTable::backlog_of(const EntityKind& kind) {
   if (kind.durable != nullptr) return durable_backlog_;
   return kind.local != nullptr ? local_backlog_ : remote_backlog_;
-}
-
-const std::shared_ptr<Congestion>& EntityTable::update_durable_congestion() {
-  const Backlog& backlog = durable_backlog_;
-  if (2 * backlog.messages < backlog.message_limit && 2 * backlog.bytes < backlog.byte_limit) {
-    durable_congestion_.reset();
-  } else if (durable_congestion_ == nullptr) {
-    durable_congestion_ = std::make_shared<Congestion>(Congestion{&backlog});
-  }
-  return durable_congestion_;
 }
 
 std::vector<EntityShard*> EntityTable::shards() {
@@ -137,6 +139,9 @@ std::unique_ptr<Letter> EntityTable::make_letter(EntityShard& shard, std::uint64
   letter->kept.keep(sender, message, deadline);
   ++shard.backlog->messages;
   shard.backlog->bytes += letter->bytes;
+  letter->share = &shard.kind.queued;
+  ++letter->share->messages;
+  letter->share->bytes += letter->bytes;
   return letter;
 }
 

@@ -48,10 +48,11 @@ struct Work {
     std::optional<StopReason> stop_when_idle;  // unless a message comes first
     std::shared_ptr<const std::string> saved;  // until it is loaded or moves on
     std::shared_ptr<const std::string> fault;  // why it could not be saved or loaded for a move
-    std::shared_ptr<Congestion> congestion;
     Time restart_at{};
     Time probed{};
   };
+
+  [[nodiscard]] QueueSize queued() const { return {mailbox.size(), mailbox.bytes()}; }
 
   Work* next = nullptr;
   EntityShard* shard = nullptr;
@@ -105,6 +106,7 @@ struct EntityKind {
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
+  QueueSize queued;  // its part of the backlog, without the excess
 };
 
 struct DrainProgress {
@@ -231,6 +233,13 @@ class EntityTable {
   static void uncount(Letter& letter) {
     --letter.backlog->messages;
     letter.backlog->bytes -= letter.bytes;
+    recount(letter, nullptr);
+  }
+  // A mailbox or a type that holds less than this is not to blame for a full backlog.
+  [[nodiscard]] bool has_share(QueueSize size) const { return size.reaches(share_); }
+  void enqueue(Work& work, std::unique_ptr<Letter> letter) {
+    if (has_share(work.queued())) recount(*letter, &letter->backlog->excess);
+    work.mailbox.push(std::move(letter));
   }
   void recycle(std::unique_ptr<Letter> letter);
   // Records what the scheduler must know about a special message in this mailbox.
@@ -239,11 +248,11 @@ class EntityTable {
   [[nodiscard]] Backlog& remote_backlog() { return remote_backlog_; }
   // Separate, so that a store outage does not affect other types.
   [[nodiscard]] Backlog& durable_backlog() { return durable_backlog_; }
-  // Null unless that is half full. Any entity may wait for the store, so no mailbox shows it.
-  const std::shared_ptr<Congestion>& update_durable_congestion();
-  [[nodiscard]] bool full() const {
-    return local_backlog_.full() || remote_backlog_.full() || durable_backlog_.full();
+  [[nodiscard]] bool any_reaches(QueueSize limit) const {
+    return local_backlog_.size().reaches(limit) || remote_backlog_.size().reaches(limit) ||
+           durable_backlog_.size().reaches(limit);
   }
+  [[nodiscard]] bool half_full() const { return any_reaches(half_); }
 
   // --- round robin over shards, and over the entities of each ---
   void schedule(Work& work) {
@@ -265,6 +274,15 @@ class EntityTable {
   [[nodiscard]] Time next_sweep() const { return works_.empty() ? kNever : next_sweep_; }
 
  private:
+  static void recount(Letter& letter, QueueSize* into) {
+    --letter.share->messages;
+    letter.share->bytes -= letter.bytes;
+    if (into == nullptr) return;
+    letter.share = into;
+    ++into->messages;
+    into->bytes += letter.bytes;
+  }
+
   DataContext& context_;
   std::weak_ptr<NodeMessenger> node_;
   bool pooled_;
@@ -274,7 +292,7 @@ class EntityTable {
   DurablePort* durable_ = nullptr;
   RememberPort* remember_ = nullptr;
   Backlog local_backlog_, remote_backlog_, durable_backlog_;
-  std::shared_ptr<Congestion> durable_congestion_;
+  QueueSize share_, half_;        // of the buffer limit
   std::deque<EntityKind> kinds_;  // by TypeInfo::index
   std::vector<std::unique_ptr<Work>> works_;
   Work* free_work_ = nullptr;

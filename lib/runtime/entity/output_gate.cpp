@@ -17,6 +17,10 @@ Status OutputGate::tell(const Outgoing& message) {
   return is_open() ? node_->tell(from_entity(message)) : Status(Errc::not_ready, kFenced);
 }
 
+Status OutputGate::keep_tell(const Outgoing& message) {
+  return is_open() ? node_->keep_tell(from_entity(message)) : Status(Errc::not_ready, kFenced);
+}
+
 void OutputGate::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (!is_open()) return done({Errc::not_ready, kFenced, {}});
   node_->ask(from_entity(message), timeout, std::move(done));

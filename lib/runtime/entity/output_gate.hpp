@@ -19,6 +19,8 @@ class NodeMessenger : public Messenger {
   // As `answer`, but through HeldReplies.
   virtual Status answer_by_right(const ReplyAddress& to, const ReplyView& reply) = 0;
 
+  // Within a pass, for a tell whose caller has gone on: full queues take it all the same.
+  virtual Status keep_tell(const Outgoing& message) { return tell(message); }
   // The defaults suit a single thread that is always inside a pass.
   virtual void run_in_pass(UniqueFunction<void()> work) { work(); }
   virtual void run_blocking(UniqueFunction<void()> work) { work(); }
@@ -49,6 +51,7 @@ class OutputGate final : public Messenger {
   [[nodiscard]] NodeMessenger& node() const { return *node_; }
 
   Status tell(const Outgoing& message) override;
+  Status keep_tell(const Outgoing& message);  // see NodeMessenger
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
   Status answer(const ReplyAddress& to, const ReplyView& reply) override;

@@ -74,6 +74,7 @@ void Scheduler::run(std::size_t& budget) {
     if (!shard.ready.empty()) step(shard);
     shard.scheduled = false;
     if (!shard.ready.empty()) table_.schedule(shard);
+    if (context_.slice_over()) budget = 1;
   }
 }
 
@@ -96,7 +97,6 @@ void Scheduler::step(EntityShard& shard) {
   EntityShard& shard = *work.shard;
   Work::Details& details = work.details;
   const core::Phase phase = work.cell->phase;
-  if (work.mailbox.size() <= shard.kind.behaviour.mailbox_messages) details.congestion.reset();
   if (details.executing) return;
   if (shard.sealed) return load(work);
   if (!work.wakes.empty()) {

@@ -54,7 +54,8 @@ struct Letter {
   Letter* next = nullptr;
   std::uint64_t sequence = 0;
   Backlog* backlog = nullptr;
-  std::size_t bytes = 0;  // as counted there
+  QueueSize* share = nullptr;  // of its type, or the backlog's excess
+  std::size_t bytes = 0;       // as counted in both
   Time queued{};
   LetterTraits traits;
   Progress progress;

@@ -82,7 +82,6 @@ void Watchdog::expire_stalled(Work& work, Pause why) {
     return letter.progress.give_up <= context_.now;
   });
   if (late.empty()) return;
-  work.details.congestion.reset();
   const bool no_host = why == Pause::no_host;
   const std::string text = no_host ? "no host of " + work.shard->kind.info->name + " is left"
                                    : "the node of a strict entity has no majority";

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "runtime/net/lost_tells.hpp"
+#include "wire/pressure_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -113,19 +114,27 @@ void Links::take(Link& link, std::size_t before, Sort sort) {
   }
 }
 
+QueueSize Links::limit_of(Sort sort) const {
+  constexpr std::size_t kReplyShare = 8;  // the handlers have run, so replies get more room
+  const std::size_t credit = context_.config.peer_credit;
+  if (sort == Sort::accepted) return context_.tell_limit();
+  if (sort == Sort::reply) return {SIZE_MAX, kReplyShare * kWaitingBytesMax};
+  if (sort == Sort::answer) return {2 * credit, (kReplyShare + 1) * kWaitingBytesMax};
+  return {credit, kWaitingBytesMax};
+}
+
 bool Links::put_aside(Link& link, std::size_t before, Sort sort) {
   const std::size_t size = link.batch.size() - before;
-  const std::size_t share = sort == Sort::answer ? 2 : sort == Sort::accepted ? kAcceptedShare : 1;
   Link::Total& total = total_of(link, sort);
-  const bool many = sort != Sort::reply && total.number >= share * context_.config.peer_credit;
-  const bool full = many || total.bytes + size > share * kWaitingBytesMax;
+  const QueueSize limit = limit_of(sort);
+  const bool full = total.number >= limit.messages || total.bytes + size > limit.bytes;
   const bool fits = of_handoff(sort) || !full;
   if (fits) {
     link.waiting.push_back({link.batch.substr(before), sort});
     total.number += sort == Sort::reply ? 0 : 1;
     total.bytes += size;
   }
-  if (is_message(sort) && fills(link, 2)) context_.slow_way = link.node.key;
+  pressed_ = pressed_ || is_pressed(link);
   link.batch.resize(before);
   if (link.batch_count == 0) link.batch.clear();
   return fits;
@@ -145,9 +154,10 @@ bool Links::send_raw(NodeKey node, std::string_view envelope) {
   return commit(*link, before, Sort::answer);
 }
 
-bool Links::stream_is_full(NodeKey node) const {
+QueueSize Links::streams(NodeKey node) const {
   const auto found = links_.find(node);
-  return found != links_.end() && found->second.streams.bytes >= context_.config.buffered_bytes;
+  if (found == links_.end()) return {};
+  return {found->second.streams.number, found->second.streams.bytes};
 }
 
 void Links::send_ack(NodeKey node, std::string_view envelope) {
@@ -245,7 +255,7 @@ void Links::greet(Link& link) {
   hello.cluster = context_.config.cluster;
   hello.role = wire::Role::node;
   hello.node = context_.config.self;
-  hello.lifecycle = hello.transfer = true;
+  hello.lifecycle = hello.transfer = hello.pressure = true;
   hello.to = link.node.key;
   hello.max_batch = wire::kBatchMax;
   std::string frame;
@@ -262,6 +272,7 @@ void Links::break_session(Link& link) {
   link.batch.clear();
   link.batch_count = 0;
   link.blocked.clear();
+  link.notices.clear();
   if (!was_ready) return;
   context_.count(Count::link_resets);
   events_->on_link_broken(link.node.key);
@@ -311,6 +322,13 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
     case wire::Kind::credit: {
       wire::Credit credit;
       if (wire::decode(envelope, credit) == Errc::ok) on_credit(link, credit);
+      return;
+    }
+    case wire::Kind::pressure: {
+      wire::PressureReport report;
+      if (link.state != State::ready || wire::decode(envelope, report) != Errc::ok) return;
+      link.notices = std::move(report.notices);
+      pressed_ = true;
       return;
     }
     case wire::Kind::goodbye:
@@ -388,6 +406,8 @@ void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
 
 void Links::tick() {
   std::vector<NodeKey> over;
+  pressed_ =
+      std::ranges::any_of(links_, [this](const auto& one) { return is_pressed(one.second); });
   for (auto& [key, link] : links_) {
     tick(link);
     if (link.until <= context_.now) over.push_back(key);
@@ -430,18 +450,38 @@ Time Links::next_deadline() const {
   return next;
 }
 
-bool Links::fills(const Link& link, std::size_t parts) const {
-  return parts * (link.bounded.number + link.accepted.number) >= context_.config.peer_credit ||
-         parts * (link.bounded.bytes + link.accepted.bytes) >= kWaitingBytesMax;
+Pressure Links::own_pressure(const Link& link) const {
+  const QueueSize size{link.bounded.number + link.accepted.number,
+                       link.bounded.bytes + link.accepted.bytes};
+  const QueueSize limit = limit_of(Sort::message);
+  if (!size.reaches_half_of(limit)) return Pressure::none;
+  return std::max(Pressure::slow, pressure_of(size, limit));
 }
 
-bool Links::is_slow(NodeKey node) const {
+bool Links::is_pressed(const Link& link) const {
+  return !link.notices.empty() || own_pressure(link) != Pressure::none ||
+         QueueSize{link.streams.number, link.streams.bytes}.reaches_half_of(
+             context_.buffer_limit());
+}
+
+Pressure Links::pressure(NodeKey node, std::string_view type, std::string_view id,
+                         Reports reports) const {
   const auto found = links_.find(node);
-  return found != links_.end() && fills(found->second, 2);
+  if (found == links_.end()) return Pressure::none;
+  Pressure level = own_pressure(found->second);
+  for (const PressureNotice& notice : found->second.notices) {
+    const bool applies = notice.id.has_value() ? *notice.id == id : reports == Reports::all;
+    if (applies && notice.type == type) level = std::max(level, notice.level);
+  }
+  return level;
 }
 
-bool Links::full() const {
-  return std::ranges::any_of(links_, [this](const auto& entry) { return fills(entry.second, 1); });
+bool Links::any_full() const {
+  const auto is_full = [](const PressureNotice& notice) { return notice.level >= Pressure::full; };
+  return pressed_ && std::ranges::any_of(links_, [&](const auto& entry) {
+           return own_pressure(entry.second) >= Pressure::full ||
+                  std::ranges::any_of(entry.second.notices, is_full);
+         });
 }
 
 std::size_t Links::waiting() const {

@@ -104,8 +104,8 @@ class Links {
   }
   // The same for an answer that is already encoded.
   bool send_raw(NodeKey node, std::string_view envelope);
-  // So much of streams waits here that a forwarder should pass on no more.
-  [[nodiscard]] bool stream_is_full(NodeKey node) const;
+  // What waits of handoff streams.
+  [[nodiscard]] QueueSize streams(NodeKey node) const;
   // An item of a handoff stream: bounded by what the shard had, so it is never refused for size.
   // `write` appends it to the string that it is called with.
   template <class Write>
@@ -141,16 +141,18 @@ class Links {
 
   void tick();
   [[nodiscard]] Time next_deadline() const;
-  // Whether half of the messages that may wait for this node do.
-  [[nodiscard]] bool is_slow(NodeKey node) const;
-  // Whether some link has as many messages waiting as it may.
-  [[nodiscard]] bool full() const;
+  // On a message that goes to `node`: from what waits for the link, and what the node has reported.
+  enum class Reports : std::uint8_t { all, of_entities };
+  [[nodiscard]] Pressure pressure(NodeKey node, std::string_view type, std::string_view id,
+                                  Reports reports) const;
+  // False: there is none on any link.
+  [[nodiscard]] bool pressed() const { return pressed_; }
+  [[nodiscard]] bool any_full() const;
   // Envelopes that wait for credit or a session; items of streams apart, as their shards bound
   // them.
   [[nodiscard]] std::size_t waiting() const;
   // Messages that were accepted before, and wait all the same.
   [[nodiscard]] std::size_t waiting_accepted() const;
-  static constexpr std::size_t kAcceptedShare = 8;  // as many times as other messages
   [[nodiscard]] std::size_t waiting_streams() const;
   [[nodiscard]] std::size_t stream_bytes() const;
   [[nodiscard]] std::size_t size() const { return links_.size(); }
@@ -164,7 +166,7 @@ class Links {
     accepted,  // a message that was accepted before: where it came in, and by far more here;
                // counted
     reply,     // bytes: whoever asked bounds their number; counted
-    answer,    // a double share of both, so that messages cannot keep it out; free
+    answer,    // a larger share of both, so that messages cannot keep it out; free
     stream,    // what the shard had; counted
     ack,       // one for each stream; free
   };
@@ -187,6 +189,7 @@ class Links {
     bool dirty = false;
     bool lacks_lifecycle = false;
     std::optional<bool> transfers;
+    PressureNotices notices;
     // Credit in bytes: the first grant, the highest, and the one that confirms the last stream
     // item.
     std::uint64_t window = 0, granted = 0, streams_end = 0;
@@ -225,14 +228,15 @@ class Links {
   void repeat_goodbye(NodeKey node);
   bool commit(Link& link, std::size_t before, Sort sort);
   void take(Link& link, std::size_t before, Sort sort);
+  [[nodiscard]] QueueSize limit_of(Sort sort) const;
   bool put_aside(Link& link, std::size_t before, Sort sort);
   static Link::Total& total_of(Link& link, Sort sort) {
     if (of_handoff(sort)) return link.streams;
     return sort == Sort::accepted ? link.accepted : link.bounded;
   }
   static void took_out(Link& link, const Waiting& waiting);
-  // Whether messages fill what they may take here `parts` times over.
-  [[nodiscard]] bool fills(const Link& link, std::size_t parts) const;
+  [[nodiscard]] Pressure own_pressure(const Link& link) const;
+  [[nodiscard]] bool is_pressed(const Link& link) const;
   void mark_dirty(Link& link) {
     if (!std::exchange(link.dirty, true)) dirty_.push_back(link.node.key);
   }
@@ -252,6 +256,7 @@ class Links {
   std::map<NodeKey, Link> links_;
   Link* last_ = nullptr;  // most envelopes of a burst go to few nodes
   std::vector<NodeKey> dirty_;
+  bool pressed_ = false;
 };
 
 }  // namespace shardbus::runtime

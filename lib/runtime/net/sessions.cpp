@@ -11,8 +11,8 @@ namespace {
 
 constexpr Duration kBacklogPatience = milliseconds(5);
 constexpr Duration kRetry = milliseconds(10);
-// Longer, a node that stands still would keep its clients and workers from all others.
-constexpr Duration kSlowPatience = milliseconds(100);
+constexpr Duration kSlowPatience = milliseconds(100);  // between grants under pressure
+constexpr Duration kDraining = milliseconds(100);
 constexpr Duration kTableDelay = std::chrono::milliseconds(10);
 // While changes go on, as in a drain: a client that reads nothing but tables answers nobody.
 constexpr Duration kTableEvery = std::chrono::milliseconds(100);
@@ -38,16 +38,28 @@ FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
   return *slot;
 }
 
-void Sessions::answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply) {
+void Sessions::answer(std::uint64_t number, std::string_view opaque,
+                      core::ReplyWindow::Class reply_class, const ReplyView& reply) {
   FrontSession* session = find(number);
   if (session == nullptr) return context_.count(Count::late_answers);
-  if (session->in_flight > 0) --session->in_flight;
+  --session->in_flight;
+  if (reply_class == session->awaited) session->resumed = context_.now;
+  reply.ok() ? session->replies.on_reply(reply_class, reply.payload.size())
+             : session->replies.on_error(reply_class);
   (void)begin(*session);
   wire::encode(session->batch, wire::Reply{{opaque, kNoNode, 0},
                                            static_cast<std::uint16_t>(reply.error),
                                            reply.text,
                                            reply.payload});
   commit(*session);
+}
+
+void Sessions::send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
+                          std::string_view text) {
+  context_.count(Count::errors_answered);
+  (void)begin(session);
+  wire::encode(session.batch, wire::Reply{correlation, static_cast<std::uint16_t>(code), text, {}});
+  commit(session);
 }
 
 void Sessions::on_fence_ok(const wire::FenceOk& answer) {
@@ -114,8 +126,10 @@ void Sessions::flush_session(FrontSession& session) {
         session.unsent.empty() &&
         context_.wire->send_front(session.connection, session.delimited, session.batch);
     if (!taken) {
+      if (session.unsent.empty()) session.drained = context_.now;
       session.unsent_bytes += session.batch.size() - session.batch_states;
       session.unsent.push_back({session.batch, session.batch_states});
+      if (session.backed_up()) session.replies.narrow();
     }
     session.batch.clear();
     session.batch_count = 0;
@@ -126,11 +140,13 @@ void Sessions::flush_session(FrontSession& session) {
     const FrontSession::Unsent& sent = session.unsent.front();
     session.unsent_bytes -= sent.frame.size() - sent.states;
     session.unsent.pop_front();
+    session.drained = context_.now;
   }
 }
 
 void Sessions::flush() {
   std::vector<std::uint64_t> later;
+  next_send_ = kNever;
   for (std::size_t i = 0; i < dirty_.size(); ++i) {
     const auto found = by_number_.find(dirty_[i]);
     if (found == by_number_.end()) continue;
@@ -138,7 +154,11 @@ void Sessions::flush() {
     const bool renewed = renew_credit(session);
     flush_session(session);
     session.dirty = !renewed || !session.unsent.empty();
-    if (session.dirty) later.push_back(session.number);
+    if (!session.dirty) continue;
+    later.push_back(session.number);
+    if (!session.unsent.empty() && context_.now - session.drained < kDraining) {
+      next_send_ = context_.now + milliseconds(1);
+    }
   }
   dirty_ = std::move(later);
   retry_ = dirty_.empty() ? kNever : context_.now + kRetry;
@@ -150,21 +170,31 @@ void Sessions::flush() {
 // later.
 bool Sessions::renew_credit(FrontSession& session) {
   if (session.implicit || !session.credit.due(session.in_flight)) return true;
-  if (!session.unsent.empty()) return false;  // who does not read gets nothing more to ask
-  const bool patient = context_.now - session.renewed < kSlowPatience;
-  if (patient && links_.is_slow(session.slow_way)) return false;
-  session.slow_way = kNoNode;
-  // A full mailbox slows its senders, and stops them only before their tells would be refused.
-  const std::shared_ptr<Congestion> congestion = session.congestion.lock();
-  if (congestion != nullptr && (patient || congestion->backlog->nearly_full())) return false;
-  if (backlog_ && context_.now - session.renewed < kBacklogPatience) return false;
+  // A client that does not read gets nothing more to ask.
+  if (!session.unsent.empty() || !session.deferred.empty()) return false;
+  Pressure level = session.takes_reports ? Pressure::none : session.pressed.level();
+  // A worker's replies need the same credit, and may be what relieves the pressure.
+  if (session.role == wire::Role::worker) level = std::min(level, Pressure::high);
+  const bool stops = leaving_ && session.role != wire::Role::worker;
+  if (level >= (stops ? Pressure::high : Pressure::full)) return false;
+  const Duration waited = context_.now - session.renewed;
+  if ((level != Pressure::none && waited < kSlowPatience) ||
+      (backlog_ && waited < kBacklogPatience)) {
+    return false;
+  }
+  const bool trickles = level == Pressure::high;
+  if (!trickles) {
+    session.credit.renew(session.in_flight);
+  } else if (!session.credit.extend(session.in_flight, FrontSession::kTrickle.messages,
+                                    FrontSession::kTrickle.bytes)) {
+    return false;
+  }
   session.renewed = context_.now;
-  session.credit.renew(session.in_flight);
   (void)begin(session);
   wire::encode(session.batch,
                wire::Credit{session.credit.told_envelopes(), session.credit.told_bytes()});
   commit(session);
-  return true;
+  return !trickles;
 }
 
 void Sessions::on_table() {

@@ -11,11 +11,25 @@
 #include <vector>
 
 #include "core/delivery/credit.hpp"
+#include "core/delivery/pressed_targets.hpp"
+#include "core/delivery/reply_window.hpp"
 #include "runtime/net/links.hpp"
 
 namespace shardbus::runtime {
 
+inline constexpr std::string_view kImplicitAsksFull = "64 asks are in flight; greet for more";
+
 struct FrontSession {
+  // The credit of a session at a time: normally, and under high pressure.
+  static QueueSize window(const DataConfig& config) {
+    return {config.client_credit, std::size_t{16} << 20};
+  }
+  static constexpr QueueSize kTrickle{64, wire::kFrameBytesMax};
+
+  // Its client reads more slowly than replies come.
+  [[nodiscard]] bool backed_up() const { return unsent_bytes >= std::size_t{4} << 20; }
+  [[nodiscard]] QueueSize deferred_size() const { return {deferred.size(), deferred_bytes}; }
+
   std::uint32_t connection = 0;
   std::uint64_t number = 0;
   wire::Role role = wire::Role::client;
@@ -27,6 +41,7 @@ struct FrontSession {
   bool lifecycle = false;
   bool durable = false;
   bool transfer = false;
+  bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};
   core::CreditUse grant;  // what a worker granted us
@@ -44,15 +59,24 @@ struct FrontSession {
   };
   std::list<Unsent> unsent;      // what the socket did not take
   std::size_t unsent_bytes = 0;  // without states: their shards bound those
+  Time drained{};                // when the socket last took a part of that, or first refused one
+  struct Deferred {
+    std::string envelope;
+    Time arrived{};
+  };
+  std::list<Deferred> deferred;  // an ask without room for its reply, and all that came after it
+  std::size_t deferred_bytes = 0;
+  Time resumed{};                        // since when the first has waited without any reply coming
+  core::ReplyWindow::Class awaited = 0;  // of those replies
   Time heard{};
-  Time renewed{};    // its credit
-  NodeKey slow_way;  // where its tells wait; asks keep their share of the credit by themselves
-  std::weak_ptr<Congestion> congestion;  // of the last full mailbox that it told
+  Time renewed{};                // its credit
+  core::PressedTargets pressed;  // by its tells; asks keep their share of the credit anyway
+  core::ReplyWindow replies;
 };
 
 class Sessions {
  public:
-  Sessions(DataContext& context, Links& links) : context_(context), links_(links) {}
+  explicit Sessions(DataContext& context) : context_(context) {}
 
   FrontSession& open(std::uint32_t connection, bool delimited);
   void set_sender(FrontSession& session, std::uint64_t sender);
@@ -71,9 +95,12 @@ class Sessions {
     return session.last_begin;
   }
   void commit(FrontSession& session);
+  void send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
+                  std::string_view text);
 
   // --- by session number; nothing happens if it has ended ---
-  void answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply);
+  void answer(std::uint64_t number, std::string_view opaque, core::ReplyWindow::Class reply_class,
+              const ReplyView& reply);
   void on_fence_ok(const wire::FenceOk& answer);
   void send_raw(std::uint64_t number, std::string_view envelope);
   [[nodiscard]] bool has_credit(std::uint64_t number, std::size_t bytes);
@@ -93,22 +120,27 @@ class Sessions {
 
   // Whether this pass leaves messages in the socket.
   void set_backlog(bool backlog) { backlog_ = backlog; }
+  // The node is about to stop, so tells that would have to wait should go elsewhere.
+  void begin_goodbye() { leaving_ = true; }
   void flush();
   [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
+  // When to offer unsent frames to a socket that is draining.
+  [[nodiscard]] Time next_send() const { return next_send_; }
 
  private:
   bool renew_credit(FrontSession& session);
   void flush_session(FrontSession& session);
 
   DataContext& context_;
-  Links& links_;
   std::unordered_map<std::uint32_t, std::unique_ptr<FrontSession>> sessions_;  // by connection
   std::map<std::uint64_t, FrontSession*> by_number_;
   std::map<std::uint64_t, FrontSession*> by_sender_;
   FrontSession* last_ = nullptr;
   std::vector<std::uint64_t> dirty_;
   bool backlog_ = false;
+  bool leaving_ = false;
   Time retry_ = kNever;
+  Time next_send_ = kNever;
   Time table_due_ = kNever;
   Time tables_sent_{};
 };

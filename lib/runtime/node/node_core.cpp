@@ -306,6 +306,11 @@ Status NodeCore::tell(const Outgoing& message) {
   return {outcome, std::string(core::reason_of(outcome, message.type))};
 }
 
+Status NodeCore::keep_tell(const Outgoing& message) {
+  const auto keep = [&](DataPlane& plane) { (void)plane.take_tell(message); };
+  return !refuses_calls() && link_->try_run(keep) ? Status() : tell(message);
+}
+
 void NodeCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   const transport::Fault fault = transport::fault_of(message, timeout);
   if (fault != transport::Fault::none) {

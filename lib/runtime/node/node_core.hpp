@@ -33,6 +33,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
   Status answer(const ReplyAddress& to, const ReplyView& reply) override;
+  Status keep_tell(const Outgoing& message) override;
   Status answer_by_right(const ReplyAddress& to, const ReplyView& reply) override;
   void run_in_pass(UniqueFunction<void()> work) override {
     if (!stopped()) link_->post(std::move(work));

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "base/raised.hpp"
+
 namespace shardbus::runtime {
 
 Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot,
@@ -39,7 +41,7 @@ bool HeldQueues::take_room(const HeldMessage& held) {
   const DataConfig& config = context_.config;
   const bool full = held_total_ >= config.buffered_messages ||
                     held_bytes_ + held.envelope.size() > config.buffered_bytes;
-  if (full && !context_.accepted) return false;
+  if (full && (!context_.accepted || amount().reaches(context_.tell_limit()))) return false;
   ++held_total_;
   held_bytes_ += held.envelope.size();
   return true;
@@ -69,6 +71,7 @@ void HeldQueues::put_back(const std::vector<std::string>& unsent) {
               Errc::expired};
     }
     Shard& shard = type->shards[type->info->shard_of(message.id).value];
+    const Raised accepted(context_.accepted, held.slot == 0);
     if (!take_room(held)) {
       held.ends_in = Errc::overloaded;
       refused.push_back(std::move(held));
@@ -112,8 +115,9 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
 // What is told of an end may come back with a new message at once: first everything is taken out.
 void HeldQueues::expire_held() {
   std::vector<HeldMessage> over;
-  const auto take = [&](HeldMessages& queue) {
+  const auto take = [&](HeldMessages& queue, bool keeps_tells) {
     std::erase_if(queue, [&](HeldMessage& held) {
+      if (keeps_tells && held.slot == 0) held.until = context_.now + context_.config.held_wait;
       const bool ended = held.slot != 0 && asks_.slots().find(held.slot) == nullptr;
       if (!ended && held.until > context_.now) return false;
       took_out(held);
@@ -121,11 +125,12 @@ void HeldQueues::expire_held() {
       return true;
     });
   };
-  for (auto& [name, queue] : unknown_) take(queue);
+  for (auto& [name, queue] : unknown_) take(queue, false);
   std::erase_if(unknown_, [](const auto& entry) { return entry.second.empty(); });
   for (Type& type : shards_.types()) {
     for (Shard& shard : type.shards) {
-      if (!shard.held.empty()) take(shard.held);
+      // A fence waits behind all earlier messages, however long those take.
+      if (!shard.held.empty()) take(shard.held, shard.route.fence_id() != 0);
     }
   }
   end(over);

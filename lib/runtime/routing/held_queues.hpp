@@ -32,10 +32,7 @@ class HeldQueues {
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
-  [[nodiscard]] bool full() const {
-    return held_total_ >= context_.config.buffered_messages ||
-           held_bytes_ >= context_.config.buffered_bytes;
-  }
+  [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
  private:
   void adopt(Type& type, HeldMessages queue);

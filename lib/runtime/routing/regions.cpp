@@ -32,22 +32,15 @@ void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::M
 [[gnu::noinline]] void Regions::divert(core::Region::Verdict verdict, Type& type, ShardId id,
                                        core::Parked parked, const wire::Message& message) {
   Shard& shard = type.shards[id.value];
-  const wire::Correlation& port = message.correlation;
   wire::encode(parked.envelope, message);
   switch (verdict) {
     case core::Region::Verdict::deliver:  // behind the messages that a region has just released
       return outbox_.push_back({&type, id, core::DeliverParked{std::move(parked)}});
+    case core::Region::Verdict::overflow:
     case core::Region::Verdict::park: {
-      // What a forwarder passes on is bounded by nothing but its link.
-      if (shard.region.passes() && links_.stream_is_full(shard.region.other())) {
-        return asks_.refuse(port.node, port.slot, Errc::overloaded,
-                            "the way to the new owner is full");
-      }
       const std::size_t bytes = parked.envelope.size();
-      if (context_.parked_bytes + bytes > context_.config.buffered_bytes) {
-        return asks_.refuse(port.node, port.slot, Errc::overloaded,
-                            "moving shards have too many bytes");
-      }
+      const std::string_view full = why_not_parked(shard.region, message.kind, bytes);
+      if (!full.empty()) return asks_.refuse(message, Errc::overloaded, full);
       parked.room = std::make_shared<const ByteLease>(context_.parked_bytes, bytes);
       core::Region::Outputs outputs;
       shard.region.park(std::move(parked), outputs);
@@ -55,15 +48,24 @@ void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::M
       if (!message.headers.empty()) release_to_drain(type, id);
       return;
     }
-    case core::Region::Verdict::overflow:
-      return asks_.refuse(port.node, port.slot, Errc::overloaded,
-                          "the shard's hand-over buffer is full");
     case core::Region::Verdict::stale:
       context_.count(Count::stale_messages);
-      return asks_.refuse(port.node, port.slot, Errc::stale_owner, "overtaken by a newer route");
+      return asks_.refuse(message, Errc::stale_owner, "overtaken by a newer route");
     case core::Region::Verdict::not_here:
-      return asks_.refuse(port.node, port.slot, Errc::stale_owner, "the shard is not on this node");
+      return asks_.refuse(message, Errc::stale_owner, "the shard is not on this node");
   }
+}
+
+std::string_view Regions::why_not_parked(const core::Region& region, wire::Kind kind,
+                                         std::size_t bytes) const {
+  const QueueSize limit =
+      kind == wire::Kind::tell ? context_.tell_limit() : context_.buffer_limit();
+  if (region.parked() >= limit.messages) return "the shard's hand-over buffer is full";
+  // What a forwarder passes on is bounded by nothing but its link.
+  if (region.passes() && links_.streams(region.other()).bytes >= limit.bytes) {
+    return "the way to the new owner is full";
+  }
+  return context_.parked_bytes + bytes > limit.bytes ? "moving shards have too many bytes" : "";
 }
 
 // A handler that delays a stop may be waiting for one of the messages that the region holds.

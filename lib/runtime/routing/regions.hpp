@@ -79,6 +79,9 @@ class Regions {
   }
   void divert(core::Region::Verdict verdict, Type& type, ShardId id, core::Parked parked,
               const wire::Message& message);
+  // Empty: there is room.
+  [[nodiscard]] std::string_view why_not_parked(const core::Region& region, wire::Kind kind,
+                                                std::size_t bytes) const;
   void release_to_drain(Type& type, ShardId id);
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);

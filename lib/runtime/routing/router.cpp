@@ -207,9 +207,13 @@ void Router::send_held(Type& type, Shard& shard, const HeldMessage& held) {
     const auto left = std::chrono::duration_cast<milliseconds>(held.deadline - context_.now);
     message.time_left_ms = static_cast<std::uint32_t>(std::max<std::int64_t>(left.count(), 1));
   }
-  // It was accepted before; entities here have their own limits.
+  // It was accepted before; asks for entities here have their own limits.
   const Raised accepted(context_.accepted, shard.route.via() != context_.self());
-  const Errc outcome = pass_on(type, shard, message, held.slot, held.deadline);
+  Errc outcome = pass_on(type, shard, message, held.slot, held.deadline);
+  if (outcome == Errc::overloaded && held.slot == 0) {
+    const Raised kept(context_.accepted);
+    outcome = pass_on(type, shard, message, 0, held.deadline);
+  }
   if (outcome == Errc::ok) return;
   asks_.refuse(message.correlation.node, held.slot, outcome,
                core::reason_of(outcome, message.type));

@@ -7,6 +7,7 @@
 
 #include "runtime/routing/ask_trails.hpp"
 #include "runtime/routing/held_queues.hpp"
+#include "runtime/routing/pressure_gauge.hpp"
 #include "runtime/routing/regions.hpp"
 
 namespace shardbus::runtime {
@@ -19,6 +20,7 @@ struct RoutingParts {
   ShardTable& shards;
   HeldQueues& held;
   Regions& regions;
+  PressureGauge& gauge;
 };
 
 class Router final : public LocalSender {

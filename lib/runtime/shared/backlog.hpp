@@ -3,24 +3,23 @@
 
 #include <cstddef>
 
+#include "base/model/pressure.hpp"
+
 namespace shardbus::runtime {
 
 struct Backlog {
-  [[nodiscard]] bool full() const { return messages >= message_limit || bytes >= byte_limit; }
-  // The remaining quarter is for what senders have in flight.
-  [[nodiscard]] bool nearly_full() const {
-    return 4 * messages >= 3 * message_limit || 4 * bytes >= 3 * byte_limit;
+  [[nodiscard]] QueueSize size() const { return {messages, bytes}; }
+  [[nodiscard]] QueueSize limit() const { return {message_limit, byte_limit}; }
+  [[nodiscard]] QueueSize without_excess() const {
+    return {messages - excess.messages, bytes - excess.bytes};
   }
 
   std::size_t message_limit = 0;
   std::size_t byte_limit = 0;
   std::size_t messages = 0;
   std::size_t bytes = 0;
-};
-
-// Exists while one mailbox is over its limit. Sessions that filled it hold a weak pointer.
-struct Congestion {
-  const Backlog* backlog = nullptr;
+  // The part that came when its mailbox had its share already. Other entities do not pay for it.
+  QueueSize excess{};
 };
 
 }  // namespace shardbus::runtime

@@ -159,14 +159,15 @@ struct DataContext {
   milliseconds frame_age{};  // how long the frame being read has waited, as far as is known
   bool held = false;         // for this pass; see DataListener::awake
   bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
-  NodeKey slow_way;  // where a message had to wait behind many others; for who sends on to reset
+  // Once the pulse passes this, inline handlers wait for the next pass, so that others get a turn.
+  Time slice_end = kNever;
   std::uint64_t cluster_id = 0;         // set by the control loop once known
   ClusterSide side;                     // likewise, for HERE
   std::vector<NodeKey> agreed_members;  // of the last set that a full majority counted
   std::size_t parked_bytes = 0;         // of messages at shards that move
   Time state_flowed{};        // when a part of a moving state last reached a node or a worker
   bool in_user_code = false;  // or in the entity runtime: messages for entities are only queued
-  std::weak_ptr<Congestion> congestion;  // of the last message's mailbox; reset by whoever asks
+  bool long_mailbox = false;  // a message was queued beyond mailbox_messages; see PressureGauge
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
   Marks rare;
 
@@ -178,6 +179,18 @@ struct DataContext {
   [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
   // Unlike `now`, this advances during a slow inline handler.
   [[nodiscard]] Time recent() const { return std::max(now, pulse()); }
+  [[nodiscard]] bool slice_over() const { return slice_end <= pulse(); }
+  [[nodiscard]] QueueSize buffer_limit() const {
+    return {config.buffered_messages, config.buffered_bytes};
+  }
+  // Where a queue drops even accepted tells. Backpressure stops their senders long before, but each
+  // may still use the credit that it has, however low the buffer limit is set.
+  [[nodiscard]] QueueSize tell_limit() const {
+    constexpr std::size_t kTimes = 16;
+    return QueueSize{std::max<std::size_t>(config.buffered_messages, 65536),
+                     std::max<std::size_t>(config.buffered_bytes, std::size_t{64} << 20)}
+        .times(kTimes);
+  }
   void count(Count what, std::uint64_t times = 1) {
     counts[static_cast<std::size_t>(what)] += times;
   }

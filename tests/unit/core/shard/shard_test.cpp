@@ -21,6 +21,7 @@ constexpr Time kStart = Time{} + 1h;
 struct Numbered {
   std::uint64_t sequence = 0;
   Numbered* next = nullptr;
+  std::size_t bytes = 3;
 };
 
 TEST(Mailbox, StaysInOrderWhenMessagesAreTakenAndPutBack) {

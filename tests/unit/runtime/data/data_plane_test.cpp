@@ -343,7 +343,7 @@ TEST_F(DataPlaneTest, AnAnswerToAnAddressThatCannotBeGoesNowhere) {
 TEST_F(DataPlaneTest, RepliesWithoutRoomOnTheirWayEndTheirAsks) {
   connect();
   b_owns();
-  std::vector<Outcome> outcomes(100);
+  std::vector<Outcome> outcomes(320);
   pass(a_, [&] {
     for (Outcome& outcome : outcomes) a_.ask({"echo", "id", "big", ""}, 1000ms, outcome);
   });

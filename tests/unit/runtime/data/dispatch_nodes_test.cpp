@@ -167,7 +167,8 @@ TEST_F(LeaverTest, WhatAForwarderKeepsIsBounded) {
   auto counters = node(first).plane->status().counters;
   EXPECT_LE(counters["link_stream_bytes"], counters["link_stream_bytes_limit"]);
   EXPECT_GT(counters["link_stream_bytes"], 60'000'000U);
-  EXPECT_GT(counters["tells_dropped"], 10U);
+  EXPECT_EQ(counters["tells_dropped"], counters["over_credit"]);
+  EXPECT_GT(counters["over_credit"], 0U) << "its credit was withheld";
 }
 
 // A smart client in short: greeted at every node, and sends what the test says.

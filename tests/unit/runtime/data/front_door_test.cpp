@@ -300,7 +300,18 @@ TEST_F(FrontDoorTest, ABareAskGetsAnImplicitSession) {
 }
 
 TEST_F(FrontDoorTest, ImplicitSessionsHaveABoundOnOpenAsks) {
-  for (int i = 0; i < 65; ++i) frame(ask(i, "silence"));
+  frame(ask(0, "silence"));
+  for (int i = 1; i < 65; ++i) {
+    later(15ms);
+    frame(ask(i, "silence"));
+  }
+  wire::Message tell;
+  tell.type = "echo";
+  tell.method = "say";
+  std::string bytes;
+  wire::encode(bytes, tell);
+  frame(bytes);
+  EXPECT_EQ(node_.plane->status().counters.at("tells_dropped"), 0U);
   const Envelopes got = received();
   ASSERT_EQ(got.of(wire::Kind::error).size(), 1U);
   EXPECT_EQ(got.all[0].reply.code, static_cast<std::uint16_t>(Errc::overloaded));
@@ -321,8 +332,7 @@ TEST_F(FrontDoorTest, OverCreditIsRefusedAndCounted) {
   EXPECT_EQ(node_.plane->status().counters.at("over_credit"), 1U);
 }
 
-// It would send on, and its tells would find no room. But it may have business with others, too.
-TEST_F(FrontDoorTest, WhoseTellsWaitForAnotherNodeGetsItsCreditLater) {
+TEST_F(FrontDoorTest, ALinkThatIsBehindSlowsAndThenPausesItsSenders) {
   (void)greet();
   pass(node_, [&] {
     node_.plane->connect(info_of(2));
@@ -334,19 +344,14 @@ TEST_F(FrontDoorTest, WhoseTellsWaitForAnotherNodeGetsItsCreditLater) {
   tell.id = "id";
   tell.method = "say";
   std::string bytes;
-  for (int i = 0; i < 6; ++i) wire::encode(bytes, tell);
-  later(1s);
+  for (int i = 0; i < 4; ++i) wire::encode(bytes, tell);
   const auto credits = [&] { return received().of(wire::Kind::credit).size(); };
   frame(bytes);
-  EXPECT_EQ(credits(), 1U) << "the last one was long ago";
-  frame(bytes);
-  EXPECT_EQ(credits(), 0U);
-  later(50ms);
-  pass(node_);
-  EXPECT_EQ(credits(), 0U);
-  later(60ms);
-  pass(node_);
   EXPECT_EQ(credits(), 1U);
+  frame(bytes);
+  later(1s);
+  pass(node_);
+  EXPECT_EQ(credits(), 0U);
   EXPECT_EQ(node_.plane->status().counters.at("tells_dropped"), 0U);
 }
 

@@ -432,7 +432,8 @@ TEST_F(WorkerPartingTest, WhatOneReleaseGathersIsBounded) {
 TEST_F(WorkerPartingTest, WhatComesForAMovingShardIsBoundedInBytes) {
   move_to_b();
   for (int i = 0; i < 3; ++i) tell(std::string(2000, 'x'));
-  EXPECT_EQ(counted("tells_dropped"), 1U);
+  pass(a_, [&] { EXPECT_EQ(a_.plane->tell({"job", "id", "do", {}}), Errc::overloaded); });
+  EXPECT_EQ(counted("tells_dropped"), 0U);
   EXPECT_GT(counted("parked_bytes"), 4000U);
   EXPECT_LE(counted("parked_bytes"), counted("parked_bytes_limit"));
   released(kFirst, {});
