@@ -32,10 +32,17 @@ class SHARDBUS_EXPORT Client {
   [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
     return ClusterControl(messenger(), timeout);
   }
-  // Waits until what was told has reached a node, for three seconds at most. Asks end in
+  // Waits until nodes have confirmed all that was sent before the call. Its handlers may not have
+  // run yet. Errors: timeout (the tells stay queued), unknown_outcome (tells were given up since
+  // the last flush), both with the count; stopped; would_deadlock inside a callback.
+  Status flush(milliseconds timeout = kDefaultAskTimeout) const;
+  // Flushes, and logs how many tells are left unconfirmed, as `exit` does for a running client. It
+  // gives up after 3 s without progress, or 30 s if a node withholds credit. Asks end in
   // `unknown_outcome` if they were sent, else in `stopped`. Idempotent. Inside a callback it throws
   // std::logic_error, and the destructor aborts the process with a message.
   void stop();
+  // The same, but flushes for `timeout` at most.
+  void stop(milliseconds timeout);
 
   class Impl;
 

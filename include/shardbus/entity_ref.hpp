@@ -72,6 +72,7 @@ SHARDBUS_EXPORT std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messen
                                                           std::string id);
 SHARDBUS_EXPORT std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
                                                       const AskRetryPolicy& policy);
+SHARDBUS_EXPORT Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout);
 SHARDBUS_EXPORT Result<std::uint32_t> shard_id(std::shared_ptr<Messenger> via,
                                                const std::string& type, const std::string& id,
                                                milliseconds timeout);
@@ -98,6 +99,14 @@ class EntityRef {
   }
   Status tell(std::string_view method) const {
     return via_->tell({type_, id_, method, pack_nothing()});
+  }
+
+  // As `tell`, but waits while there is no room. Errors: overloaded once `timeout` has passed;
+  // would_deadlock where a handler or a callback would have to wait. Neither has had an effect.
+  template <class M = msgpack::type::nil_t>
+  Status tell_wait(std::string_view method, const M& message = {},
+                   milliseconds timeout = milliseconds::max()) const {
+    return detail::tell_wait(*via_, {type_, id_, method, pack(message)}, timeout);
   }
 
   // Sends and waits for the answer. Not in an inline handler or a callback (would_deadlock).

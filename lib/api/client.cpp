@@ -44,8 +44,14 @@ EntityRef Client::entity(std::string type, std::string id) const {
 const std::shared_ptr<Messenger>& Client::messenger() const {
   return impl_->messenger;
 }
+Status Client::flush(milliseconds timeout) const {
+  return impl_->core->flush(timeout, client::ClientCore::Losses::report);
+}
 void Client::stop() {
   impl_->core->stop();
+}
+void Client::stop(milliseconds timeout) {
+  impl_->core->stop(timeout);
 }
 
 }  // namespace shardbus

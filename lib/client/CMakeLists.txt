@@ -1,1 +1,2 @@
-shardbus_module(client HOT client_plane.cpp client_sessions.cpp SOURCES client_core.cpp)
+shardbus_module(client HOT client_plane.cpp client_sessions.cpp
+  SOURCES client_core.cpp exit_flush.cpp)

@@ -1,11 +1,13 @@
 #include "client/client_core.hpp"
 
 #include <algorithm>
+#include <future>
 #include <random>
 #include <stdexcept>
-#include <thread>
 #include <utility>
 
+#include "base/model/behaviour.hpp"
+#include "client/exit_flush.hpp"
 #include "core/delivery/refusals.hpp"
 #include "transport/blocking_ask.hpp"
 #include "transport/endpoint.hpp"
@@ -19,8 +21,9 @@ namespace {
 
 constexpr std::size_t kReadBudget = 256;
 constexpr const char* kInboxFull = "the client's inbox is full";
-// How long a client that stops may take to send what it has accepted.
-constexpr milliseconds kLastWords{3000};
+// Without progress, for a client that stops: normally, and while a node withholds its credit.
+constexpr Duration kLastWords = std::chrono::seconds(3);
+constexpr Duration kLastWordsPaused = std::chrono::seconds(30);
 
 PlaneSettings settings_of(const ClientOptions& options) {
   std::random_device entropy;
@@ -55,6 +58,19 @@ std::string why_unusable(const std::string& address, const Status& trouble,
 
 }  // namespace
 
+// The results are written in a pass, before `ended`.
+struct ClientCore::Flush {
+  ClientPlane::FlushPoint point;
+  std::atomic<Time> until{};
+  bool extends = false;
+  Time advanced{};
+  std::uint64_t confirmed = 0;  // tells, by then
+  bool complete = false;
+  std::uint64_t pending = 0, given_up = 0;  // tells
+  std::promise<void> ended;
+  std::future<void> end = ended.get_future();
+};
+
 Result<std::shared_ptr<ClientCore>> ClientCore::connect(const ClientOptions& options) {
   if (!options.cluster.empty() && !transport::is_text(options.cluster, wire::kNodeNameBytesMax))
     return Status(Errc::invalid_argument, "cluster is not 1 to 64 bytes of UTF-8");
@@ -65,6 +81,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::connect(const ClientOptions& opt
   auto core = std::make_shared<ClientCore>(normal);
   Status usable = core->wait_usable(options.connect_timeout);
   if (!usable) return usable;
+  flush_at_exit(core);
   return core;
 }
 
@@ -81,7 +98,7 @@ ClientCore::ClientCore(const ClientOptions& options)
 }
 
 ClientCore::~ClientCore() {
-  halt();
+  halt({});
 }
 
 // Waits for a usable session, or for the word of every node that there will be none.
@@ -109,6 +126,7 @@ Status ClientCore::tell(const Outgoing& message) {
   const transport::Fault fault = transport::fault_of(message);
   if (fault != transport::Fault::none) return transport::explain(fault, message);
   if (stopped_.load()) return Status(Errc::stopped);
+  if (!told_.load(std::memory_order_relaxed)) told_ = true;
   Errc outcome = Errc::ok;
   const auto tell = [&] { outcome = plane_.tell(message); };
   if (!reactor_.try_run(tell)) {
@@ -146,30 +164,82 @@ Status ClientCore::answer(const ReplyAddress& to, const ReplyView& reply) {
   return {Errc::invalid_argument, "only nodes can answer a reply port"};
 }
 
-void ClientCore::stop() {
+void ClientCore::stop(Patience timeout) {
   if (inside_callback()) {
     if (stopped()) return;
     throw std::logic_error("Client::stop() would wait for the callback that it is in");
   }
-  halt();
+  halt(timeout);
 }
 
-void ClientCore::halt() {
+void ClientCore::halt(Patience timeout) {
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
   if (stopped_.exchange(true)) return;
-  wait_read();
-  reactor_.run_and_wait([this] { plane_.stop("the client stops"); });
+  (void)wait_read(timeout);  // what a closed socket leaves may be lost on its way
+  reactor_.run_and_wait([this] {
+    plane_.stop("the client stops");
+    halted_ = true;
+  });
   reactor_.stop();
   reactor_.run_exclusively([this] { dealers_.close_all(); });
 }
 
-// What was told goes first, if it can go. What a closed socket leaves may be lost on its way.
-void ClientCore::wait_read() {
-  const Time until = transport::now() + kLastWords;
-  for (bool read = false; !read && transport::now() < until;) {
-    reactor_.run_and_wait([&] { read = plane_.all_read(); });
-    if (!read) std::this_thread::sleep_for(milliseconds(1));
+// Returns once it has ended, or a pass has had a moment to say what is missing.
+std::shared_ptr<ClientCore::Flush> ClientCore::wait_read(Patience timeout) {
+  constexpr milliseconds kMoment{250};
+  auto flush = std::make_shared<Flush>();
+  flush->extends = !timeout.has_value();
+  flush->advanced = transport::now();
+  flush->until = flush->advanced +
+                 (timeout ? std::clamp(*timeout, milliseconds(0), kLongestDelay) : kLastWords);
+  // Not on this thread: a callback that never returns must not outlast the timeout.
+  reactor_.post([this, flush] { flushes_.push_back(flush); });
+  do {
+    const Duration left = flush->until.load() + kMoment - transport::now();
+    if (flush->end.wait_for(left) == std::future_status::ready) return flush;
+  } while (transport::now() < flush->until.load() + kMoment);
+  return nullptr;
+}
+
+void ClientCore::extend(Flush& flush, Time now) {
+  const std::uint64_t confirmed = plane_.sessions().confirmed_tells();
+  if (std::exchange(flush.confirmed, confirmed) != confirmed) flush.advanced = now;
+  flush.until = std::max(flush.until.load(), flush.advanced + kLastWords);
+  if (plane_.sessions().tells_lack_credit()) {
+    flush.until = std::min(now + kLastWords, flush.advanced + kLastWordsPaused);
   }
+}
+
+void ClientCore::check_flushes() {
+  std::erase_if(flushes_, [this](const std::shared_ptr<Flush>& flush) {
+    if (flush->extends) extend(*flush, transport::now());
+    flush->complete = plane_.flushed(flush->point);
+    if (!flush->complete && !halted_ && transport::now() < flush->until.load()) return false;
+    if (!flush->complete) flush->pending = plane_.pending_tells();
+    flush->given_up = plane_.tells_dropped();
+    flush->ended.set_value();
+    return true;
+  });
+}
+
+Status ClientCore::flush(Patience timeout, Losses losses) {
+  if (inside_callback()) return {Errc::would_deadlock, "flush() inside a callback or handler"};
+  if (stopped()) return Status(Errc::stopped);
+  const std::shared_ptr<Flush> flush = wait_read(timeout);
+  if (flush == nullptr) return {Errc::timeout, "a callback keeps the client from sending"};
+  if (flush->pending > 0) {
+    return {Errc::timeout,
+            "tells that no node has confirmed yet: " + std::to_string(flush->pending) +
+                "; flush for longer to deliver them"};
+  }
+  std::uint64_t reported = reported_.load();
+  while (losses == Losses::report && reported < flush->given_up) {
+    if (!reported_.compare_exchange_weak(reported, flush->given_up)) continue;
+    return {Errc::unknown_outcome, "tells that were given up since the last flush: " +
+                                       std::to_string(flush->given_up - reported) +
+                                       "; repeat them with operation ids"};
+  }
+  return {};
 }
 
 // --- sockets ---
@@ -219,6 +289,7 @@ transport::ReadOutcome ClientCore::read(const transport::Ready& ready) {
 
 void ClientCore::end_pass() {
   plane_.end();
+  if (!flushes_.empty()) check_flushes();
   if (!usable_) tell_waiter();
 }
 
@@ -239,7 +310,9 @@ bool ClientCore::input_left() {
 }
 
 Time ClientCore::next_deadline() {
-  return std::min(plane_.next_deadline(), dealers_.next_deadline());
+  Time next = std::min(plane_.next_deadline(), dealers_.next_deadline());
+  for (const std::shared_ptr<Flush>& flush : flushes_) next = std::min(next, flush->until.load());
+  return next;
 }
 
 }  // namespace shardbus::client

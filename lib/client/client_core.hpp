@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "client/client_plane.hpp"
@@ -31,15 +32,25 @@ class ClientCore final : public Messenger,
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
   Status answer(const ReplyAddress& to, const ReplyView& reply) override;
+  // None: for as long as tells make progress.
+  using Patience = std::optional<milliseconds>;
+  // What to do about tells that were given up since the last report. They have been logged.
+  enum class Losses : std::uint8_t { report, ignore };
+  // Errors: as Client::flush.
+  Status flush(Patience timeout, Losses losses);
+  [[nodiscard]] bool has_told() const { return told_.load(); }
   // Throws std::logic_error within a callback.
-  void stop();
+  void stop(Patience timeout = {});
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
   // True within a callback: `stop` would wait for it.
   [[nodiscard]] static bool inside_callback() { return transport::Reactor::inside_pass(); }
 
  private:
-  void halt();
-  void wait_read();
+  void halt(Patience timeout);
+  struct Flush;
+  std::shared_ptr<Flush> wait_read(Patience timeout);
+  void extend(Flush& flush, Time now);
+  void check_flushes();
   Status wait_usable(milliseconds timeout);
 
   void open(std::uint64_t peer, const std::string& address) override;
@@ -66,8 +77,12 @@ class ClientCore final : public Messenger,
   transport::Dealers dealers_;  // after reactor_: it watches their descriptors
   std::mutex usable_mutex_;
   std::condition_variable usable_changed_;
-  bool usable_ = false;   // guarded by usable_mutex_
-  bool refused_ = false;  // by every node; guarded by usable_mutex_
+  bool usable_ = false;                          // guarded by usable_mutex_
+  bool refused_ = false;                         // by every node; guarded by usable_mutex_
+  std::vector<std::shared_ptr<Flush>> flushes_;  // touched within passes only
+  bool halted_ = false;                          // likewise
+  std::atomic<std::uint64_t> reported_{0};       // of the tells that were given up
+  std::atomic<bool> told_{false};
   std::mutex halting_;
   std::atomic<bool> stopped_{false};
 };

@@ -121,6 +121,40 @@ bool ClientPlane::full() const {
   return held_total_ >= kHeldMax || held_bytes_ >= kHeldBytesMax || sessions_.full();
 }
 
+bool ClientPlane::holds(std::uint64_t up_to) const {
+  const auto early = [up_to](const Shard& shard) {
+    return !shard.held.empty() && shard.held.front().serial <= up_to;
+  };
+  return held_total_ > 0 && std::ranges::any_of(types_, [&](const Type& type) {
+           return std::ranges::any_of(type.shards, early);
+         });
+}
+
+bool ClientPlane::flushed(FlushPoint& point) {
+  if (point.put_backs != put_backs_) point = {put_backs_, {}, {}};
+  if (!point.last_held.has_value()) {
+    if (!lobby_.empty()) return false;
+    point.last_held = held_serial_;
+  }
+  if (!point.position.has_value()) {
+    if (holds(*point.last_held)) return false;
+    point.position = sessions_.position();
+  }
+  return sessions_.confirm(*point.position);
+}
+
+std::uint64_t ClientPlane::pending_tells() const {
+  std::uint64_t tells = sessions_.pending_tells();
+  const auto count = [&tells](const HeldMessages& queue) {
+    for (const Held& held : queue) tells += held.slot == 0 ? 1 : 0;
+  };
+  count(lobby_);
+  for (const Type& type : types_) {
+    for (const Shard& shard : type.shards) count(shard.held);
+  }
+  return tells;
+}
+
 void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
   if (stopped_) return call_back(std::move(done), {Errc::stopped, kStopped, {}});
   if (asks_.full()) return call_back(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
@@ -149,6 +183,7 @@ void ClientPlane::report_tell(Errc outcome, std::string_view type, std::uint64_t
   tells_dropped_ += tells;
   port_.log(LogLevel::warn, "delivery.tell_dropped",
             "reason=" + std::string(error_info(outcome).name) + " type=" + std::string(type) +
+                " number=" + std::to_string(tells) +
                 " dropped_in_all=" + std::to_string(tells_dropped_));
 }
 
@@ -180,7 +215,7 @@ Errc ClientPlane::forward(Shard& shard, wire::Message& message, std::uint64_t sl
   shard.route.sent();
   message.generation = shard.route.stamp();
   if (slot != 0) sent_to(slot, via);
-  return sessions_.send(via, message, true);
+  return sessions_.send(via, message);
 }
 
 void ClientPlane::sent_to(std::uint64_t slot, NodeKey node) {
@@ -204,7 +239,7 @@ Errc ClientPlane::submit_anywhere(wire::Message& message, std::uint64_t slot, Ti
   if (settings_.smart && !message.type.starts_with('$')) {
     used_home_[std::string(message.type)] = home;
   }
-  return sessions_.send(home, message, true);
+  return sessions_.send(home, message);
 }
 
 Errc ClientPlane::hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot,
@@ -215,6 +250,7 @@ Errc ClientPlane::hold(HeldMessages& queue, const wire::Message& message, std::u
   Held held{{}, slot, deadline};
   wire::encode(held.envelope, message);
   held.room = ByteLease(held_bytes_, held.envelope.size());
+  held.serial = ++held_serial_;
   queue.push_back(std::move(held));
   ++held_total_;
   return Errc::ok;
@@ -252,6 +288,7 @@ void ClientPlane::send_lobby() {
 
 // What no node has got stays, ahead of what waits already.
 void ClientPlane::put_back(const std::vector<std::string>& unsent) {
+  if (!unsent.empty()) ++put_backs_;
   for (auto item = unsent.rbegin(); item != unsent.rend(); ++item) {
     std::string_view rest = *item;
     wire::Envelope envelope;
@@ -295,7 +332,7 @@ void ClientPlane::send_fence(Type& type, std::uint32_t index) {
   fence.generation = route.generation();
   fence.target = route.owner();
   // The way has a session, or had one whose loss opens the route; a full one is tried again.
-  (void)sessions_.send(route.via(), fence, false);
+  (void)sessions_.send(route.via(), fence);
 }
 
 // A fence, or its answer, may have been lost between nodes.
@@ -340,6 +377,7 @@ void ClientPlane::forget_owners() {
 
 // Another cluster has another number of shards. What went out since it answered took one way.
 void ClientPlane::count_anew(Type& type, std::uint32_t shard_count) {
+  ++put_backs_;
   for (Shard& shard : type.shards) lobby_.splice(lobby_.end(), shard.held);
   std::erase_if(fenced_, [&type](const auto& fenced) { return fenced.first == &type; });
   type.shards = std::vector<Shard>(shard_count);
@@ -415,6 +453,10 @@ void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>
   }
   anew_ = anew_ || !sessions_.any_ready();
   if (usable()) send_lobby();
+}
+
+void ClientPlane::on_tells_unconfirmed(std::uint64_t tells) {
+  report_tell(Errc::unknown_outcome, "(sent, but not confirmed)", tells);
 }
 
 void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
@@ -500,14 +542,10 @@ void ClientPlane::fail_target(NodeKey node, Errc code, std::string_view text) {
 void ClientPlane::stop(std::string_view text) {
   stopped_ = true;
   put_back(sessions_.goodbye());
-  std::uint64_t tells = 0;
-  const auto drop = [&](HeldMessages& queue) {
-    for (const Held& held : queue) tells += held.slot == 0 ? 1 : 0;
-    queue.clear();
-  };
-  drop(lobby_);
+  const std::uint64_t tells = pending_tells();
+  lobby_.clear();
   for (Type& type : types_) {
-    for (Shard& shard : type.shards) drop(shard.held);
+    for (Shard& shard : type.shards) shard.held.clear();
   }
   held_total_ = 0;
   if (tells > 0) report_tell(Errc::stopped, "(not sent yet)", tells);
@@ -529,22 +567,27 @@ void ClientPlane::tick() {
   if (held_total_ == 0) return;
   expire(lobby_);
   for (Type& type : types_) {
-    for (Shard& shard : type.shards) expire(shard.held);
+    for (Shard& shard : type.shards) {
+      if (shard.held.empty()) continue;
+      // A fence waits behind all earlier messages, which backpressure may hold for any time.
+      if (shard.route.fence_id() != 0 && sessions_.ready(shard.route.via()))
+        shard.fenced_until = now_;
+      if (now_ - shard.fenced_until >= kTellPatience) expire(shard.held);
+    }
   }
 }
 
 // Asks have ended by their own deadline.
 void ClientPlane::expire(HeldMessages& queue) {
+  std::uint64_t tells = 0;
+  std::string type;
   while (!queue.empty() && queue.front().deadline <= now_) {
     const Held held = std::move(queue.front());
     queue.pop_front();
     --held_total_;
-    if (held.slot != 0) continue;
-    std::string_view rest = held.envelope;
-    wire::Envelope envelope;
-    (void)wire::next_envelope(rest, envelope);
-    report_tell(Errc::expired, envelope.message.type);
+    if (held.slot == 0 && tells++ == 0) type = wire::own_envelope(held.envelope).message.type;
   }
+  if (tells > 0) report_tell(Errc::expired, type, tells);
 }
 
 }  // namespace shardbus::client

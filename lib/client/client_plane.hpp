@@ -9,6 +9,7 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,8 +46,16 @@ class ClientPlane final : private SessionEvents {
   bool take_tell(const Outgoing& message);
   // Whether one is.
   [[nodiscard]] bool full() const;
-  // Whether all that was accepted has arrived at some node.
-  [[nodiscard]] bool all_read() { return held_total_ == 0 && sessions_.all_read(); }
+  // The messages that were accepted before a flush. They move from the lobby through the shards'
+  // queues to the sessions, so it follows them in that order.
+  struct FlushPoint {
+    std::uint64_t put_backs = 0;
+    std::optional<std::uint64_t> last_held;
+    std::optional<ClientSessions::Position> position;
+  };
+  // Whether nodes have read them all. Call it with the same point until they have.
+  [[nodiscard]] bool flushed(FlushPoint& point);
+  [[nodiscard]] std::uint64_t pending_tells() const;
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
   // Says goodbye, ends every pending ask in `stopped`, and refuses all later calls with it.
   void stop(std::string_view text);
@@ -67,6 +76,7 @@ class ClientPlane final : private SessionEvents {
     std::uint64_t slot = 0;
     Time deadline = kNever;
     ByteLease room{};
+    std::uint64_t serial = 0;  // 0 if it was put back
   };
   // Lists: there is one for every shard, and an empty deque takes half a KiB.
   using HeldMessages = std::list<Held>;
@@ -74,6 +84,7 @@ class ClientPlane final : private SessionEvents {
     HeldMessages held;  // beside the route: every message asks both
     core::Route route;
     bool fenced = false;  // noted in fenced_
+    Time fenced_until{};  // the last time that a live session carried its fence
   };
   struct Type {
     std::string name;
@@ -88,6 +99,7 @@ class ClientPlane final : private SessionEvents {
 
   void on_session_ready(NodeKey node) override;
   void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) override;
+  void on_tells_unconfirmed(std::uint64_t tells) override;
   void on_envelope(NodeKey node, const wire::Envelope& envelope) override;
 
   Type* find_type(std::string_view name);
@@ -125,6 +137,7 @@ class ClientPlane final : private SessionEvents {
   void run_deferred(std::size_t budget);
   void tick();
   void expire(HeldMessages& queue);
+  [[nodiscard]] bool holds(std::uint64_t up_to) const;
   void fail_target(NodeKey node, Errc code, std::string_view text);
 
   PlaneSettings settings_;
@@ -135,6 +148,7 @@ class ClientPlane final : private SessionEvents {
   Asks asks_;
   std::size_t held_total_ = 0;  // in lobby_ and types_
   std::size_t held_bytes_ = 0;
+  std::uint64_t held_serial_ = 0, put_backs_ = 0;
   std::deque<Type> types_;
   Type* last_type_ = nullptr;
   TableVersion version_;

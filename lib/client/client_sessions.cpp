@@ -10,6 +10,8 @@ namespace {
 
 constexpr Duration kHelloRetry = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::milliseconds(500);
+// Tells are confirmed soon, so that a broken connection leaves few of them in doubt.
+constexpr Duration kConfirm = std::chrono::milliseconds(50);
 // A frame wakes a node up, and its reply us. So a small batch of what callbacks send waits for the
 // next words of a node that owes us several answers and has just said something (as in RFC 896).
 constexpr std::uint32_t kSeveral = 4;
@@ -78,19 +80,19 @@ ClientSessions::Session* ClientSessions::find(std::uint64_t peer) {
   return found == sessions_.end() ? nullptr : &found->second;
 }
 
-Errc ClientSessions::commit(Session& session, std::size_t before, bool counted) {
+Errc ClientSessions::commit(Session& session, std::size_t before, wire::Kind kind) {
   const std::size_t bytes = session.batch.size() - before;
   Errc outcome = Errc::ok;
   if (bytes > session.frame_bytes) {
     outcome = Errc::too_large;
-  } else if (session.waiting.empty() && (!counted || session.credit.covers(bytes))) {
-    take(session, before, counted);
+  } else if (session.waiting.empty() && (!wire::is_counted(kind) || session.credit.covers(bytes))) {
+    take(session, before, kind);
     return Errc::ok;
   } else if (is_full(session, bytes) && !accepted_) {
     outcome = Errc::overloaded;
   } else {
     session.waiting.push_back(
-        {session.batch.substr(before), counted, ByteLease(session.waiting_bytes, bytes)});
+        {session.batch.substr(before), kind, ByteLease(session.waiting_bytes, bytes)});
   }
   session.batch.resize(before);
   return outcome;
@@ -101,25 +103,48 @@ bool ClientSessions::full() const {
                              [this](const auto& entry) { return is_full(entry.second); });
 }
 
-bool ClientSessions::all_read() {
-  const auto sent = [](const auto& entry) {
-    const Session& session = entry.second;
-    return session.waiting.empty() && session.blocked.empty() && session.batch_count == 0;
-  };
-  if (!std::ranges::all_of(sessions_, sent)) return false;
-  const bool asked = std::exchange(last_words_, true);
-  for (auto& [peer, session] : sessions_) {
-    if (!asked && session.state == State::ready) ping(session);
+ClientSessions::Position ClientSessions::position() const {
+  Position all;
+  for (const auto& [peer, session] : sessions_) all[peer] = session.receipts.accepted().messages;
+  return all;
+}
+
+bool ClientSessions::confirm(const Position& position) {
+  bool all = true;
+  for (const auto& [peer, messages] : position) {
+    Session* const session = find(peer);
+    if (session == nullptr || session->receipts.confirmed().messages >= messages) continue;
+    all = false;
+    if (session->receipts.ping_helps()) ping(*session);
   }
-  return std::ranges::none_of(sessions_, [](const auto& entry) {
-    return entry.second.state == State::ready && entry.second.pings > 0;
+  return all;
+}
+
+std::uint64_t ClientSessions::pending_tells() const {
+  std::uint64_t tells = 0;
+  for (const auto& [peer, session] : sessions_) tells += session.receipts.pending_tells();
+  return tells;
+}
+
+std::uint64_t ClientSessions::confirmed_tells() const {
+  std::uint64_t tells = 0;
+  for (const auto& [peer, session] : sessions_) tells += session.receipts.confirmed().tells;
+  return tells;
+}
+
+bool ClientSessions::tells_lack_credit() const {
+  return std::ranges::any_of(by_node_, [](const auto& entry) {
+    return !entry.second->waiting.empty() && entry.second->receipts.pending_tells() > 0;
   });
 }
 
 // Takes the envelope that starts at `before` into the batch. A longer frame than the node takes
 // would close the connection, so what was there before goes first where both do not fit.
-void ClientSessions::take(Session& session, std::size_t before, bool counted) {
-  if (counted) session.credit.use(session.batch.size() - before);
+void ClientSessions::take(Session& session, std::size_t before, wire::Kind kind) {
+  if (wire::is_counted(kind)) {
+    session.credit.use(session.batch.size() - before);
+    session.receipts.on_sent(kind == wire::Kind::tell);
+  }
   if (session.batch.size() > session.frame_bytes) {
     std::string last = session.batch.substr(before);
     session.batch.resize(before);
@@ -167,10 +192,10 @@ Time ClientSessions::Session::held_until() const {
 void ClientSessions::pump(Session& session) {
   while (!session.waiting.empty()) {
     const Waiting& next = session.waiting.front();
-    if (next.counted && !session.credit.covers(next.envelope.size())) return;
+    if (wire::is_counted(next.kind) && !session.credit.covers(next.envelope.size())) return;
     const std::size_t before = session.batch.size();
     session.batch.append(next.envelope);
-    take(session, before, next.counted);
+    take(session, before, next.kind);
     session.waiting.pop_front();
   }
 }
@@ -193,14 +218,21 @@ void ClientSessions::greet(Session& session) {
 void ClientSessions::ping(Session& session) {
   std::string frame;
   wire::encode_empty(frame, wire::Kind::ping);
-  (void)port_.send(session.peer, frame);
+  flush(session);
+  if (port_.send(session.peer, frame)) session.receipts.on_ping(session.blocked.empty());
   session.sent = session.pinged = now_;
-  ++session.pings;
 }
 
-// Takes out the envelopes that the socket has not taken, in order.
+Time ClientSessions::Session::next_ping() const {
+  const Time idle = quiet_since() + ping;
+  if (!receipts.ping_helps_tells()) return idle;
+  return std::min(idle, leaving ? pinged : pinged + kConfirm);
+}
+
+// Takes out the envelopes that the socket has not taken, in order, and gives up on the others.
 std::vector<std::string> ClientSessions::take_unsent(Session& session) {
   std::vector<std::string> unsent;
+  std::uint64_t kept = 0;  // tells
   session.blocked.push_back(std::exchange(session.batch, {}));
   session.batch_count = session.asked = 0;
   for (const std::string& frame : std::exchange(session.blocked, {})) {
@@ -209,12 +241,16 @@ std::vector<std::string> ClientSessions::take_unsent(Session& session) {
     while (!rest.empty()) {
       const std::string_view before = rest;
       if (wire::next_envelope(rest, envelope) == Errc::malformed) break;
+      kept += envelope.kind == wire::Kind::tell ? 1 : 0;
       unsent.emplace_back(before.substr(0, before.size() - rest.size()));
     }
   }
   for (Waiting& waiting : std::exchange(session.waiting, {})) {
+    kept += waiting.kind == wire::Kind::tell ? 1 : 0;
     unsent.push_back(std::move(waiting.envelope));
   }
+  const std::uint64_t in_doubt = session.receipts.reset() - kept;
+  if (in_doubt > 0) events_.on_tells_unconfirmed(in_doubt);
   return unsent;
 }
 
@@ -296,8 +332,7 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
       session.leaving = true;
       return;
     case wire::Kind::pong:
-      session.pings -= std::min(session.pings, 1U);
-      return;
+      return session.receipts.on_pong();
     default:
       if (session.state == State::ready) events_.on_envelope(session.node, envelope);
   }
@@ -319,7 +354,6 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   session.lifecycle = welcome.lifecycle;
   session.order = ++orders_;
   session.credit = {};
-  session.pings = 0;
   session.credit.grant(welcome.credit.envelopes, welcome.credit.bytes);
   const auto limit = [](std::uint32_t told, std::uint32_t most) {
     return told == 0 ? most : std::min(told, most);  // 0: not told
@@ -328,7 +362,7 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   session.batch_max = limit(welcome.limits.batch, wire::kBatchMax);
   session.ping = milliseconds(std::max<std::uint32_t>(welcome.ping_ms, 10));
   session.next_hello = kNever;
-  session.sent = now_;
+  session.sent = session.pinged = now_;
   session.trouble = {};
   session.refused = false;
   session.leaving = false;
@@ -354,7 +388,7 @@ void ClientSessions::tick() {
     if (session.next_hello <= now_) greet(session);
     if (session.state != State::ready) continue;
     if (!session.blocked.empty()) flush(session);
-    if (now_ - session.quiet_since() >= session.ping) ping(session);
+    if (now_ >= session.next_ping()) ping(session);
     if (now_ >= session.gone_at()) silent.push_back(peer);
   }
   for (const std::uint64_t peer : silent) {
@@ -373,7 +407,7 @@ Time ClientSessions::next_deadline() const {
     next = std::min(next, session.next_hello);
     if (session.state != State::ready) continue;
     if (!session.blocked.empty()) next = std::min(next, now_ + milliseconds(5));
-    next = std::min({next, session.quiet_since() + session.ping, session.gone_at()});
+    next = std::min({next, session.next_ping(), session.gone_at()});
   }
   return next;
 }

@@ -16,6 +16,7 @@
 #include "base/byte_lease.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "client/receipts.hpp"
 #include "core/delivery/credit.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
@@ -42,6 +43,8 @@ class SessionEvents {
   // What was sent to `node` and not answered is of unknown outcome. `unsent`: envelopes that waited
   // for credit or for room, in order; they may go another way.
   virtual void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) = 0;
+  // Tells that went out on a session which ended before its node confirmed them.
+  virtual void on_tells_unconfirmed(std::uint64_t tells) = 0;
   virtual void on_envelope(NodeKey node, const wire::Envelope& envelope) = 0;
 };
 
@@ -79,7 +82,7 @@ class ClientSessions {
   // Errors: unreachable (no session with this node), overloaded (its queue is full), too_large,
   // version_mismatch (the node would not recognise a repeated operation).
   template <class E>
-  Errc send(NodeKey node, const E& envelope, bool counted) {
+  Errc send(NodeKey node, const E& envelope) {
     Session* const session = find_ready(node);
     if (session == nullptr) return Errc::unreachable;
     if constexpr (std::is_same_v<E, wire::Message>) {
@@ -90,17 +93,28 @@ class ClientSessions {
     }
     const std::size_t before = session->batch.size();
     wire::encode(session->batch, envelope);
-    const Errc outcome = commit(*session, before, counted);
     if constexpr (std::is_same_v<E, wire::Message>) {
-      if (outcome == Errc::ok && envelope.kind == wire::Kind::ask) ++session->asked;
+      const Errc outcome = commit(*session, before, envelope.kind);
+      if (outcome != Errc::ok) return outcome;
+      session->receipts.on_accepted(envelope.kind == wire::Kind::tell);
+      if (envelope.kind == wire::Kind::ask) ++session->asked;
+      return outcome;
+    } else {
+      return commit(*session, before, wire::Kind::fence);
     }
-    return outcome;
   }
   // While this stands full queues take more: what the client has accepted is not refused later.
   [[nodiscard]] bool& accepted() { return accepted_; }
   [[nodiscard]] bool full() const;
-  // Whether the nodes have read all that went out: asks them for a word that comes behind it.
-  [[nodiscard]] bool all_read();
+  // How many messages each session has accepted so far, by peer.
+  using Position = std::map<std::uint64_t, std::uint64_t>;
+  [[nodiscard]] Position position() const;
+  // Whether the nodes have read that far. If not, it asks them.
+  [[nodiscard]] bool confirm(const Position& position);
+  [[nodiscard]] std::uint64_t pending_tells() const;
+  // Changes whenever a node confirms some.
+  [[nodiscard]] std::uint64_t confirmed_tells() const;
+  [[nodiscard]] bool tells_lack_credit() const;
   void flush();
   // When it is due again, for what the last one held back.
   [[nodiscard]] Time next_flush() const { return next_flush_; }
@@ -123,7 +137,7 @@ class ClientSessions {
   enum class State : std::uint8_t { down, greeting, ready };
   struct Waiting {
     std::string envelope;
-    bool counted = true;
+    wire::Kind kind = wire::Kind::tell;
     ByteLease room{};
   };
   struct Session {
@@ -139,11 +153,11 @@ class ClientSessions {
     std::string batch;
     std::uint32_t batch_count = 0;
     std::uint32_t asked = 0;  // asks in the batch
-    std::uint32_t pings = 0;  // without their answer
     std::uint32_t owed = 0;   // asks that went out since the node last said something
     std::deque<std::string> blocked;
     std::size_t waiting_bytes = 0;
     std::deque<Waiting> waiting;
+    Receipts receipts;
     Time heard{}, sent{}, pinged{}, doubted{};
     Time next_hello = kNever;
     Status trouble;
@@ -152,6 +166,7 @@ class ClientSessions {
     bool refused = false;    // for good: the node would have to be changed
     // Whoever sends without pause hears nothing by that, and must ask as well.
     [[nodiscard]] Time quiet_since() const { return std::max(std::min(sent, heard), pinged); }
+    [[nodiscard]] Time next_ping() const;
     // When the batch goes at the latest.
     [[nodiscard]] Time held_until() const;
     // When it is taken for gone if nothing comes.
@@ -171,14 +186,14 @@ class ClientSessions {
     return session.waiting.size() >= settings_.waiting_limit ||
            session.waiting_bytes + bytes >= settings_.waiting_bytes_limit;
   }
-  Errc commit(Session& session, std::size_t before, bool counted);
-  void take(Session& session, std::size_t before, bool counted);
+  Errc commit(Session& session, std::size_t before, wire::Kind kind);
+  void take(Session& session, std::size_t before, wire::Kind kind);
   void flush(Session& session);
   void pump(Session& session);
   void greet(Session& session);
   void ping(Session& session);
   void break_session(Session& session);
-  static std::vector<std::string> take_unsent(Session& session);
+  std::vector<std::string> take_unsent(Session& session);
   void on_session_envelope(Session& session, const wire::Envelope& envelope);
   void on_welcome(Session& session, const wire::Welcome& welcome);
   void on_reject(Session& session, const wire::Reject& reject);
@@ -188,7 +203,6 @@ class ClientSessions {
   SessionEvents& events_;
   Time now_{};
   bool accepted_ = false;
-  bool last_words_ = false;
   std::map<std::uint64_t, Session> sessions_;  // by peer number
   std::map<NodeKey, Session*> by_node_;        // ready ones, one per node
   Session* last_ready_ = nullptr;              // one of by_node_

@@ -472,6 +472,35 @@ TEST_P(ClientPlaneTest, ATellThatNobodyTakesIsCountedAndLogged) {
   EXPECT_THAT(port_.lines.back(), HasSubstr("reason=stopped"));
 }
 
+TEST_F(SmartClient, TellsWaitBehindAFenceForAsLongAsItsSessionLives) {
+  EXPECT_EQ(tell("before"), Errc::ok);
+  table(b_.key, 2);
+  EXPECT_EQ(tell("behind"), Errc::ok);
+  advance(20s);
+  EXPECT_EQ(plane_.tells_dropped(), 0U);
+  EXPECT_EQ(plane_.pending_tells(), 2U);
+}
+
+TEST_P(ClientPlaneTest, AFlushWaitsOnlyForEarlierMessages) {
+  EXPECT_EQ(tell("early"), Errc::ok);
+  ClientPlane::FlushPoint point;
+  const auto flushed = [&] {
+    bool done = false;
+    pass([&] { done = plane_.flushed(point); });
+    return done;
+  };
+  EXPECT_FALSE(flushed());
+  greet("a", a_, 1);
+  table(a_.key, 1);
+  EXPECT_FALSE(flushed());
+  EXPECT_EQ(tell("late, and without credit"), Errc::ok);
+  std::string pong;
+  wire::encode_empty(pong, wire::Kind::pong);
+  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), pong); });
+  EXPECT_TRUE(flushed());
+  EXPECT_EQ(plane_.pending_tells(), 1U);
+}
+
 TEST_P(ClientPlaneTest, ACallbackThatThrowsIsLoggedAndHarmless) {
   greet("a", a_);
   pass([&] { plane_.ask({"cart", "x", "get", {}}, 1s, [](const ReplyView&) { throw 42; }); });
