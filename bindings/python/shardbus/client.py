@@ -32,6 +32,7 @@ from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
+HANDLER_TELL_PATIENCE = 30.0
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
@@ -237,10 +238,16 @@ class Caller:
             if scope is None:
                 self.submit(call, waiting)
             elif not scope.holds(call, self):
+                if waiting is not None:
+                    waiting.sender = scope.context
                 self.submit(scope.stamp(call, self, False), waiting)
         except ShardbusError as error:  # `_marks_errors` would cost a tenth of the tell
             error._from_call = True
             raise
+
+
+def _tell_patience(timeout: Optional[float]) -> Optional[float]:
+    return HANDLER_TELL_PATIENCE if timeout is None and SCOPE.get() is not None else timeout
 
 
 class Entity:
@@ -296,13 +303,14 @@ class Entity:
         """Like `tell`, but waits for capacity, first come first served.
 
         Raises Overloaded after `timeout` seconds, or Stopped; the tell was then not accepted.
+        In a handler the default is 30 seconds, because entities may be waiting for each other.
         """
         checks.seconds(timeout)
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("use tell in callbacks")
         waiting = WaitingTell()
         self._caller.tell((self.type, self.id), method, payload, operation, waiting)
-        waiting.wait(timeout, (self.type, self.id))
+        waiting.wait(_tell_patience(timeout), (self.type, self.id))
 
     async def tell_wait_async(self, method: str, payload: Any = None,
                               timeout: Optional[float] = None,
@@ -311,7 +319,7 @@ class Entity:
         checks.seconds(timeout)
         waiting = WaitingTell()
         self._caller.tell((self.type, self.id), method, payload, operation, waiting)
-        await waiting.wait_async(timeout)
+        await waiting.wait_async(_tell_patience(timeout))
 
     def activate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
         """Starts the entity, in order with earlier messages. True if it was not active."""

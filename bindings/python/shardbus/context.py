@@ -84,6 +84,7 @@ class Context:
         self._sender: int | None = None
         self._activation: int | None = None  # the node's number for it; None in protocol 1.0
         self._interrupted = self._discarded = self._ended = False  # see LIFECYCLE.md
+        self._last_tells = 0  # that it sent to paused entities while interrupted
 
     @property
     def sender(self) -> int | None:

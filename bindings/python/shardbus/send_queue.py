@@ -12,21 +12,27 @@ from . import blocking, clock, pool
 from .error_table import Overloaded, Stopped
 from .errors import ShardbusError
 from .inbox import LoopEvent
+from .paused_targets import PausedTargets
 from .session import Call
 from .tell_ledger import TellLedger, refuse
+from .worker_session import WorkerSession
 
 if TYPE_CHECKING:
+    from .context import Context
     from .link import Link
+
+LAST_TELLS = 64
 
 
 class WaitingTell:
     """Passed with a tell that waits for capacity instead of raising Overloaded."""
 
-    __slots__ = ("queue", "wake", "ended", "error")
+    __slots__ = ("queue", "wake", "ended", "error", "sender")
 
     def __init__(self) -> None:
         self.queue: SendQueue | None = None  # set only if the tell has to wait
         self.wake: Callable[[], None] | None = None
+        self.sender: Context | None = None  # if it comes from a handler
         self.ended = False
         self.error: ShardbusError | None = None
 
@@ -78,6 +84,11 @@ class SendQueue:
         self._bytes_in = self._bytes_out = 0
         # Not accepted yet. Each entry is a thread or task that waits, oldest first.
         self._blocked: collections.OrderedDict[WaitingTell, Call] = collections.OrderedDict()
+        # Those that wait for their entity instead, so that they hold up nobody else.
+        self._parked: dict[WaitingTell, Call] = {}
+        self._paused = (self._session.paused if isinstance(self._session, WorkerSession)
+                        else PausedTargets())
+        self._seen = -1  # their version when the parked ones were last looked at
         self._started = self._closed = False
 
     def put(self, call: Call, waiting: WaitingTell | None = None) -> None:
@@ -86,6 +97,9 @@ class SendQueue:
             self._link.check_started()
             self._started = True
         with self._lock:
+            if self._paused.targets and self._paused.refuses(call):
+                self._park(call, waiting)
+                return
             full = self._is_full(call)
             if waiting is not None:
                 if self._closed:
@@ -100,8 +114,38 @@ class SendQueue:
             hand_over = self._accept(call)
         self._link.call(hand_over)
 
+    def _park(self, call: Call, waiting: WaitingTell | None) -> None:
+        if waiting is None:
+            raise self._paused.error(call)
+        if self._closed:
+            raise Stopped("the client is closed")
+        waiting.queue = self
+        self._parked[waiting] = call
+        self._seen = -1
+        self._link.wake()  # the pause may have ended just now
+
+    def _unpark(self) -> None:
+        with self._lock:
+            self._seen = self._paused.version
+            for waiting, call in list(self._parked.items()):
+                if not self._paused.refuses(call):
+                    self._blocked[waiting] = self._parked.pop(waiting)
+                elif waiting.sender is not None and waiting.sender._interrupted:
+                    self._finish_handler(waiting, waiting.sender)
+
+    def _finish_handler(self, waiting: WaitingTell, sender: Context) -> None:
+        """Its entity is about to move, and would lose its state if the handler went on waiting."""
+        sender._last_tells += 1
+        call = self._parked.pop(waiting)
+        if sender._last_tells <= LAST_TELLS:
+            self._blocked[waiting] = call
+        else:
+            waiting.end(self._paused.error(call))
+
     def admit_blocked(self) -> None:
         """Called by the link whenever capacity may have become free."""
+        if self._parked and self._seen != self._paused.version:
+            self._unpark()
         while self._blocked:
             with self._lock:
                 first = next(iter(self._blocked.items()), None)
@@ -114,7 +158,9 @@ class SendQueue:
     def withdraw(self, waiting: WaitingTell) -> None:
         """Ends it with Overloaded, unless it has ended already."""
         with self._lock:
-            if self._blocked.pop(waiting, None) is not None:
+            if waiting in self._parked:
+                waiting.end(self._paused.error(self._parked.pop(waiting)))
+            elif self._blocked.pop(waiting, None) is not None:
                 waiting.end(self._overloaded())
                 self._link.wake()  # a smaller one behind it may fit
 
@@ -122,6 +168,8 @@ class SendQueue:
         """Refuses the tells that wait for capacity, now and later."""
         with self._lock:
             self._closed = True
+            while self._parked:
+                self._parked.popitem()[0].end(Stopped("the client is closed"))
             while self._blocked:
                 self._blocked.popitem()[0].end(Stopped("the client is closed"))
 

@@ -15,6 +15,7 @@ from .kinds import (
     LIFECYCLE,
     MAX_UINT64,
     METHOD_BYTES,
+    OVERFLOW,
     PAYLOAD_BYTES,
     RESUME,
     STOP_REASONS,
@@ -275,13 +276,26 @@ def parse_part_ack(envelope: Envelope) -> int:
     return as_int(as_list(envelope.body, 1)[0])
 
 
+class Notice(NamedTuple):
+    type: str
+    id: bytes | None  # None: every entity of the type
+    level: int
+
+
+def parse_pressure(envelope: Envelope) -> list[Notice]:
+    notices = (as_list(notice, 3) for notice in as_list(as_list(envelope.body, 1)[0], 0))
+    return [Notice(as_text(name, TYPE_BYTES),
+                   None if entity is None else as_bytes(entity, ID_BYTES),
+                   as_int(level, OVERFLOW)) for name, entity, level, *_ in notices]
+
+
 PARSERS = {
     Kind.TELL: parse_message, Kind.ASK: parse_message, Kind.REPLY: parse_reply,
     Kind.ERROR: parse_reply, Kind.WELCOME: parse_welcome, Kind.REJECT: parse_refusal,
     Kind.NO_SESSION: parse_refusal, Kind.CREDIT: parse_credit, Kind.RESTORE: parse_restore,
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
-    Kind.PART_ACK: parse_part_ack,
+    Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure,
 }
 
 

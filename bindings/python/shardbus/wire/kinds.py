@@ -10,6 +10,8 @@ MAX_UINT64 = (1 << 64) - 1
 LIFECYCLE = "lifecycle"
 DURABLE = "durable"
 TRANSFER = "transfer"
+PRESSURE = "pressure"
+OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
 FLAG_GREETED = 1
@@ -43,6 +45,7 @@ class Kind(enum.IntEnum):
     LINK = 18
     WHO = 19
     HERE = 20
+    PRESSURE = 21
     MOVED = 30
     TABLE = 31
     FENCE = 32
