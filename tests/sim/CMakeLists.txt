@@ -35,6 +35,8 @@ shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
 shardbus_test(sim failover SOURCES failover_test.cpp LIBS shardbus_sim
               ARGS --gtest_filter=*/?:*/23:*/190)
 shardbus_command_test(sim failover_200 COMMAND sim_failover TIMEOUT 600 FULL)
-shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim)
+shardbus_test(sim durable SOURCES durable_test.cpp LIBS shardbus_sim COST 15)
 shardbus_command_test(sim durable_3000 COMMAND shardbus-sim --durable --seeds 3000 --jobs 2
                       TIMEOUT 900 SLOTS 4 FULL)
+shardbus_command_test(sim seeds_3000 COMMAND shardbus-sim --seeds 3000 --jobs 2 TIMEOUT 2400 SLOTS 4
+                      FULL)

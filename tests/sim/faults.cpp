@@ -16,7 +16,7 @@ constexpr std::array<const char*, kKinds> kNames = {
     "drift",        "split",        "one_way",    "isolate",     "lossy",        "bad_link",
     "clog",         "reset",        "garble",     "leave",       "hosts",        "down",
     "stuck",        "moves",        "drain",      "front_reset", "client_reset", "worker_crash",
-    "worker_leave", "store_outage", "store_slow", "store_flaky", "firewall"};
+    "worker_leave", "store_outage", "store_slow", "store_flaky", "firewall",     "stalled_lookup"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -28,10 +28,10 @@ constexpr std::array<Range, kKinds> kLasts = {
      {0, 0},       {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},
      {100, 12000}, {0, 0},      {0, 0},      {0, 0},      {5, 4000},   {0, 0},
      {2500, 7000}, {0, 60},     {5, 4000},   {0, 0},      {0, 0},      {0, 0},
-     {0, 0},       {20, 8000},  {100, 6000}, {100, 8000}, {100, 7000}}};
+     {0, 0},       {20, 8000},  {100, 6000}, {100, 8000}, {100, 7000}, {100, 7000}}};
 
-// Drawn apart, see add_orders, add_peer_faults, add_store_faults and add_firewalls.
-constexpr std::size_t kSeparateKinds = 10;
+// Drawn apart, by add_orders and the functions after it.
+constexpr std::size_t kSeparateKinds = 11;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -190,6 +190,15 @@ void add_firewalls(std::uint64_t seed, int machines, Duration until,
   }
 }
 
+void add_stalled_lookups(std::uint64_t seed, int machines, Duration until,
+                         std::vector<PlannedFault>& plan) {
+  for (PlannedFault fault :
+       draw_faults(seed, {.kinds = {Fault::stalled_lookup}}, machines, until)) {
+    fault.index = static_cast<int>(plan.size());
+    plan.push_back(fault);
+  }
+}
+
 void FaultDriver::schedule(const std::vector<PlannedFault>& plan, const std::set<int>& without) {
   for (const PlannedFault& fault : plan) {
     if (without.contains(fault.index)) continue;
@@ -248,6 +257,9 @@ void FaultDriver::begin(const PlannedFault& fault) {
       return of_store(fault);
     case Fault::firewall:
       return firewall(fault);
+    case Fault::stalled_lookup:
+      world_.ledger().count("stalled_lookups");
+      return world_.network().stall_lookups(fault.machine, world_.now() + fault.lasts);
   }
 }
 

@@ -41,7 +41,8 @@ enum class Fault : std::uint8_t {
   store_outage,  // these three strike one machine or all
   store_slow,
   store_flaky,
-  firewall,  // a split in which connections are refused
+  firewall,        // a split in which connections are refused
+  stalled_lookup,  // a machine's name does not resolve; open connections go on
   count_of_faults,
 };
 
@@ -87,6 +88,8 @@ void add_store_faults(std::uint64_t seed, int machines, Duration until,
 
 void add_firewalls(std::uint64_t seed, int machines, Duration until,
                    std::vector<PlannedFault>& plan);
+void add_stalled_lookups(std::uint64_t seed, int machines, Duration until,
+                         std::vector<PlannedFault>& plan);
 
 class FaultDriver {
  public:

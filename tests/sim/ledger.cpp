@@ -109,6 +109,7 @@ void Ledger::refused(const Ticket& ticket, Errc code) {
   Fate& fate = *find(ticket);
   fate.over = true;
   fate.code = code;
+  if (is_full(code)) count("tells_refused");
   if (config_.trace) config_.trace(ticket.caller, "refused " + text(ticket));
   if (fate.handled) fail(text(ticket) + " was refused, but handled");
   if (config_.lossless && !is_full(code)) {
@@ -256,7 +257,7 @@ std::string Ledger::unfinished() const {
   for (const auto& [name, flow] : flows_) {
     for (std::uint32_t i = 0; i < flow.fates.size(); ++i) {
       const Fate& fate = flow.fates[i];
-      const bool refused = fate.ask && (fate.code == Errc::call_cycle || is_full(fate.code));
+      const bool refused = fate.code == Errc::call_cycle || is_full(fate.code);
       if (fate.handled || refused) continue;
       const Ticket lost{name.caller, name.sender, name.entity, i + 1, 0};
       return text(lost) + " was accepted, but never handled";

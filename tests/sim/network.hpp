@@ -64,7 +64,16 @@ class Network {
     return blocked(from, to) || clogged_.contains({from, to});
   }
   void set_weather(int from, int to, const LinkWeather& weather) { links_[{from, to}] = weather; }
-  void clear_weather() { links_.clear(); }
+  void clear_weather() {
+    links_.clear();
+    stalled_.clear();
+  }
+  // Until then nobody opens a connection to it, or learns that its port is closed.
+  void stall_lookups(int machine, Time until) { stalled_[machine] = until; }
+  [[nodiscard]] bool resolves(int machine) const {
+    const auto found = stalled_.find(machine);
+    return found == stalled_.end() || found->second <= events_.now();
+  }
   [[nodiscard]] const std::set<std::pair<int, int>>& blocks() const { return blocked_; }
   Duration delay();
   Duration delay(int from, int to);
@@ -85,6 +94,7 @@ class Network {
   std::set<std::pair<int, int>> rejected_;
   std::set<std::pair<int, int>> clogged_;
   std::map<std::pair<int, int>, LinkWeather> links_;
+  std::map<int, Time> stalled_;
 };
 
 }  // namespace shardbus::sim

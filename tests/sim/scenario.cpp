@@ -27,6 +27,8 @@ constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
 constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
 constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
+constexpr std::uint64_t kFloodSalt = 0xf100d;
+constexpr std::uint64_t kLookupSalt = 0x100c0b;
 constexpr std::uint64_t kStoreFaultsSalt = 0x5707e;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
@@ -58,6 +60,9 @@ class Scenario {
     }
     if (world_.config().false_refusals) {
       add_firewalls(options_.seed ^ kFirewallSalt, world_.machines(), safety_phase(), plan_);
+    }
+    if (!mix_.lossless && !mix_.resets_only && Random(~options_.seed ^ kLookupSalt).chance(0.25)) {
+      add_stalled_lookups(options_.seed ^ kLookupSalt, world_.machines(), safety_phase(), plan_);
     }
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
@@ -97,6 +102,7 @@ class Scenario {
     } else if (!options_.plain) {
       draw_lifecycle(config);
       draw_peers(config);
+      draw_floods(config);
     }
     draw_firewall(config);
     config.types = types_;
@@ -162,6 +168,17 @@ class Scenario {
     types_.back().attached = workers_ > 0;
     // Clients take a share of the load instead of adding to it.
     config.workload.pace = config.workload.pace * (config.machines + clients_) / config.machines;
+  }
+
+  void draw_floods(WorldConfig& config) const {
+    Random random(options_.seed ^ kFloodSalt);
+    if (!random.chance(config.lossless ? 0.4 : 0.1)) return;
+    config.workload.floods = config.workload.threaded = true;
+    config.data.buffered_messages = static_cast<std::uint32_t>(random.between(20, 100));
+    config.data.peer_credit = static_cast<std::uint32_t>(random.between(64, 128));
+    // The simulated workers do not count their credit.
+    if (workers_ == 0)
+      config.data.client_credit = static_cast<std::uint32_t>(random.between(32, 128));
   }
 
   void add_peers() {

@@ -29,7 +29,7 @@ TEST_P(Seeds, Hold) {
   // An invariant holds trivially if nothing exercises it.
   for (const char* what :
        {"smart_client_messages", "simple_client_messages", "worker_turns", "awaits_in_shard",
-        "passivations", "timer_ticks", "increments_retried"}) {
+        "passivations", "timer_ticks", "increments_retried", "flood_tells", "stalled_lookups"}) {
     EXPECT_TRUE(activity.contains(what)) << what;
   }
 }

@@ -31,7 +31,9 @@ void Wires::attempt(const DealerName& name, std::uint64_t number) {
   const auto [from, peer] = name;
   const int to = found->second.to;
   const Port port = events_.port(to);
-  if (network_.apart(from, to) || port == Port::silent) return dial(name, kRedial);
+  if (network_.apart(from, to) || port == Port::silent || !network_.resolves(to)) {
+    return dial(name, kRedial);
+  }
   if (port == Port::closed) {
     dial(name, kRedial);
     return events_.on_disconnected(from, peer);

@@ -81,7 +81,8 @@ Duration Workload::handler_length() {
   const auto up_to = [this](std::uint64_t us) {
     return std::chrono::microseconds(random_.below(us));
   };
-  // A mailbox that runs over loses tells, so it must not where nothing may be lost.
+  if (config_.floods) return up_to(8000);
+  // A handler that outlasts a move loses its state.
   const bool brief = config_.patient || config_.increments;
   if (random_.chance(brief ? 0.97 : 0.8)) return up_to(1000);
   if (brief || random_.chance(0.9)) return up_to(60'000);
@@ -103,6 +104,7 @@ milliseconds Workload::timeout() {
 void Workload::call(Line via) {
   if (idle() || !via->calling) return;
   increments_.retry(*via);
+  if (config_.floods && random_.chance(0.02)) flood(via);
   const bool burst = random_.chance(0.02);
   const auto count =
       static_cast<int>(burst ? random_.between(4, kBurstMax) : random_.between(1, 3));
@@ -122,6 +124,20 @@ void Workload::call(Line via) {
     }
     if (now_and_then(breaks_.order_swapped)) send_swapped(via, entity);
     send(via, {Sender::outside, 0, entity, timeout(), false}, random_.chance(0.5));
+  }
+}
+
+// To one entity or to all. The total is limited, so that the backlog ends before the run does.
+void Workload::flood(Line via) {
+  constexpr std::uint32_t kFloodedMax = 1200;
+  const bool spread = random_.chance(0.3);
+  const std::uint32_t target = any_entity();
+  for (auto left = random_.between(50, 250); left > 0 && flooded_ < kFloodedMax;
+       --left, ++flooded_) {
+    const Call call{Sender::outside, 0, spread ? any_entity() : target, {}, false};
+    const Ticket ticket = ledger_.told(blank(via, call));
+    ledger_.count("flood_tells");
+    transmit(via, ticket, kAdd);
   }
 }
 
@@ -196,21 +212,21 @@ Ticket Workload::blank(Line via, const Call& call) {
 void Workload::send(Line via, const Call& call, bool asks) {
   if (asks) return ask(via, call);
   const Ticket ticket = ledger_.told(blank(via, call));
-  if (!now_and_then(breaks_.tell_lost)) transmit(via, ticket);
+  if (!now_and_then(breaks_.tell_lost)) transmit(via, ticket, any_method());
 }
 
 void Workload::send_swapped(Line via, std::uint32_t entity) {
   const Call call{Sender::outside, 0, entity, {}, false};
   const Ticket first = ledger_.told(blank(via, call));
   const Ticket second = ledger_.told(blank(via, call));
-  transmit(via, second);
-  transmit(via, first);
+  transmit(via, second, any_method());
+  transmit(via, first, any_method());
 }
 
-void Workload::transmit(Line via, const Ticket& ticket) {
+void Workload::transmit(Line via, const Ticket& ticket, std::string_view method) {
   const Target& target = targets_[ticket.entity];
   const std::string payload = ticket.bytes();
-  const Status outcome = via->tell({target.type, target.id, any_method(), payload});
+  const Status outcome = via->tell({target.type, target.id, method, payload});
   if (!outcome.ok()) ledger_.refused(ticket, outcome.code());
 }
 

@@ -24,6 +24,7 @@ struct WorkloadConfig {
   bool patient = false;        // asks wait for as long as any fault could take
   bool threaded = false;       // handlers run in a pool, and take their time
   bool increments = false;     // only where no host fails or is stopped by force
+  bool floods = false;  // handlers are slow, and callers send more tells than the buffers hold
   Features features;
 };
 
@@ -87,8 +88,9 @@ class Workload {
     bool must = false;
   };
   void send(Line via, const Call& call, bool asks);
+  void flood(Line via);
   void send_swapped(Line via, std::uint32_t entity);
-  void transmit(Line via, const Ticket& ticket);
+  void transmit(Line via, const Ticket& ticket, std::string_view method);
   void ask(Line via, const Call& call);
   void ask_from(Line via, std::uint32_t entity);
   Ticket blank(Line via, const Call& call);
@@ -108,6 +110,7 @@ class Workload {
   Increments increments_;
   Breaks breaks_;
   Time next_backward_call_{};
+  std::uint32_t flooded_ = 0;  // tells
   bool quiet_ = false;
   std::map<NodeKey, std::uint32_t> stopped_at_;  // entity whose buffer was full, by caller
 };

@@ -58,7 +58,8 @@ void World::probe(Node& at, NodeKey dead) {
       network_.delay() * 2, [this, observing = at.machine, starts = at.starts, dead, machine] {
         Node& observer = node(observing);
         const bool closed = !node(machine).running() && !network_.apart(observing, machine);
-        const bool refused = closed || network_.rejected(observing, machine);
+        const bool refused =
+            network_.resolves(machine) && (closed || network_.rejected(observing, machine));
         if (!observer.running() || observer.starts != starts || !refused) return;
         act(observer, Side::control, [&observer, dead, this] {
           observer.control().on_proof_of_death(here(observer), dead);
@@ -75,7 +76,8 @@ void World::look_for_seeds(int machine, std::uint64_t starts) {
   std::vector<int> others;
   for (const Node& other : nodes_) {
     if (!other.awake() || network_.apart(machine, other.machine)) continue;
-    if (other.control().status().in_cluster) others.push_back(other.machine);
+    if (other.control().status().in_cluster && network_.resolves(other.machine))
+      others.push_back(other.machine);
   }
   if (others.empty()) return;
   const Node& seed = this->node(others[random_.below(others.size())]);
