@@ -21,7 +21,7 @@ shardbus_python_test(chaos recovery_times SCRIPT scenarios_test.py ARGS -m "alon
                      TIMEOUT 300 SLOTS 4)
 shardbus_python_test(chaos rolling SCRIPT rolling_test.py TIMEOUT 300)
 shardbus_command_test(chaos two_minutes COMMAND ${SHARDBUS_PYTHON} run --minutes 2 --seed 1
-                      TIMEOUT 240 SLOTS 4 FULL NEEDS ${SHARDBUS_SCRIPT_NEEDS})
+                      TIMEOUT 240 SLOTS 4 FULL NEEDS ${SHARDBUS_SCRIPT_NEEDS} mock_dns)
 shardbus_python_test(chaos split_history SCRIPT split_history_test.py SLOTS 1)
 shardbus_python_test(chaos trials SCRIPT trials_test.py TIMEOUT 900 SLOTS 4 FULL NEEDS mock_dns)
 shardbus_python_test(chaos failover SCRIPT failover_test.py TIMEOUT 1800 SLOTS 4 FULL)

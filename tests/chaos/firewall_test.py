@@ -1,6 +1,5 @@
 """A firewall that resets connections makes both sides of a split go on. They must merge again."""
 
-import subprocess
 import time
 
 import pytest
@@ -8,25 +7,11 @@ from answers import reported_overlaps
 from cluster import pause, stepped_down
 from counters import COUNTERS, owned_by, strict_cluster
 from daemons import SLOWER
+from firewall import nft, reject
 from raw_peer import wait_until
 from shardbus import connect
 
 HEALED = 5 * SLOWER  # seconds from healing until there is one cluster
-
-
-def nft(cluster, member, script):
-    subprocess.run(["/usr/sbin/nft", "-f", "-"], input=script, text=True, check=True, timeout=20,
-                   preexec_fn=cluster.network.entering(member.number))
-
-
-def reject(cluster, member, hooks):
-    """Resets the member's connections with the other nodes; clients are not affected."""
-    others = ", ".join(f"10.77.0.{one.number}" for one in cluster.members if one is not member)
-    chains = "".join(
-        f"chain {hook} {{ type filter hook {hook} priority 0; "
-        f"ip {'saddr' if hook == 'input' else 'daddr'} {{ {others} }} "
-        "tcp flags & rst == 0 reject with tcp reset; }\n" for hook in hooks)
-    nft(cluster, member, f"table ip firewall {{\n{chains}}}\n")
 
 
 def ask_all(member, method, *payload):

@@ -1,0 +1,43 @@
+"""However a C++ client ends, its tells are sent or reported."""
+
+import os
+import re
+import signal
+
+import pytest
+from sinks import Cluster
+
+
+@pytest.mark.parametrize("how", ["stop", "exit"])
+def test_tells_are_sent_at_the_end(how, tmp_path):
+    with Cluster("pool", tmp_path, buffered=500) as cluster:
+        client = cluster.sender("direct")
+        client.begin("tell 4300 1 1000 0")  # it gets no credit for more than three seconds
+        assert client.end(how) == 0
+        assert client.log.read_text() == ""
+        cluster.expect("e0", 4300)
+
+
+@pytest.mark.parametrize("how", ["stop", "exit"])
+def test_tells_without_a_node_are_counted_at_the_end(how, tmp_path):  # C6
+    with Cluster("inline", tmp_path) as cluster:
+        client = cluster.sender("direct")
+        assert cluster.owner.end() == 0
+        assert client.run("tell 3 1 0 0") == "ok"
+        assert re.search(r"^(timeout|unknown_outcome): .*: [123];", client.run("flush 100"))
+        assert client.end(how) == 0
+        counts = re.findall(r"tell_dropped.*(?:number=|yet: )(\d+)", client.log.read_text())
+        assert sum(map(int, counts)) == 3
+
+
+def test_flush_reports_what_a_crash_left_in_doubt(tmp_path):
+    with Cluster("inline", tmp_path) as cluster:
+        client = cluster.sender("direct")
+        assert client.run("tell 5 1 0 0") == "ok" and client.run("flush 20000") == "ok"
+        cluster.owner.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, cluster.owner.process.pid, os.WSTOPPED | os.WNOWAIT)
+        assert client.run("tell 7 1 0 0") == "ok"
+        assert client.run("flush 50").startswith("timeout: tells that no node has confirmed yet: 7")
+        cluster.owner.process.kill()
+        assert re.match(r"unknown_outcome: .*last flush: 7;", client.run("flush 20000"))
+        assert client.run("flush 20000") == "ok"

@@ -1,0 +1,52 @@
+"""Backpressure at real sizes, with default limits."""
+
+import time
+
+import pytest
+from daemons import SLOWER
+from sinks import MIB, Cluster
+
+LONG = 900
+
+
+def timed(sender, command):
+    began = time.monotonic()
+    assert sender.run(command, LONG) == "ok"
+    assert sender.run(f"flush {LONG * 1000}", LONG) == "ok"
+    return time.monotonic() - began
+
+
+def peaks(cluster):
+    found = [node.memory("VmHWM") // MIB for node in cluster.nodes]
+    assert SLOWER > 1 or max(found) * MIB < 256_000_000
+    return found
+
+
+@pytest.mark.parametrize("backend, route, entities", [
+    ("inline", "direct", 1), ("pool", "forwarded", 1), ("pool", "embedded", 1000),
+    ("worker", "forwarded", 100)])
+def test_a_million_tells_to_a_slow_consumer(backend, route, entities, tmp_path):
+    with Cluster("inline", tmp_path) as cluster:
+        unhindered = 200_000 / timed(cluster.sender("direct"), "tell 200000 1 0 0")
+    with Cluster(backend, tmp_path) as cluster:
+        sender = cluster.sender(route)
+        began = time.monotonic()
+        timed(sender, f"tell 1000000 {entities} 25 0")
+        for entity in {0, entities - 1}:
+            cluster.expect(f"e{entity}", 1_000_000 // entities, LONG)
+        rate = 1_000_000 / (time.monotonic() - began)
+        states = [cluster.get(f"e{entity}") for entity in range(entities)]
+        print(f"\n{backend}, {route}: producer {unhindered:.0f}/s, consumer {rate:.0f}/s,",
+              f"peaks {peaks(cluster)} MiB")
+        assert states == [[1_000_000 // entities, 0]] * entities
+
+
+def test_ten_producers_of_large_tells(tmp_path):
+    with Cluster("pool", tmp_path) as cluster:
+        gateway = cluster.gateway()
+        senders = [cluster.client("simple", gateway) for _ in range(10)]
+        for sender in senders:
+            sender.begin("tell 3000 1 200 30000")
+        assert [sender.answer(LONG) for sender in senders] == ["ok"] * 10
+        cluster.expect("e0", 30000, LONG)
+        print(f"\nten producers: peaks {peaks(cluster)} MiB")

@@ -1,0 +1,56 @@
+"""Large replies wait for their client, at a bounded cost."""
+
+import msgpack
+import pytest
+from daemons import SLOWER
+from raw_peer import ASK, ERROR, GREETED, REPLY, RawPeer, pack, wait_until
+from sinks import MIB, Cluster
+
+SIZE = 1_000_000
+
+
+def ask_many(peer, count, flags):
+    payload = msgpack.packb({"size": SIZE})
+    peer.send(b"".join(pack(ASK, flags, number, "sink", b"big", "large", None, None, 120_000, 0,
+                            None, payload) for number in range(count)))
+
+
+def wait_until_stalled(cluster):
+    def stands_still():
+        before = cluster.counted("delivered")
+        for _ in range(20):
+            assert cluster.get("big") == [0, 0]  # the same entity serves others
+        return before > 5 and cluster.counted("delivered") == before + 20
+    wait_until(stands_still, "no more asks start")
+
+
+@pytest.mark.parametrize("backend, forwarded, greets", [
+    ("inline", False, True), ("inline", False, False), ("pool", True, True),
+    ("worker", False, True)])
+def test_a_client_that_never_reads_costs_little(backend, forwarded, greets, tmp_path):  # C5
+    with Cluster(backend, tmp_path) as cluster:
+        node = cluster.gateway() if forwarded else cluster.owner
+        before = [one.memory("VmRSS") for one in cluster.nodes]
+        with RawPeer(node.greeting, RCVHWM=1) as deaf:
+            if greets:
+                deaf.greet()
+            for _ in range(2):
+                ask_many(deaf, 1000, GREETED if greets else 0)
+            wait_until_stalled(cluster)
+            grown = [one.memory("VmHWM") - idle for one, idle in zip(cluster.nodes, before)]
+        print(f"{backend}: grown by", [size // MIB for size in grown], "MiB")
+        assert SLOWER > 1 or max(grown) <= 64 * MIB
+
+
+@pytest.mark.parametrize("backend, forwarded", [("inline", False), ("pool", True)])
+def test_a_client_that_reads_late_gets_every_reply(backend, forwarded, tmp_path):
+    with Cluster(backend, tmp_path) as cluster:
+        node = cluster.gateway() if forwarded else cluster.owner
+        with RawPeer(node.greeting, RCVHWM=1) as reader:
+            reader.greet()
+            ask_many(reader, 300, GREETED)
+            wait_until_stalled(cluster)
+            for number in range(300):
+                kind, _, correlation, payload, *_ = reader.receive(REPLY, ERROR)
+                assert (kind, correlation, len(payload)) == (REPLY, number, SIZE + 5)
+        assert cluster.counted("kicked") == 0
