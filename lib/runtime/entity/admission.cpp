@@ -13,8 +13,8 @@ constexpr std::string_view kBacklogFull =
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
-void Admission::deliver(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
-                        Time deadline) {
+[[gnu::flatten]] void Admission::deliver(EntityShard& shard, std::uint64_t sender,
+                                         const wire::Message& message, Time deadline) {
   context_.count(Count::delivered);
   if (!shard.direct || shard.strict || !message.headers.empty() ||
       !shard.kind.behaviour.methods.empty() || message.method.starts_with('$')) {
