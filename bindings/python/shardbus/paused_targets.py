@@ -14,6 +14,7 @@ class PausedTargets:
 
     def __init__(self) -> None:
         self.targets: frozenset[tuple[str, bytes | None]] = frozenset()
+        self.leaving = False  # the worker is handing all its entities back
         self.version = 0  # changes whenever a waiting tell may be able to go on
 
     def replace(self, notices: Iterable[wire.Notice]) -> None:

@@ -130,7 +130,7 @@ class SendQueue:
             for waiting, call in list(self._parked.items()):
                 if not self._paused.refuses(call):
                     self._blocked[waiting] = self._parked.pop(waiting)
-                elif waiting.sender is not None and waiting.sender._interrupted:
+                elif waiting.sender and (waiting.sender._interrupted or self._paused.leaving):
                     self._finish_handler(waiting, waiting.sender)
 
     def _finish_handler(self, waiting: WaitingTell, sender: Context) -> None:

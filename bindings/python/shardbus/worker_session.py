@@ -14,6 +14,11 @@ class WorkerSession(Session):
         super().__init__(settings)
         self.paused = PausedTargets()
 
+    def give_back(self) -> bool:
+        self.paused.leaving = True
+        self.paused.version += 1
+        return super().give_back()
+
     def _hello(self) -> bytes:
         hello = msgpack.unpackb(super()._hello(), raw=False)
         hello[3]["features"].extend((wire.TRANSFER, wire.PRESSURE))
