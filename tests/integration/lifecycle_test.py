@@ -180,7 +180,10 @@ def test_h081_a_late_reply_is_not_taken_for_the_next(one):
     first = [send(entity, add=n, sleep_ms=0 if n % 3 else 300, timeout=PATIENCE if n % 3 else 0.1)
              for n, entity in enumerate(entities)]
     for n, (entity, call) in enumerate(zip(entities, first)):
-        assert call.result() == n if n % 3 else isinstance(call.exception(), shardbus.Timeout)
+        if n % 3:
+            assert call.result() == n
+        else:  # on a busy machine its time may end before it starts
+            assert isinstance(call.exception(), (shardbus.Timeout, shardbus.Expired))
         assert ask(entity, add=1000) in (1000, 1000 + n)
 
 
