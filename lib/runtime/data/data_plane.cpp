@@ -95,6 +95,8 @@ void DataPlane::run(std::size_t& budget) {
     asks_.run_deferred(budget);
     entities_.scheduler.run(budget);
     for (const CallCycles::Tell& probe : std::exchange(entities_.cycles.outbox(), {})) {
+      // A probe takes no room in a mailbox, and may be what lets a full one go on.
+      const Raised accepted(context_.accepted);
       (void)tell({probe.type, probe.id, probe.method, probe.payload, probe.headers});
     }
   }
