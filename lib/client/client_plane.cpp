@@ -430,7 +430,20 @@ void ClientPlane::on_moved(const wire::Moved& moved) {
 
 // --- events of sessions ---
 
+// Messages without a route now take another node, and must not overtake those that have not left.
+void ClientPlane::on_session_leaving() {
+  if (sessions_.any() == kNoNode) return;
+  const std::vector<std::string> unsent =
+      sessions_.take_from_leavers([this](const wire::Message& message) {
+        return !settings_.smart || find_type(message.type) == nullptr;
+      });
+  if (unsent.empty()) return;
+  put_back(unsent);
+  send_lobby();
+}
+
 void ClientPlane::on_session_ready(NodeKey node) {
+  on_session_leaving();
   if (!settings_.smart) return send_lobby();
   for (Type& type : types_) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
@@ -456,7 +469,7 @@ void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>
 }
 
 void ClientPlane::on_tells_unconfirmed(std::uint64_t tells) {
-  report_tell(Errc::unknown_outcome, "(sent, but not confirmed)", tells);
+  report_tell(Errc::unknown_outcome, "*", tells);
 }
 
 void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
@@ -548,7 +561,7 @@ void ClientPlane::stop(std::string_view text) {
     for (Shard& shard : type.shards) shard.held.clear();
   }
   held_total_ = 0;
-  if (tells > 0) report_tell(Errc::stopped, "(not sent yet)", tells);
+  if (tells > 0) report_tell(Errc::stopped, "*", tells);
   asks_.close_if([](const Asks::Ask&) { return true; },
                  [&](Asks::Ask&& ask) {
                    const bool sent = ask.target != kNoNode;

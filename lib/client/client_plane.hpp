@@ -99,6 +99,7 @@ class ClientPlane final : private SessionEvents {
 
   void on_session_ready(NodeKey node) override;
   void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) override;
+  void on_session_leaving() override;
   void on_tells_unconfirmed(std::uint64_t tells) override;
   void on_envelope(NodeKey node, const wire::Envelope& envelope) override;
 

@@ -330,7 +330,7 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
     }
     case wire::Kind::goodbye:
       session.leaving = true;
-      return;
+      return events_.on_session_leaving();
     case wire::Kind::pong:
       return session.receipts.on_pong();
     default:
@@ -367,6 +367,24 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   session.refused = false;
   session.leaving = false;
   if (by_node_.try_emplace(session.node, &session).second) events_.on_session_ready(session.node);
+}
+
+std::vector<std::string> ClientSessions::take_from_leavers(
+    const std::function<bool(const wire::Message&)>& wanted) {
+  std::vector<std::string> taken;
+  for (auto& [node, session] : by_node_) {
+    if (!session->leaving) continue;
+    for (Waiting& waiting : std::exchange(session->waiting, {})) {
+      if (wire::is_counted(waiting.kind) && wanted(wire::own_envelope(waiting.envelope).message)) {
+        session->receipts.on_taken_back(waiting.kind == wire::Kind::tell);
+        taken.push_back(std::move(waiting.envelope));
+      } else {
+        session->waiting.push_back(std::move(waiting));
+      }
+    }
+    pump(*session);
+  }
+  return taken;
 }
 
 std::vector<std::string> ClientSessions::goodbye() {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -43,6 +44,7 @@ class SessionEvents {
   // What was sent to `node` and not answered is of unknown outcome. `unsent`: envelopes that waited
   // for credit or for room, in order; they may go another way.
   virtual void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) = 0;
+  virtual void on_session_leaving() = 0;
   // Tells that went out on a session which ended before its node confirmed them.
   virtual void on_tells_unconfirmed(std::uint64_t tells) = 0;
   virtual void on_envelope(NodeKey node, const wire::Envelope& envelope) = 0;
@@ -118,6 +120,9 @@ class ClientSessions {
   void flush();
   // When it is due again, for what the last one held back.
   [[nodiscard]] Time next_flush() const { return next_flush_; }
+  // Takes back the wanted messages that still wait for the credit of a leaving node, in order.
+  std::vector<std::string> take_from_leavers(
+      const std::function<bool(const wire::Message&)>& wanted);
   // Says that this client is gone; returns what was not sent.
   std::vector<std::string> goodbye();
 

@@ -21,6 +21,10 @@ class Receipts {
   };
 
   void on_accepted(bool tell) { accepted_.add(tell); }
+  void on_taken_back(bool tell) {
+    --accepted_.messages;
+    accepted_.tells -= tell ? 1 : 0;
+  }
   void on_sent(bool tell) { sent_.add(tell); }
   // `behind_all`: the socket has taken everything that `on_sent` counted.
   void on_ping(bool behind_all) { pings_.push_back(behind_all ? sent_ : confirmed_); }

@@ -481,6 +481,19 @@ TEST_F(SmartClient, TellsWaitBehindAFenceForAsLongAsItsSessionLives) {
   EXPECT_EQ(plane_.pending_tells(), 2U);
 }
 
+TEST_P(ClientPlaneTest, UnroutedTellsThatWaitForALeavingNodeGoFirstToTheNext) {
+  greet("a", a_, 1);
+  greet("b", b_);
+  for (const char* method : {"one", "two"}) EXPECT_EQ(tell(method), Errc::ok);
+  std::string goodbye;
+  wire::encode_empty(goodbye, wire::Kind::goodbye);
+  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), goodbye); });
+  EXPECT_EQ(tell("three"), Errc::ok);
+  EXPECT_THAT(sent("a"), ElementsAre("one"));
+  EXPECT_THAT(sent("b"), ElementsAre("two", "three"));
+  EXPECT_EQ(plane_.pending_tells(), 3U);
+}
+
 TEST_P(ClientPlaneTest, AFlushWaitsOnlyForEarlierMessages) {
   EXPECT_EQ(tell("early"), Errc::ok);
   ClientPlane::FlushPoint point;
