@@ -31,7 +31,7 @@ def test_a_million_tells_to_a_slow_consumer(backend, route, entities, tmp_path):
     with Cluster(backend, tmp_path) as cluster:
         sender = cluster.sender(route)
         began = time.monotonic()
-        timed(sender, f"tell 1000000 {entities} 25 0")
+        timed(sender, f"tell 1000000 {entities} 50 0")
         for entity in {0, entities - 1}:
             cluster.expect(f"e{entity}", 1_000_000 // entities, LONG)
         rate = 1_000_000 / (time.monotonic() - began)

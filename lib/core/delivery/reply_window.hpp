@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <string_view>
 
@@ -41,12 +42,19 @@ class ReplyWindow {
         std::max(static_cast<std::uint32_t>(bytes), estimate.bytes - estimate.bytes / 8);
   }
 
-  [[nodiscard]] bool is_widened(Class of) const { return estimates_[of].widened > 0; }
+  // How long to go without a reply before `widen`. A first reply may be slow because its entity has
+  // to start. Where the size is more than a guess, a short stall must not let in too much.
+  [[nodiscard]] std::chrono::milliseconds patience(Class of) const {
+    const Estimate& estimate = estimates_[of];
+    if (estimate.widened == 0) return std::chrono::milliseconds(150);
+    return std::chrono::milliseconds(estimate.learned ? 1000 : 50);
+  }
   // No replies come: the open asks may be waiting for those that are held back.
   void widen(Class of) {
+    constexpr int kWidest = 24;
     Estimate& estimate = estimates_[of];
-    const int widest = estimate.learned ? 3 : 24;  // 128 MiB where the size is more than a guess
-    estimate.widened = static_cast<std::uint8_t>(std::min(estimate.widened + 2, widest));
+    const int step = estimate.learned ? 3 : 2;
+    estimate.widened = static_cast<std::uint8_t>(std::min(estimate.widened + step, kWidest));
   }
   // Replies come faster than the client reads them.
   void narrow() {

@@ -11,9 +11,6 @@ namespace {
 
 constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 constexpr QueueSize kImplicitDeferredMax{4096, std::size_t{16} << 20};
-// A first reply may be slow because its entity has to start.
-constexpr Duration kWidenAfter = milliseconds(150);
-constexpr Duration kWidenAgainAfter = milliseconds(50);
 
 core::ReplyWindow::Class class_of(const wire::Message& ask) {
   return core::ReplyWindow::class_of(ask.type, ask.method);
@@ -210,10 +207,9 @@ bool FrontDispatch::may_resume(FrontSession& session, const wire::Message& ask,
                                milliseconds waited) {
   if (waited >= time_allowed(ask)) return true;  // to be answered with a timeout
   session.awaited = class_of(ask);
-  const bool widened = session.replies.is_widened(class_of(ask));
   if (!session.unsent.empty()) {
     session.resumed = context_.now;
-  } else if (context_.now - session.resumed >= (widened ? kWidenAgainAfter : kWidenAfter)) {
+  } else if (context_.now - session.resumed >= session.replies.patience(session.awaited)) {
     session.replies.widen(class_of(ask));
     session.resumed = context_.now;
   }

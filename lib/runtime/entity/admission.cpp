@@ -8,7 +8,8 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr std::string_view kBacklogFull =
-    "too many messages wait on this node; send more slowly or raise buffered_messages";
+    "too many messages wait for this entity or its type; try again later, or raise "
+    "buffered_messages";
 
 }  // namespace
 
@@ -114,6 +115,12 @@ bool Admission::is_blameless(const EntityShard& shard, const wire::Message& mess
   if (cell != nullptr && cell->work != nullptr && table_.has_share(cell->work->queued()))
     return false;
   QueueSize size = shard.backlog->without_excess();
+  // Tells can fill the type's share, but asks cannot be slowed, only refused.
+  const bool idle = cell == nullptr || cell->work == nullptr;
+  if (idle && message.kind == wire::Kind::ask && !shard.local() && shard.kind.durable == nullptr &&
+      shard.pause != Pause::no_host && fits(*shard.backlog, message, kWithReserve)) {
+    return true;
+  }
   size.bytes += message.bytes() + kLetterOverhead;
   return (!size.reaches(shard.backlog->limit()) || !table_.has_share(shard.kind.queued)) &&
          keeps_tell(shard);

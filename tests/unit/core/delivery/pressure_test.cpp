@@ -73,12 +73,15 @@ TEST(ReplyWindowTest, WidensWithoutRepliesAndNarrowsAgain) {
   EXPECT_FALSE(window.admits(0));
 }
 
-TEST(ReplyWindowTest, AKnownSizeLimitsTheWidening) {
+TEST(ReplyWindowTest, AKnownSizeWidensSlowly) {
   ReplyWindow window;
   window.on_ask(0);
   window.on_reply(0, 1 << 20);
-  for (int i = 0; i < 10; ++i) window.widen(0);
+  window.widen(0);
   EXPECT_EQ(fill(window, 0), 128);
+  EXPECT_EQ(window.patience(0), std::chrono::seconds(1));
+  window.widen(0);
+  EXPECT_EQ(fill(window, 0), 1024 - 128);
 }
 
 TEST(CreditGrantTest, ExtendsByLittleAndNeverTakesBack) {
