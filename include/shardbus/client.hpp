@@ -32,7 +32,7 @@ class SHARDBUS_EXPORT Client {
   [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
     return ClusterControl(messenger(), timeout);
   }
-  // Waits until nodes have confirmed all that was sent before the call. Its handlers may not have
+  // Waits until nodes have confirmed the tells sent before the call. Their handlers may not have
   // run yet. Errors: timeout (the tells stay queued), unknown_outcome (tells were given up since
   // the last flush), both with the count; stopped; would_deadlock inside a callback.
   Status flush(milliseconds timeout = kDefaultAskTimeout) const;
@@ -42,7 +42,7 @@ class SHARDBUS_EXPORT Client {
   // std::logic_error, and the destructor aborts the process with a message.
   void stop();
   // The same, but flushes for `timeout` at most.
-  void stop(milliseconds timeout);
+  void stop_within(milliseconds timeout);
 
   class Impl;
 

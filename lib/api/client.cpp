@@ -50,7 +50,7 @@ Status Client::flush(milliseconds timeout) const {
 void Client::stop() {
   impl_->core->stop();
 }
-void Client::stop(milliseconds timeout) {
+void Client::stop_within(milliseconds timeout) {
   impl_->core->stop(timeout);
 }
 
