@@ -177,13 +177,12 @@ def test_expired_asks_do_not_start_even_when_nested(one):  # B8
 
 def test_h081_a_late_reply_is_not_taken_for_the_next(one):
     entities = [one.new() for _ in range(50)]
-    first = [send(entity, add=n, sleep_ms=0 if n % 3 else 300, timeout=PATIENCE if n % 3 else 0.1)
+    for entity in entities:  # so that the short timeouts pass in the handlers, not before them
+        entity.activate()
+    first = [send(entity, add=n, sleep_ms=0 if n % 3 else 1500, timeout=PATIENCE if n % 3 else 0.7)
              for n, entity in enumerate(entities)]
     for n, (entity, call) in enumerate(zip(entities, first)):
-        if n % 3:
-            assert call.result() == n
-        else:  # on a busy machine its time may end before it starts
-            assert isinstance(call.exception(), (shardbus.Timeout, shardbus.Expired))
+        assert call.result() == n if n % 3 else isinstance(call.exception(), shardbus.Timeout)
         assert ask(entity, add=1000) in (1000, 1000 + n)
 
 
