@@ -41,3 +41,12 @@ def test_flush_reports_what_a_crash_left_in_doubt(tmp_path):
         cluster.owner.process.kill()
         assert re.match(r"unknown_outcome: .*last flush: 7;", client.run("flush 20000"))
         assert client.run("flush 20000") == "ok"
+
+
+def test_a_timeout_ends_the_wait_for_a_stuck_entity(tmp_path):
+    with Cluster("pool", tmp_path, buffered=500) as cluster:
+        client = cluster.sender("direct")
+        assert client.run("fill").startswith("overloaded")
+        client.begin("abort")
+        assert client.process.wait(20) == 0  # a plain stop would wait for 30 s
+        assert int(re.search(r"reason=stopped.*number=(\d+)", client.log.read_text())[1]) >= 65536

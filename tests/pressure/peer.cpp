@@ -3,7 +3,7 @@
 //
 // usage: pressure_peer node NAME THREADS BUFFERED_MESSAGES [SEED]   (THREADS "none": hosts nothing)
 //        pressure_peer client smart|simple ADDRESS
-// commands: tell COUNT ENTITIES MICROSECONDS BYTES, flush MILLISECONDS, stop, exit
+// commands: tell COUNT ENTITIES MICROSECONDS BYTES, flush MILLISECONDS, fill, stop, abort, exit
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -14,6 +14,7 @@
 #include <shardbus/shardbus.hpp>
 #include <string>
 #include <thread>
+#include <type_traits>
 #include <vector>
 
 namespace {
@@ -39,6 +40,17 @@ struct Large {
   MSGPACK_DEFINE_MAP(size)
 };
 struct Get {};
+struct Fill {};
+
+// Programs take this address, which an overload would make ambiguous.
+static_assert(std::is_member_function_pointer_v<decltype(&shardbus::Client::stop)>);
+
+// Tells a stuck entity until that fails.
+Status fill(const shardbus::EntityRef& sink) {
+  Status told;
+  while (told) told = sink.tell_wait("add", Add{0, 0, 10'000'000, {}}, 200ms);
+  return told;
+}
 
 struct State {
   std::uint64_t count = 0;
@@ -62,6 +74,9 @@ class Sink {
     if (bounce.hops == 0) return;
     const Bounce next{bounce.hops - 1, bounce.back, bounce.to};
     state_.faults += context.entity("sink", bounce.to).tell("bounce", next).ok() ? 0 : 1;
+  }
+  static std::string handle(const Fill&, shardbus::Context& context) {
+    return fill(context.entity("sink", std::string(context.id()))).message();
   }
   static std::string handle(const Large& large) { return std::string(large.size, 'x'); }
   std::vector<std::uint64_t> handle(const Get&) const { return {state_.count, state_.faults}; }
@@ -88,16 +103,20 @@ Status tell_many(const std::shared_ptr<shardbus::Messenger>& via) {
   return {};
 }
 
-void obey(const std::shared_ptr<shardbus::Messenger>& via,
-          const std::function<Status(std::chrono::milliseconds)>& flush) {
-  for (std::string command; std::cin >> command && command != "stop";) {
+// Returns the last command.
+std::string obey(const std::shared_ptr<shardbus::Messenger>& via,
+                 const std::function<Status(std::chrono::milliseconds)>& flush) {
+  std::string command;
+  while (std::cin >> command && command != "stop" && command != "abort") {
     if (command == "exit") std::exit(EXIT_SUCCESS);  // NOLINT(concurrency-mt-unsafe): under test
     std::int64_t timeout = 0;
     if (command == "flush") std::cin >> timeout;
-    const Status done =
-        command == "flush" ? flush(std::chrono::milliseconds(timeout)) : tell_many(via);
+    const Status done = command == "flush"  ? flush(std::chrono::milliseconds(timeout))
+                        : command == "fill" ? fill({via, "sink", "e0"})
+                                            : tell_many(via);
     std::cout << (done ? "ok" : done.message()) << std::endl;
   }
+  return command;
 }
 
 int run_node(const std::vector<std::string>& given) {
@@ -115,7 +134,7 @@ int run_node(const std::vector<std::string>& given) {
   type.shard_count = 4;
   if (hosts) {
     node.host<Sink>("sink", type, on<Add>("add"), on<Bounce>("bounce"), on<Large>("large"),
-                    on<Get>("get"))
+                    on<Get>("get"), on<Fill>("fill"))
         .check();
   }
   node.wait_ready(60s).check();
@@ -129,10 +148,10 @@ int run_client(const std::vector<std::string>& given) {
   options.smart = given.at(1) == "smart";
   options.nodes.assign(given.begin() + 2, given.end());
   options.connect_timeout = 30s;
-  const shardbus::Client client = shardbus::Client::connect(options).value();
+  shardbus::Client client = shardbus::Client::connect(options).value();
   std::cout << "connected" << std::endl;
-  obey(client.messenger(),
-       [&](std::chrono::milliseconds timeout) { return client.flush(timeout); });
+  const auto flush = [&](std::chrono::milliseconds timeout) { return client.flush(timeout); };
+  if (obey(client.messenger(), flush) == "abort") client.stop_within(100ms);
   return EXIT_SUCCESS;
 }
 

@@ -24,18 +24,18 @@ def wait_until_stalled(cluster):
     wait_until(stands_still, "no more asks start")
 
 
-@pytest.mark.parametrize("backend, forwarded, greets", [
+@pytest.mark.parametrize("backend, forwarded, handshake", [
     ("inline", False, True), ("inline", False, False), ("pool", True, True),
     ("worker", False, True)])
-def test_a_client_that_never_reads_costs_little(backend, forwarded, greets, tmp_path):  # C5
+def test_a_client_that_never_reads_costs_little(backend, forwarded, handshake, tmp_path):  # C5
     with Cluster(backend, tmp_path) as cluster:
         node = cluster.gateway() if forwarded else cluster.owner
         before = [one.memory("VmRSS") for one in cluster.nodes]
-        with RawPeer(node.greeting, RCVHWM=1) as deaf:
-            if greets:
+        with RawPeer(node.address, RCVHWM=1) as deaf:
+            if handshake:
                 deaf.greet()
             for _ in range(2):
-                ask_many(deaf, 1000, GREETED if greets else 0)
+                ask_many(deaf, 1000, GREETED if handshake else 0)
             wait_until_stalled(cluster)
             grown = [one.memory("VmHWM") - idle for one, idle in zip(cluster.nodes, before)]
         print(f"{backend}: grown by", [size // MIB for size in grown], "MiB")
@@ -46,7 +46,7 @@ def test_a_client_that_never_reads_costs_little(backend, forwarded, greets, tmp_
 def test_a_client_that_reads_late_gets_every_reply(backend, forwarded, tmp_path):
     with Cluster(backend, tmp_path) as cluster:
         node = cluster.gateway() if forwarded else cluster.owner
-        with RawPeer(node.greeting, RCVHWM=1) as reader:
+        with RawPeer(node.address, RCVHWM=1) as reader:
             reader.greet()
             ask_many(reader, 300, GREETED)
             wait_until_stalled(cluster)

@@ -18,7 +18,7 @@ PATIENCE = 120 * SLOWER
 
 
 class Peer:
-    """A pressure_peer or a worker. `greeting` is its first line: a node's address."""
+    """A pressure_peer or a worker. `address` is its first line, if it is a node."""
 
     def __init__(self, cluster, *command):
         self.log = cluster.folder / f"{len(cluster.peers)}.log"
@@ -28,7 +28,7 @@ class Peer:
             env=environment(PYTHONPATH=str(SOURCE / "bindings/python")),
             stderr=cluster.enter_context(self.log.open("w"))))
         cluster.callback(self.process.kill)
-        self.greeting = self.answer()
+        self.address = self.answer()
 
     def begin(self, command):
         self.process.stdin.write(command + "\n")
@@ -69,10 +69,10 @@ class Cluster(contextlib.ExitStack):
         return self
 
     def connect(self, node):
-        self.bus = self.enter_context(shardbus.connect(node.greeting))
+        self.bus = self.enter_context(shardbus.connect(node.address))
 
     def _node(self, threads):
-        seeds = [node.greeting for node in self.nodes[:1]]
+        seeds = [node.address for node in self.nodes[:1]]
         self.nodes.append(Peer(self, BIN / "pressure_peer", "node", f"n{len(self.peers)}", threads,
                                str(self.buffered), *seeds))
         return self.nodes[-1]
@@ -84,13 +84,13 @@ class Cluster(contextlib.ExitStack):
         return node
 
     def worker(self, node):
-        return Peer(self, sys.executable, SOURCE / "tests/pressure/worker.py", node.greeting)
+        return Peer(self, sys.executable, SOURCE / "tests/pressure/worker.py", node.address)
 
     def gateway(self):
         return self._node("none")
 
     def client(self, kind, *nodes):
-        return Peer(self, BIN / "pressure_peer", "client", kind, *(node.greeting for node in nodes))
+        return Peer(self, BIN / "pressure_peer", "client", kind, *(node.address for node in nodes))
 
     def sender(self, route):
         """direct: a client of the owner; forwarded: of another node; embedded: that node itself."""
@@ -103,7 +103,7 @@ class Cluster(contextlib.ExitStack):
         return self.bus.entity("sink", entity).ask("get", timeout=PATIENCE)
 
     def counted(self, name):
-        return sum(ctl_json("status", node=node.greeting)["counters"][name] for node in self.nodes)
+        return sum(ctl_json("status", node=node.address)["counters"][name] for node in self.nodes)
 
     def expect(self, entity, count, patience=PATIENCE):
         """Waits until it has handled that many, in order, with nothing dropped anywhere."""

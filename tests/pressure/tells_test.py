@@ -86,3 +86,8 @@ def test_a_full_backlog_survives_a_graceful_leave(kind, tmp_path):
         assert sender.answer() == "ok" and sender.run(f"flush {PATIENCE * 1000}") == "ok"
         for entity in range(4):
             cluster.expect(f"e{entity}", 5000)
+
+
+def test_a_handler_does_not_wait_for_room(tmp_path):
+    with Cluster("pool", tmp_path, BUFFERED) as cluster:
+        assert cluster.bus.entity("sink", "own").ask("fill").startswith("would_deadlock")

@@ -244,6 +244,31 @@ TEST_F(BackpressureTest, TellsBehindTheWaitingAsksOfAnImplicitSessionAreKept) {
   EXPECT_EQ(counted("tells_dropped"), 500U) << "until the node stops";
 }
 
+TEST_F(BackpressureTest, AsksThatWaitForEachOtherStartAfterALargeReplyToo) {
+  Sender asker = greet(owner_);
+  send(asker, message_to("id", wire::Kind::ask, "big"));
+  work();
+  std::string frame;
+  for (int i = 0; i < 127; ++i) frame += message_to("id", wire::Kind::ask, "big");
+  send(asker, frame);
+  EXPECT_EQ(counted("delivered"), 1U + 17);
+  for (int i = 0; i < 4; ++i) step();
+  EXPECT_EQ(counted("delivered"), 128U);
+}
+
+TEST_F(BackpressureTest, AClientIsDisconnectedOnlyIfItStopsReadingWithMuchUnread) {
+  Sender asker = greet(owner_);
+  std::string frame;
+  for (int i = 0; i < 40; ++i) frame += message_to("id", wire::Kind::ask, "big");
+  send(asker, frame);
+  for (int i = 0; i < 4; ++i) step();  // the window widens
+  owner_.wire.full = true;
+  work();
+  EXPECT_EQ(counted("kicked"), 0U);
+  for (int i = 0; i < 12; ++i) step();
+  EXPECT_EQ(counted("kicked"), 1U);
+}
+
 // An inline handler that takes 10 ms of the pulse.
 class Slow final : public Entity {
  public:

@@ -136,6 +136,20 @@ TEST_F(WorkerTest, WhatWaitsForCreditIsBoundedInBytes) {
   EXPECT_EQ(counters["worker_waiting_bytes"], 0U);
 }
 
+TEST_F(WorkerTest, TellsToOtherEntitiesDoNotCostAnIdleOneItsAsks) {
+  attach(0);
+  const std::string big(1000 * 1000, 'x');
+  Outcome outcome;
+  pass(node_, [&] {
+    int id = 0;
+    while (node_.plane->tell({"job", std::to_string(++id), "do", big}) == Errc::ok)
+      ASSERT_LT(id, 200);
+    node_.ask({"job", "idle", "do", big}, 1000ms, outcome);
+  });
+  EXPECT_EQ(outcome.times, 0) << outcome.text;
+  pass(node_, [&] { node_.plane->abandon(Errc::stopped, "the test ends"); });
+}
+
 TEST_F(WorkerTest, WhatItNeverGotGoesToTheNextOne) {
   attach(0);
   Outcome outcome;
