@@ -226,7 +226,10 @@ Status ClientCore::flush(Patience timeout, Losses losses) {
   if (inside_callback()) return {Errc::would_deadlock, "flush() inside a callback or handler"};
   if (stopped()) return Status(Errc::stopped);
   const std::shared_ptr<Flush> flush = wait_read(timeout);
-  if (flush == nullptr) return {Errc::timeout, "a callback keeps the client from sending"};
+  if (flush == nullptr) {
+    return {Errc::timeout,
+            "the client's thread did not respond; make sure that no callback blocks"};
+  }
   if (flush->pending > 0) {
     return {Errc::timeout,
             "tells that no node has confirmed yet: " + std::to_string(flush->pending) +

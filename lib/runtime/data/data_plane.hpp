@@ -66,7 +66,7 @@ class DataPlane {
   // Of a caller that has gone on: full queues take it all the same, and what else is wrong with it
   // is counted and logged. False: one was full.
   bool take_tell(const Outgoing& message);
-  // Whether one may be.
+  // True while any queue is under pressure, so that a tell may be refused.
   [[nodiscard]] bool full() const { return gauge_.any(); }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
   void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);

@@ -233,7 +233,8 @@ void FrontDispatch::resume(FrontSession& session, Resume what) {
       fence.reply = {};
       router_.on_client_fence(fence);
     } else if (ask && what == Resume::all && session.backed_up()) {
-      refuse(session, message, Errc::overloaded, "too many replies are unread");
+      refuse(session, message, Errc::overloaded,
+             "4 MiB of replies are unread; read them before asking more");
     } else if (ask && session.implicit && session.in_flight >= wire::kImplicitAsksMax) {
       context_.count(Count::over_credit);
       refuse(session, message, Errc::overloaded, kImplicitAsksFull);

@@ -17,7 +17,8 @@
 
 namespace shardbus::runtime {
 
-inline constexpr std::string_view kImplicitAsksFull = "64 asks are in flight; greet for more";
+inline constexpr std::string_view kImplicitAsksFull =
+    "a client without a handshake may have 64 open asks; send HELLO to get more credit";
 
 struct FrontSession {
   // The credit of a session at a time: normally, and under high pressure.
