@@ -1,0 +1,39 @@
+// Requests to the node that serves the page.
+
+import { hexOf, parseName, showText } from "./text.js";
+
+/** @import {Replies} from "./types.js" */
+
+const TIMEOUT_MS = 8000;
+
+/** A failed request. The message is safe to show. */
+export class ApiError extends Error {}
+
+/** The message of a failed request; any other error is a bug and is rethrown. */
+export function reasonOf(/** @type {unknown} */ error) {
+  if (error instanceof ApiError) return error.message;
+  throw error;
+}
+
+/**
+ * @template {keyof Replies} Method
+ * @param {Method} method
+ * @param {Record<string, string | number>} parameters Names are in the form of `showName`.
+ * @returns {Promise<Replies[Method]>}
+ */
+export async function get(method, parameters = {}) {
+  // URLSearchParams cannot carry bytes that are not UTF-8.
+  const query = Object.entries(parameters).map(([name, value]) => {
+    const characters = parseName(`${value}`).map((byte) =>
+      /\w/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `%${hexOf(byte)}`);
+    return `${name}=${characters.join("")}`;
+  });
+  const url = `api/${method}${query.length > 0 ? "?" : ""}${query.join("&")}`;
+  const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) })
+    .catch((error) => {
+      throw new ApiError(error.name === "TimeoutError" ? "request timed out" : "connection failed");
+    });
+  const reply = await response.json().catch(() => undefined);
+  if (response.ok && reply !== undefined) return reply;
+  throw new ApiError(showText(reply?.text ?? `invalid reply with HTTP status ${response.status}`));
+}

@@ -1,0 +1,62 @@
+// All that the console knows of the cluster, and how often it asks.
+
+import { Allocation } from "./allocation.js";
+import { get } from "./api.js";
+import { Survey } from "./survey.js";
+
+/** @import {Poller} from "./poller.js" */
+
+const HOT_KEYS = 20;
+const RECENT_MOVES = 50;
+
+export class Cluster {
+  allocation = new Allocation();
+  survey = new Survey();
+  /** Of how many shards the load is requested. */
+  shardsWanted = 256;
+
+  /** @param {Poller} poller */
+  constructor(poller) {
+    this.membership = poller.feed(1000, async () =>
+      ({ status: await get("status"), members: await get("members") }));
+    const joined = () => this.joined;
+    this.traffic = poller.feed(1000, () => this.#readTraffic(), joined);
+    this.moves = poller.feed(1000, () => this.#readMoves(), joined);
+    this.owners = poller.feed(1000, () => this.allocation.refresh(), joined);
+    poller.feed(2000, () => this.survey.refresh(this.members, this.silent), joined);
+  }
+
+  get status() {
+    return this.membership.value?.status;
+  }
+
+  get members() {
+    return this.membership.value?.members ?? [];
+  }
+
+  /** Whether the serving node answers and is in a cluster. */
+  get joined() {
+    return !this.membership.error && this.members.length > 0;
+  }
+
+  /** The members that are unreachable or did not report their traffic. @returns {string[]} */
+  get silent() {
+    const missing = this.traffic.value?.missing ?? [];
+    return this.members.filter((member) => !member.reachable || missing.includes(member.name))
+      .map((member) => member.name);
+  }
+
+  async #readTraffic() {
+    const shards = this.shardsWanted;
+    const traffic = await get("traffic", { keys: HOT_KEYS, shards });
+    return { ...traffic, truncated: traffic.shards.length >= shards };
+  }
+
+  async #readMoves() {
+    const node = this.status?.coordinator;
+    const recent = await get("history", { limit: RECENT_MOVES });
+    // Only the coordinator knows the moves in progress.
+    const known = node && !this.silent.includes(node);
+    return { recent, current: known ? await get("moves", { node }) : undefined };
+  }
+}

@@ -1,0 +1,52 @@
+// Connects the panels to the cluster and to each other.
+
+import { Cluster } from "./cluster.js";
+import { find } from "./dom.js";
+import { Header } from "./header.js";
+import { HotKeysPanel } from "./hot_keys.js";
+import { LookupPanel } from "./lookup.js";
+import { MembersPanel } from "./members.js";
+import { MovesPanel } from "./moves.js";
+import { Poller } from "./poller.js";
+import { ShardMapPanel } from "./shard_map.js";
+import { SkewPanels } from "./skew.js";
+import { StorePanel } from "./store.js";
+import { showSummary } from "./summary.js";
+import { followTheme } from "./theme.js";
+
+// Replies that arrive within this time are drawn together.
+const DRAW_DELAY_MS = 150;
+
+let drawIsDue = false;
+const poller = new Poller(() => {
+  if (!drawIsDue) setTimeout(draw, DRAW_DELAY_MS);
+  drawIsDue = true;
+});
+const cluster = new Cluster(poller);
+const header = new Header();
+const map = new ShardMapPanel(cluster);
+const lookup = new LookupPanel(poller);
+const showShard = map.open.bind(map);
+const panels = [
+  new SkewPanels(),
+  new HotKeysPanel(lookup.open.bind(lookup), showShard),
+  new MembersPanel(),
+  new MovesPanel(showShard),
+  new StorePanel(),
+  lookup,
+];
+
+function draw() {
+  drawIsDue = false;
+  header.show(cluster, poller.paused);
+  showSummary(cluster);
+  for (const panel of panels) panel.show(cluster);
+  map.show();
+}
+
+find("#pause").addEventListener("click", () => {
+  poller.paused = !poller.paused;
+  draw();
+});
+followTheme(draw);
+draw();

@@ -1,0 +1,41 @@
+// What only each member can say of itself. A large cluster is asked a few members at a time.
+
+import { get, reasonOf } from "./api.js";
+
+/** @import {Member, Status, StoreStatus} from "./types.js" */
+/** @typedef {{status?: Status, store?: StoreStatus, error?: string}} Report */
+
+const MEMBERS_PER_ROUND = 10;
+
+export class Survey {
+  /** By member name. @type {Map<string, Report>} */
+  reports = new Map();
+  /** @type {string[]} */
+  #waiting = [];
+
+  /** @param {Member[]} members @param {string[]} silent Asking them would only time out. */
+  async refresh(members, silent) {
+    const names = new Set(members.map((member) => member.name));
+    for (const name of this.reports.keys()) {
+      if (!names.has(name)) this.reports.delete(name);
+    }
+    if (this.#waiting.length === 0) this.#waiting = [...names];
+    for (const name of this.#waiting.splice(0, MEMBERS_PER_ROUND)) {
+      if (!names.has(name)) continue;
+      const report = silent.includes(name) ? { error: "no answer" } : await ask(name);
+      this.reports.set(name, report.error ? { ...this.reports.get(name), ...report } : report);
+    }
+  }
+}
+
+/** @param {string} node @returns {Promise<Report>} */
+async function ask(node) {
+  try {
+    const status = await get("status", { node });
+    // Only a node with a store has this gauge; any other refuses store_status.
+    if (!("leases" in status.counters)) return { status };
+    return { status, store: await get("store_status", { node }) };
+  } catch (error) {
+    return { error: reasonOf(error) };
+  }
+}

@@ -1,0 +1,41 @@
+// The replies of /api, as far as the console reads them. Only the type checker loads this file.
+
+/**
+ * @typedef {string | {$bin: string}} Bytes Hexadecimal if it is not UTF-8.
+ * @typedef {"good" | "warn" | "bad" | "plain"} Tone
+ *
+ * @typedef {{node: string, cluster: Bytes, coordinator: string | null, members: number,
+ *   up: number, unreachable: number, entities: number, uptime_ms: number, ready: boolean,
+ *   why: Bytes, counters: Record<string, number>}} Status
+ *
+ * @typedef {{name: string, incarnation: number, state: string, reachable: boolean, front: Bytes,
+ *   coordinator: boolean, zone: string, roles: string[], version: Bytes, cordoned: boolean,
+ *   draining: boolean}} Member
+ *
+ * @typedef {{nodes: string[], types: {type: Bytes, owners: (number | null)[]}[]}} Owners
+ *
+ * @typedef {{node: string, rate: number, share: number, queued: number}} NodeLoad
+ * @typedef {NodeLoad & {type: Bytes, shard: number}} ShardLoad
+ * @typedef {{type: Bytes, id: Bytes, shard: number, node: string, rate: number, share: number,
+ *   reads: number, method: Bytes, remedy: string, advice: Bytes}} HotKey
+ * @typedef {{rate: number, missing: string[], mean_node_rate: number, mean_shard_rate: number,
+ *   nodes: NodeLoad[], shards: ShardLoad[], keys: HotKey[]}} Traffic
+ *
+ * @typedef {{type: Bytes, shard: number, from: string | null, to: string | null, why: string,
+ *   actor: Bytes}} Move
+ * @typedef {Move & {for_ms: number, progress_ms?: number | null}} OpenMove
+ * @typedef {Move & {ago_ms: number, generation: unknown}} PastMove
+ * @typedef {{open: OpenMove[], waiting: number, suspended: boolean, pins: unknown[]}} Moves
+ *
+ * @typedef {{kind: string, location: Bytes, available: boolean, last_error: Bytes,
+ *   connections: number, queued: number}} StoreStatus
+ *
+ * @typedef {{hash: string, tag: Bytes, why: Bytes, shard?: number, shard_count?: number,
+ *   owner?: string | null}} Where
+ * @typedef {{active: boolean, queued: number, running: number}} Entity
+ *
+ * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
+ *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity}} Replies
+ */
+
+export {};
