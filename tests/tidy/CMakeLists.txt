@@ -1,7 +1,7 @@
 # The project's rules as tests: each prints what breaks a rule and what to do about it.
 # Each can be run by hand too: /usr/bin/python3 tests/tidy/check_sizes.py
 
-foreach(rule IN ITEMS layers sizes format places errors peers python)
+foreach(rule IN ITEMS layers sizes format places errors peers python javascript)
   shardbus_command_test(tidy ${rule} TIMEOUT 1800 COMMAND ${SHARDBUS_PYTHON} check_${rule}.py)
 endforeach()
 shardbus_command_test(tidy headers TIMEOUT 1800 COMMAND ${SHARDBUS_PYTHON} check_headers.py)
@@ -15,5 +15,6 @@ shardbus_python_test(tidy self SCRIPT tidy_test.py)
 shardbus_python_test(tidy docs SCRIPT docs_test.py)
 shardbus_python_test(tidy linters SCRIPT linters_test.py TIMEOUT 600)
 shardbus_python_test(tidy count_cases SCRIPT count_cases_test.py)
-# Whichever comes first installs ruff and mypy.
-set_tests_properties(tidy.python tidy.linters PROPERTIES RESOURCE_LOCK linters COST 20)
+# Whichever comes first installs the linters.
+set_tests_properties(tidy.python tidy.javascript tidy.linters PROPERTIES RESOURCE_LOCK linters
+                     COST 20)
