@@ -23,7 +23,7 @@ export class Cluster {
     this.traffic = poller.feed(1000, () => this.#readTraffic(), joined);
     this.moves = poller.feed(1000, () => this.#readMoves(), joined);
     this.owners = poller.feed(1000, () => this.allocation.refresh(), joined);
-    poller.feed(2000, () => this.survey.refresh(this.members, this.silent), joined);
+    poller.feed(2000, () => this.survey.refresh(this.members, this.unreachable), joined);
   }
 
   get status() {
@@ -39,11 +39,8 @@ export class Cluster {
     return !this.membership.error && this.members.length > 0;
   }
 
-  /** The members that are unreachable or did not report their traffic. @returns {string[]} */
-  get silent() {
-    const missing = this.traffic.value?.missing ?? [];
-    return this.members.filter((member) => !member.reachable || missing.includes(member.name))
-      .map((member) => member.name);
+  get unreachable() {
+    return this.members.filter((member) => !member.reachable).map((member) => member.name);
   }
 
   async #readTraffic() {
@@ -56,7 +53,7 @@ export class Cluster {
     const node = this.status?.coordinator;
     const recent = await get("history", { limit: RECENT_MOVES });
     // Only the coordinator knows the moves in progress.
-    const known = node && !this.silent.includes(node);
+    const known = node && !this.unreachable.includes(node);
     return { recent, current: known ? await get("moves", { node }) : undefined };
   }
 }

@@ -9,7 +9,7 @@ import { showName, showText } from "./text.js";
 /** @typedef {{topic: string, tone: Tone, text: string}} Notice */
 
 /** @param {Cluster} cluster @returns {Generator<Notice>} */
-function* noticesOf({ membership, status, joined, silent, traffic, owners }) {
+function* noticesOf({ membership, status, joined, unreachable, traffic, owners }) {
   if (membership.error) {
     const age = status ? ` The figures are from ${clock(membership.time)}.` : "";
     const text = `The node does not answer (${membership.error}). Retrying.${age}`;
@@ -22,9 +22,15 @@ function* noticesOf({ membership, status, joined, silent, traffic, owners }) {
     yield { topic: "readiness", tone: joined ? "warn" : "bad", text };
   }
   if (!joined) return;
-  if (silent.length > 0) {
-    const text = `No answer from ${some(silent.map(showName))}. Traffic figures are incomplete.`;
-    yield { topic: "silent", tone: "warn", text };
+  if (unreachable.length > 0) {
+    const text = `No answer from ${some(unreachable.map(showName))}. The figures are incomplete.`;
+    yield { topic: "unreachable", tone: "warn", text };
+  }
+  const missing = traffic.value?.missing.filter((name) => !unreachable.includes(name)) ?? [];
+  if (missing.length > 0) {
+    const text = `No traffic figures from ${some(missing.map(showName))}: ` +
+      "too slow to answer, or too old a version.";
+    yield { topic: "missing", tone: "warn", text };
   }
   if (traffic.error) {
     yield { topic: "traffic", tone: "warn", text: `Traffic is out of date: ${traffic.error}` };

@@ -52,13 +52,13 @@ export class MembersPanel {
   ]);
 
   /** @param {Cluster} cluster */
-  show({ members, silent, status, traffic, allocation, survey }) {
+  show({ members, status, traffic, allocation, survey }) {
     const loads = new Map(traffic.value?.nodes.map((load) => [load.node, load]));
     const rows = members.map((member) => {
       const report = survey.reports.get(member.name);
       return {
         ...member,
-        silent: silent.includes(member.name),
+        silent: Boolean(report?.error),
         shards: allocation.ownedBy(showName(member.name)),
         load: loads.get(member.name),
         status: report?.error ? undefined : report?.status,

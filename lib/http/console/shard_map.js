@@ -111,7 +111,7 @@ export class ShardMapPanel {
 
   /** @param {number} shard */
   #describe(shard) {
-    const { allocation, silent, traffic: { value: traffic } } = this.#cluster;
+    const { allocation, traffic: { value: traffic } } = this.#cluster;
     const owner = allocation.types.get(this.#type)?.owners[shard];
     const place = `${this.#type}:${shard} ${owner ? `on ${owner}` : "has no owner"}`;
     const load = this.#loads.get(shard);
@@ -119,7 +119,7 @@ export class ShardMapPanel {
       const share = `${percent(load.share)} of all`;
       return `${place} · ${number(load.rate)}/s · ${share} · ${number(load.queued)} queued`;
     }
-    if (!traffic || (owner && silent.includes(owner))) return `${place} · load unknown`;
+    if (!traffic || (owner && traffic.missing.includes(owner))) return `${place} · load unknown`;
     const least = traffic.shards.at(-1)?.rate ?? 0;
     return `${place} · ${traffic.truncated ? `at most ${number(least)}/s` : "idle"}`;
   }

@@ -13,8 +13,8 @@ export class Survey {
   /** @type {string[]} */
   #waiting = [];
 
-  /** @param {Member[]} members @param {string[]} silent Asking them would only time out. */
-  async refresh(members, silent) {
+  /** @param {Member[]} members @param {string[]} unreachable Asking them would only time out. */
+  async refresh(members, unreachable) {
     const names = new Set(members.map((member) => member.name));
     for (const name of this.reports.keys()) {
       if (!names.has(name)) this.reports.delete(name);
@@ -22,7 +22,7 @@ export class Survey {
     if (this.#waiting.length === 0) this.#waiting = [...names];
     for (const name of this.#waiting.splice(0, MEMBERS_PER_ROUND)) {
       if (!names.has(name)) continue;
-      const report = silent.includes(name) ? { error: "no answer" } : await ask(name);
+      const report = unreachable.includes(name) ? { error: "unreachable" } : await ask(name);
       this.reports.set(name, report.error ? { ...this.reports.get(name), ...report } : report);
     }
   }
