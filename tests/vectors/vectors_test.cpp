@@ -97,7 +97,7 @@ std::string print(const Json& items) {
 }
 
 TEST(Vectors, FilesAreWhatTheSamplesSay) {
-  std::set<std::string> expected;
+  std::set<std::string> expected{"copy_ids.json"};  // checked by the key splitting tests
   for (const auto& [name, content] : all_files()) {
     std::ifstream file(folder() / name);
     std::ostringstream text;
