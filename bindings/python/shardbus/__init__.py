@@ -24,6 +24,7 @@ from .marks import batch, on_activate, on_deactivate, read_only, reentrant
 from .placement import RebalancePolicy
 from .retry import RetryPolicy
 from .tell_ledger import Undelivered
+from .tracing import trace_context
 from .worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.1.0"
@@ -34,6 +35,6 @@ __all__ = [
     "RetryPolicy", "batch", "on_activate", "on_deactivate", "read_only", "reentrant",
     "ActiveEntity", "ActiveEntityPage", "AsyncControl", "AsyncEventSubscription", "ClusterEvent",
     "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
-    "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered",
+    "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -29,6 +29,7 @@ from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
 from .send_queue import WaitingTell
 from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
+from .tracing import outgoing_headers
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -72,10 +73,12 @@ def new_sender() -> int:
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
               deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
-    headers = None
+    headers = outgoing_headers()
+    if headers is not None and type_name.startswith("$"):  # not part of the application's work
+        headers = None
     if operation is not None:
         checks.operation(operation)
-        headers = {"op": operation}
+        headers = {"op": operation} if headers is None else {"op": operation, **headers}
     payload = pack(value)
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")

@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import behaviour, checks, replies, wire
+from . import behaviour, checks, replies, tracing, wire
 from .client import Entity, EntityId, make_call
 from .error_table import ConfigMismatch, InvalidArgument, NoReply
 from .errors import ShardbusError
@@ -102,6 +102,17 @@ class Context:
         """Name of the node that this worker serves."""
         welcome = self._worker._session.welcome
         return welcome.node.name if welcome else ""
+
+    @property
+    def traceparent(self) -> str | None:
+        """The W3C trace context of the message being handled, if it has one."""
+        trace = tracing.handled()
+        return trace and trace.traceparent
+
+    @property
+    def tracestate(self) -> str | None:
+        trace = tracing.handled()
+        return trace and trace.tracestate
 
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
         return self._worker.entity(type_name, entity_id)

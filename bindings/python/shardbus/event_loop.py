@@ -12,7 +12,7 @@ import weakref
 from collections.abc import Coroutine
 from typing import Any
 
-from . import blocking
+from . import blocking, tracing
 from .error_table import HandlerFailed
 from .gate import Gate
 from .inbox import Inbox
@@ -33,6 +33,7 @@ def handler_variables() -> contextvars.Context:
     variables.run(blocking.IN_HANDLER.set, True)
     variables.run(SCOPE.set, None)
     variables.run(CHILD_TASK.set, None)
+    variables.run(tracing.leave_trace)
     return variables
 
 

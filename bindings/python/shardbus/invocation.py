@@ -6,7 +6,7 @@ import logging
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import clock, replies, wire
+from . import clock, replies, tracing, wire
 from .binding import Arguments, Binding
 from .client import unpack
 from .context import ReplyPort
@@ -96,6 +96,9 @@ class Invocation(Job):
         activation, scope = self.subject, self.scope
         if scope is not None and scope.gate is not None:
             scope.handler_starts()
+        # Only now: the entity keeps the context variables that its activation has left.
+        if self._calls[0].headers or len(self._calls) > 1:
+            tracing.begin_handler(self._calls)
         method = getattr(activation.entity, self._name)
         return method, activation.kind.binding(self._name, method)
 
