@@ -15,14 +15,18 @@ from .client import AsyncClient, AsyncEntity, Client, Entity, connect, connect_a
 from .control import AsyncControl, Control
 from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
                             EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)
+from .copies import copy_ids, original_id
 from .error_table import *  # noqa: F403  one class per error of the protocol
 from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
 from .events import AsyncEventSubscription, EventSubscription
+from .flights import ReadCacheStats
 from .hashing import shard_of
 from .marks import batch, on_activate, on_deactivate, read_only, reentrant
 from .placement import RebalancePolicy
+from .read_cache import ReadCache, SingleFlight
 from .retry import RetryPolicy
+from .split_key import CommutativeKey, PartialWrite, ReplicatedKey
 from .tell_ledger import Undelivered
 from .tracing import trace_context
 from .worker import Context, ReplyPort, Worker, host
@@ -36,5 +40,7 @@ __all__ = [
     "ActiveEntity", "ActiveEntityPage", "AsyncControl", "AsyncEventSubscription", "ClusterEvent",
     "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
+    "CommutativeKey", "PartialWrite", "ReadCache", "ReadCacheStats", "ReplicatedKey",
+    "SingleFlight", "copy_ids", "original_id",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -197,13 +197,17 @@ class Caller:
             raise
         return result
 
+    def _inbox_of(self, loop: asyncio.AbstractEventLoop) -> Inbox:
+        inbox = self._inbox
+        if inbox is None or inbox.loop is not loop:
+            inbox = self._inbox = Inbox(loop)
+        return inbox
+
     async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                         operation: Optional[EntityId], reply_type: Any = None,
                         retry: Optional[RetryPolicy] = None) -> Any:
         loop = asyncio.get_running_loop()
-        inbox = self._inbox
-        if inbox is None or inbox.loop is not loop:
-            inbox = self._inbox = Inbox(loop)
+        inbox = self._inbox_of(loop)
         limit, group = self._ask_limits.get(loop), (address[0], method)
         outcome = loop.create_future()
 

@@ -241,6 +241,10 @@ class _EntityCaller(Scope):
         with self._scoped():
             return await self.context._worker.ask_async(*arguments)
 
+    def _stamped(self, call: Call, waits: bool) -> Call:
+        with self._scoped():
+            return self.context._worker._stamped(call, waits)
+
     def holds(self, call: Call, caller: object) -> bool:
         return self.context._hold_tell(call, caller)
 

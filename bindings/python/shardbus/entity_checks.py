@@ -1,0 +1,33 @@
+"""What the classes that call through an `Entity` need in order to fail as its own methods do."""
+
+from __future__ import annotations
+
+from .client import AsyncEntity, Entity
+from .error_table import InvalidArgument
+from .errors import ShardbusError
+
+
+def checked_entity(entity: object) -> Entity:
+    if not isinstance(entity, Entity):
+        raise InvalidArgument(f"{entity!r} is not an entity; use bus.entity(type, id)")
+    return entity
+
+
+def blocking_form(entity: object, method: str) -> None:
+    if isinstance(entity, AsyncEntity):
+        raise InvalidArgument(f"`{method}` would block the event loop of an asyncio client; "
+                              f"await `{method}_async`")
+
+
+class _OutcomeOfCall:
+    """Marks the errors of a block, so that a handler cannot pass them off as its own."""
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if isinstance(error, ShardbusError):
+            error._from_call = True
+
+
+outcome_of_call = _OutcomeOfCall()

@@ -1,0 +1,349 @@
+"""ReadCache and SingleFlight against a real broker and worker."""
+
+import asyncio
+import collections
+import dataclasses
+import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import shardbus
+from daemons import PATIENCE
+from durable_cluster import Cluster
+from raw_peer import wait_until
+from shardbus import shared_read
+from shardbus.reply_store import ReadKey, ReplyStore
+
+RUNS = collections.Counter()
+HELD = collections.defaultdict(list)  # reply ports by id
+SHARED = shardbus.ReadCache(3600)
+
+
+@dataclasses.dataclass
+class Page:
+    lines: list
+
+
+@shardbus.host("page", shards=8)
+class Source:
+    def __init__(self, ctx):
+        self.ctx, self.lines = ctx, []
+
+    def get(self, _argument=None):
+        RUNS[self.ctx.id] += 1
+        return {"lines": self.lines}
+
+    def append(self, line):
+        self.lines.append(line)
+
+    def blob(self, size):
+        RUNS[self.ctx.id] += 1
+        return bytes(size)
+
+    def held(self, reply: shardbus.ReplyPort):
+        RUNS[self.ctx.id] += 1
+        HELD[self.ctx.id].append(reply)
+
+    def reads_itself(self):
+        return SHARED.ask(self.ctx.entity("page", self.ctx.id), "reads_itself", timeout=PATIENCE)
+
+
+@shardbus.host("reader")
+class Reader:
+    def __init__(self, ctx):
+        self.ctx = ctx
+
+    def threaded(self, page, method):
+        return SHARED.ask(self.ctx.entity("page", page), method, timeout=PATIENCE)
+
+    async def awaiting(self, page, method):
+        return await SHARED.ask_async(self.ctx.entity("page", page), method, timeout=PATIENCE)
+
+    async def many(self, count):
+        pages = [self.ctx.entity("page", f"{self.ctx.id}-{number}") for number in range(count)]
+        flight = shardbus.SingleFlight()
+        return len(await asyncio.gather(
+            *(flight.ask_async(page, "get", timeout=PATIENCE) for page in pages)))
+
+    def passes_error_on(self):
+        try:
+            SHARED.ask(self.ctx.entity("page", "p"), "absent")
+        except shardbus.NoSuchMethod as error:
+            raise shardbus.Refusal(error) from None
+
+
+@shardbus.host("durable-reader", persistence="state")
+class DurableReader(Reader):
+    def save(self):
+        return None
+
+    def load(self, state):
+        pass
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    store = f"sqlite:{tmp_path_factory.mktemp('store')}/db"
+    with Cluster(["--store", store, "--client-credit", "64"],
+                 [Source, Reader, DurableReader]) as running:
+        yield running.start()
+
+
+@pytest.fixture
+def page(cluster, request):
+    return cluster.bus.entity("page", request.node.name)
+
+
+@pytest.fixture
+def threads():
+    with ThreadPoolExecutor(16) as pool:
+        yield pool
+
+
+def runs(page):
+    return RUNS[page.id.decode()]
+
+
+def port(page, number=0):
+    held = HELD[page.id.decode()]
+    wait_until(lambda: len(held) > number, "the ask has arrived")
+    return held[number]
+
+
+def joined(cache, count):
+    wait_until(lambda: cache.stats().joins >= count, f"{count} reads have joined")
+
+
+def test_a_hit_is_a_private_copy_until_it_is_invalidated(page):
+    cache = shardbus.ReadCache(3600)
+    cache.ask(page, "get")["lines"].append("changed by the caller")
+    page.ask("append", "a")
+    assert cache.ask(page, "get") == {"lines": []}
+    assert cache.ask(page, "get", reply_type=Page) == Page([])
+    assert cache.ask(page, "get", 1) == {"lines": ["a"]}  # another payload
+    cache.invalidate(page)
+    assert cache.stats() == shardbus.ReadCacheStats(2, 2, 0, 0, 0, 0)
+    assert cache.ask(page, "get") == {"lines": ["a"]}
+    assert runs(page) == 3
+
+
+def test_the_ttl_counts_from_the_reply_and_nothing_is_refreshed(page, threads, monkeypatch):
+    now = [0.0]
+    monkeypatch.setattr("shardbus.flights.clock", type("Clock", (), {"now": lambda: now[0]}))
+    cache = shardbus.ReadCache(1)
+    first = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    port(page)
+    now[0] = 5  # a rebuild that is slower than the ttl
+    port(page).send("old")
+    assert first.result() == "old"
+    now[0] = 5.999
+    assert cache.ask(page, "held") == "old"
+    now[0] = 6
+    assert cache.stats().misses == 1
+    second = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    port(page, 1).send("new")
+    assert second.result() == "new"
+
+
+def test_threads_and_tasks_share_one_ask_and_single_flight_keeps_nothing(page, threads):
+    flight = shardbus.SingleFlight()
+
+    async def tasks():
+        return await asyncio.gather(
+            *(flight.ask_async(page, "held", timeout=None) for _ in range(100)))
+
+    blocked = [threads.submit(flight.ask, page, "held", timeout=PATIENCE) for _ in range(8)]
+    awaited = threads.submit(asyncio.run, tasks())
+    joined(flight, 107)
+    port(page).send([1])
+    values = [one.result() for one in blocked] + awaited.result()
+    assert values == [[1]] * 108 and len(set(map(id, values))) == 108
+    assert runs(page) == 1
+    assert [flight.ask(page, "get") for _ in range(2)] and runs(page) == 3
+
+
+def test_every_waiter_gets_the_error_and_it_is_not_kept(page, threads):
+    cache = shardbus.ReadCache(3600)
+    waiters = [threads.submit(cache.ask, page, "held", timeout=PATIENCE) for _ in range(3)]
+    joined(cache, 2)
+    port(page).fail(shardbus.NotAuthorised("not you"))
+    errors = [one.exception() for one in waiters]
+    assert [(type(one), one.text) for one in errors] == [(shardbus.NotAuthorised, "not you")] * 3
+    assert len(set(map(id, errors))) == 3
+    again = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    port(page, 1).send(None)
+    assert again.result() is None and cache.ask(page, "held") is None and runs(page) == 2
+
+
+@pytest.mark.parametrize("how", ["timeout", "cancelled"])
+def test_the_first_caller_leaves_and_closes_its_loop(page, threads, how):
+    cache = shardbus.ReadCache(3600)
+
+    async def first():
+        if how == "timeout":
+            await cache.ask_async(page, "held", timeout=0.02)
+        await asyncio.wait_for(cache.ask_async(page, "held", timeout=PATIENCE), 0.02)
+
+    with pytest.raises(shardbus.Timeout if how == "timeout" else asyncio.TimeoutError):
+        asyncio.run(first())
+    patient = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    with pytest.raises(shardbus.Timeout):
+        cache.ask(page, "held", timeout=0.02)
+    joined(cache, 2)
+    port(page).send("late")
+    assert patient.result() == "late" and runs(page) == 1
+
+
+def test_a_waiter_that_outlasts_the_shared_ask_sends_another(page, threads, monkeypatch):
+    monkeypatch.setattr(shared_read, "DEFAULT_TIMEOUT", 0)
+    cache = shardbus.ReadCache(3600)
+    hasty = threads.submit(cache.ask, page, "held", timeout=0.5)
+    wait_until(lambda: cache.stats().misses, "the ask is sent")
+    patient = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    assert isinstance(hasty.exception(), shardbus.Timeout)
+    wait_until(lambda: cache.stats().misses == 2, "it is sent again")
+
+    def answered():
+        for held in HELD[page.id.decode()][1:]:
+            held.send("second")
+        return patient.done()
+
+    wait_until(answered, "the second ask is answered")
+    assert patient.result() == "second"
+
+
+@pytest.mark.parametrize("forget", ["invalidate", "clear"])
+def test_an_invalidated_ask_is_neither_joined_nor_kept(page, threads, forget):
+    cache = shardbus.ReadCache(3600)
+    before = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    port(page)
+    cache.invalidate(page) if forget == "invalidate" else cache.clear()
+    after = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    port(page, 1).send("new")
+    assert after.result() == "new"
+    port(page).send("old")
+    assert before.result() == "old"
+    assert cache.ask(page, "held") == "new"
+
+
+def test_a_reply_beyond_the_byte_limit_is_returned_and_evicts_nothing(page):
+    cache = shardbus.ReadCache(3600, max_bytes=100_000)
+    for size in (60_000, 900_000, 900_000, 60_000):
+        assert len(cache.ask(page, "blob", size)) == size
+    assert runs(page) == 3
+    cache.ask(page, "blob", 50_000)
+    stats = cache.stats()
+    assert (stats.entries, stats.evictions) == (1, 1) and 50_000 < stats.bytes < 51_000
+
+
+def test_the_least_recently_used_and_the_expired_entries_go():
+    store = ReplyStore(10, 2, 1000)
+    a, b, c = (ReadKey(("t", name), "get", b"", None) for name in (b"a", b"b", b"c"))
+    store.put(a, b"A", 0)
+    store.put(b, b"B", 0)
+    store.get(a, 1)
+    store.put(c, b"C", 1)
+    assert [store.get(key, 2) for key in (a, b, c)] == [b"A", None, b"C"]
+    store.put(b, b"B", 11)
+    assert (len(store), store.bytes, store.evictions) == (1, 6, 1)
+    assert list(store._keys) == [b.address]
+
+
+def test_clients_of_two_clusters_do_not_share_entries(cluster):
+    cache = shardbus.ReadCache(3600)
+    with Cluster([]) as other:
+        other.start().ask("counter", "c", "add", {"amount": 7})
+        assert cache.ask(other.bus.entity("counter", "c"), "get") == 7
+        assert cache.ask(cluster.bus.entity("counter", "c"), "get") == 0
+    with pytest.raises(shardbus.Stopped):
+        cache.ask(other.bus.entity("counter", "d"), "get")
+
+
+def test_a_retry_policy_repeats_the_shared_ask(page, threads):
+    read = threads.submit(shardbus.SingleFlight().ask, page, "held", timeout=PATIENCE,
+                          retry=shardbus.RetryPolicy())
+    port(page).fail(shardbus.Busy())
+    port(page, 1).send("done")
+    assert read.result() == "done"
+
+
+def test_handlers_of_every_kind_share_one_ask(cluster, page):
+    before = SHARED.stats().joins
+    payload = {"page": page.id.decode(), "method": "held"}
+    asks = [cluster.bus.entity(kind, f"{method}{number}").ask_future(method, payload, PATIENCE)
+            for kind in ("reader", "durable-reader") for method in ("awaiting", "threaded")
+            for number in range(3)]
+    joined(SHARED, before + 11)
+    port(page).send("shared")
+    assert [one.result() for one in asks] == ["shared"] * 12 and runs(page) == 1
+
+
+def test_the_deadline_of_a_handler_ends_only_its_own_read(cluster, page):
+    payload = {"page": page.id.decode(), "method": "held"}
+    reader = cluster.bus.entity("reader", "hasty")
+    with pytest.raises(shardbus.ShardbusError):
+        reader.ask("awaiting", payload, 0.3)
+    reader.activate(PATIENCE)  # queues behind that handler
+    patient = reader.ask_future("awaiting", payload, PATIENCE)
+    port(page).send("late")
+    assert patient.result() == "late" and runs(page) == 1
+
+
+def test_more_misses_in_handlers_than_the_worker_has_credit(cluster):
+    assert cluster.ask("reader", "wide", "many", 500) == 500
+
+
+def test_a_cycle_through_the_cache_is_reported(cluster):
+    with pytest.raises(shardbus.HandlerFailed, match="call_cycle"):
+        SHARED.ask(cluster.worker.entity("page", "loop"), "reads_itself", timeout=PATIENCE)
+
+
+def test_a_handler_cannot_pass_on_not_delivered(cluster):
+    with pytest.raises(shardbus.HandlerFailed, match="no_such_method"):
+        cluster.ask("reader", "r", "passes_error_on")
+
+
+def test_a_forked_child_neither_joins_the_parent_nor_waits_for_its_lock(page):
+    cache = shardbus.ReadCache(3600)
+    with cache._flights._lock:
+        child = os.fork()
+        if child == 0:
+            threading.Timer(PATIENCE, os._exit, [2]).start()
+            try:
+                os._exit(cache.ask(page, "get", timeout=PATIENCE) != {"lines": []})
+            finally:
+                os._exit(3)
+    assert os.waitpid(child, 0)[1] == 0
+
+
+def test_an_asyncio_client(cluster):
+    async def main():
+        async with await shardbus.connect_async(cluster.node.address) as bus:
+            cache, counter = shardbus.ReadCache(3600), bus.entity("counter", "async")
+            assert await cache.ask_async(counter, "get") == 0
+            await counter.ask("add", {"amount": 1})
+            assert await cache.ask_async(counter, "get") == 0
+            with pytest.raises(shardbus.InvalidArgument, match="ask_async"):
+                cache.ask(counter, "get")
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(("options", "text"), [
+    ({"ttl": 0}, "SingleFlight"), ({"ttl": -1}, "ttl"), ({"ttl": float("nan")}, "ttl"),
+    ({"ttl": "1s"}, "ttl"), ({"ttl": 1, "max_entries": 0}, "max_entries"),
+    ({"ttl": 1, "max_bytes": 1.5}, "max_bytes")])
+def test_bad_options(options, text):
+    with pytest.raises(shardbus.InvalidArgument, match=text):
+        shardbus.ReadCache(**options)
+
+
+def test_bad_arguments_are_refused_on_a_hit_too(page):
+    cache = shardbus.ReadCache(3600)
+    cache.ask(page, "get")
+    for call in (lambda: cache.ask("page", "get"), lambda: cache.invalidate(None),
+                 lambda: cache.ask(page, "get", timeout="1"),
+                 lambda: cache.ask(page, "get", retry=3)):
+        with pytest.raises(shardbus.InvalidArgument):
+            call()
