@@ -29,7 +29,7 @@ from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
 from .send_queue import WaitingTell
 from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
-from .tracing import outgoing_headers
+from .tracing import OPENTELEMETRY, TRACES, outgoing_headers
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -73,9 +73,9 @@ def new_sender() -> int:
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
               deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
-    headers = outgoing_headers()
-    if headers is not None and type_name.startswith("$"):  # not part of the application's work
-        headers = None
+    headers = None
+    if OPENTELEMETRY in sys.modules or TRACES.get() is not None:  # saves a call when not tracing
+        headers = outgoing_headers(type_name)
     if operation is not None:
         checks.operation(operation)
         headers = {"op": operation} if headers is None else {"op": operation, **headers}
@@ -197,17 +197,13 @@ class Caller:
             raise
         return result
 
-    def _inbox_of(self, loop: asyncio.AbstractEventLoop) -> Inbox:
-        inbox = self._inbox
-        if inbox is None or inbox.loop is not loop:
-            inbox = self._inbox = Inbox(loop)
-        return inbox
-
     async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                         operation: Optional[EntityId], reply_type: Any = None,
                         retry: Optional[RetryPolicy] = None) -> Any:
         loop = asyncio.get_running_loop()
-        inbox = self._inbox_of(loop)
+        inbox = self._inbox
+        if inbox is None or inbox.loop is not loop:
+            inbox = self._inbox = Inbox(loop)
         limit, group = self._ask_limits.get(loop), (address[0], method)
         outcome = loop.create_future()
 

@@ -13,7 +13,7 @@ from .error_table import CallCycle, Expired, StaleOwner, Timeout, WouldDeadlock
 from .errors import ShardbusError, error_from_code
 from .flights import Flight, Flights, Wake
 from .hashing import shard_of
-from .inbox import LoopEvent
+from .inbox import Inbox, LoopEvent
 from .open_asks import GRACE
 from .reply_store import ReadKey
 from .retry import RetryPolicy
@@ -71,7 +71,7 @@ class SharedRead:
         if limit is None:
             return lambda: None
         await limit.acquire(group, round(max(0.0, self._deadline - clock.now()), 3))
-        return functools.partial(self._caller._inbox_of(loop).post, limit.release, group)
+        return functools.partial(Inbox(loop).post, limit.release, group)
 
     def _join_or_send(self, wake: Wake, release: Callable[[], None]) -> Flight | bytes:
         # An impatient first caller must not end the ask for those who join it.

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from . import wire
 
-_API = "opentelemetry.trace"
+OPENTELEMETRY = "opentelemetry.trace"
 _PARENT = re.compile(
     r"(?!ff)([0-9a-f]{2})-((?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2})(-.*)?")
 _STATE = re.compile(r"[\t -~]{1,512}")  # the length that W3C asks everyone to pass on
@@ -30,15 +30,15 @@ class Trace(NamedTuple):
         return bool(int(self.traceparent[-1], 16) & 1)
 
 
-class _Handled(NamedTuple):
-    trace: Trace
-    span: object  # that stands for it in OpenTelemetry, or None
+class _Traces(NamedTuple):
+    explicit: Trace | None = None
+    handled: Trace | None = None  # of the message
+    span: object = None  # that stands for `handled` in OpenTelemetry
 
 
-_EXPLICIT: contextvars.ContextVar[Trace | None] = contextvars.ContextVar(
-    "shardbus_explicit_trace", default=None)
-_HANDLED: contextvars.ContextVar[_Handled | None] = contextvars.ContextVar(
-    "shardbus_handled_trace", default=None)
+_NO_TRACES = _Traces()
+TRACES: contextvars.ContextVar[_Traces | None] = contextvars.ContextVar(
+    "shardbus_traces", default=None)
 
 
 def parse(traceparent: object, tracestate: object) -> Trace | None:
@@ -57,24 +57,20 @@ def trace_context(traceparent: str | None, tracestate: str | None = None) -> Ite
     It applies to the current thread or task, and to tasks that it creates. A `traceparent` that is
     None or malformed is ignored, so the headers of an HTTP request can be passed unchecked.
     """
-    token = _EXPLICIT.set(parse(traceparent, tracestate) or _EXPLICIT.get())
+    trace, traces = parse(traceparent, tracestate), TRACES.get()
+    token = TRACES.set((traces or _NO_TRACES)._replace(explicit=trace) if trace else traces)
     try:
         yield
     finally:
-        _EXPLICIT.reset(token)
+        TRACES.reset(token)
 
 
-def outgoing_headers() -> dict[str, Any] | None:
+def outgoing_headers(type_name: str) -> dict[str, Any] | None:
     """Returns a new map with the trace headers for a message that is sent now, if it has any."""
-    trace = _EXPLICIT.get()
-    if trace is None:
-        message = _HANDLED.get()
-        if _API in sys.modules:
-            trace = _of_current_span(message)
-        if trace is None:
-            if message is None:
-                return None
-            trace = message.trace
+    traces = TRACES.get() or _NO_TRACES
+    trace = traces.explicit or _of_current_span(traces.span) or traces.handled
+    if trace is None or type_name.startswith("$"):  # those are not the application's work
+        return None
     if trace.tracestate is None:
         return {"traceparent": trace.traceparent}
     return {"traceparent": trace.traceparent, "tracestate": trace.tracestate}
@@ -82,8 +78,7 @@ def outgoing_headers() -> dict[str, Any] | None:
 
 def handled() -> Trace | None:
     """Returns the trace context of the message whose handler runs, or has created this task."""
-    message = _HANDLED.get()
-    return message and message.trace
+    return (TRACES.get() or _NO_TRACES).handled
 
 
 def begin_handler(calls: Iterable[wire.TurnCall]) -> None:
@@ -93,30 +88,29 @@ def begin_handler(calls: Iterable[wire.TurnCall]) -> None:
     if traces:
         # A batch can continue only one trace, so it takes one that is being recorded.
         trace = next((trace for trace in traces if trace.sampled), traces[0])
-        _HANDLED.set(_Handled(trace, _attach(trace)))
+        TRACES.set(_Traces(None, trace, _attach(trace)))
 
 
 def leave_trace() -> None:
     """Keeps the trace in which a worker was started out of its handlers."""
-    _EXPLICIT.set(None)
-    _HANDLED.set(None)
+    TRACES.set(None)
     api = _api()
     if api is not None:
         _make_current(api, api.INVALID_SPAN)
 
 
 def _api() -> Any:
-    api = sys.modules.get(_API)
+    api = sys.modules.get(OPENTELEMETRY)
     # Another thread may be halfway through the import.
     return None if getattr(getattr(api, "__spec__", None), "_initializing", False) else api
 
 
-def _of_current_span(message: _Handled | None) -> Trace | None:
+def _of_current_span(message_span: object) -> Trace | None:
     api = _api()
     if api is None:
         return None
     span = api.get_current_span()
-    if span is api.INVALID_SPAN or (message is not None and span is message.span):
+    if span is api.INVALID_SPAN or span is message_span:
         return None
     own = span.get_span_context()
     return parse(f"00-{own.trace_id:032x}-{own.span_id:016x}-{own.trace_flags:02x}",
