@@ -1,6 +1,10 @@
 # Every folder here with a CMakeLists.txt is a module (see cmake/module.cmake); which module may
 # include which is not decided here but in tests/tidy/layers.txt.
 
+# Raise it when a public struct or vtable changes, so that programs linked against the older library
+# keep loading that one.
+set(SHARDBUS_SOVERSION 3)
+
 file(GLOB module_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/core/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/runtime/*/CMakeLists.txt)
@@ -45,9 +49,8 @@ foreach(form IN ITEMS shared static)
   target_link_libraries(${target} PRIVATE PkgConfig::libzmq Threads::Threads ${module_deps}
                         $<BUILD_INTERFACE:shardbus_flags>)
 endforeach()
-# Raise the SOVERSION when a public struct or vtable changes, so that programs linked against the
-# older library keep loading that one.
-set_target_properties(shardbus PROPERTIES VERSION 2.${PROJECT_VERSION} SOVERSION 2)
+set_target_properties(shardbus PROPERTIES VERSION ${SHARDBUS_SOVERSION}.${PROJECT_VERSION}
+                      SOVERSION ${SHARDBUS_SOVERSION})
 
 # Tests link this to reach internals. It goes through the archive, not the raw objects, so that a
 # test links only what it touches.

@@ -54,6 +54,11 @@ class SHARDBUS_EXPORT Context {
 
   // --- these throw std::logic_error outside this entity's constructor, handlers and hooks ---
 
+  // The W3C trace context of the message being handled, with this handler's span as the parent.
+  // Empty: it has none.
+  [[nodiscard]] std::string traceparent() const;
+  [[nodiscard]] std::string tracestate() const;
+
   // Deactivates the entity after this handler. The next message starts a new one.
   void passivate() const;
 

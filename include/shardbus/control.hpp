@@ -11,6 +11,7 @@
 
 #include "shardbus/events.hpp"
 #include "shardbus/message.hpp"
+#include "shardbus/traffic.hpp"
 
 namespace shardbus {
 
@@ -85,6 +86,9 @@ class SHARDBUS_EXPORT ClusterControl {
   Result<std::vector<ShardHandoff>> handoffs() const;
   // Of every member, or of the one named. Errors: no_such_node.
   Result<std::vector<ClusterNodeStats>> stats(const std::string& node = {}) const;
+  // The busiest nodes, shards and keys. Members that do not answer are listed in the result; it
+  // fails only if none does. Errors: invalid_argument.
+  Result<ClusterTraffic> traffic(const TrafficQuery& query = {}) const;
   // Reports events from now on. Errors: invalid_argument without a topic.
   Result<EventSubscription> subscribe(EventTopics topics = {}) const;
 

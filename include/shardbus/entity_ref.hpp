@@ -72,6 +72,9 @@ SHARDBUS_EXPORT std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messen
                                                           std::string id);
 SHARDBUS_EXPORT std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
                                                       const AskRetryPolicy& policy);
+SHARDBUS_EXPORT std::shared_ptr<Messenger> with_trace(std::shared_ptr<Messenger> via,
+                                                      std::string_view traceparent,
+                                                      std::string_view tracestate);
 SHARDBUS_EXPORT Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout);
 SHARDBUS_EXPORT Result<std::uint32_t> shard_id(std::shared_ptr<Messenger> via,
                                                const std::string& type, const std::string& id,
@@ -158,6 +161,13 @@ class EntityRef {
   // Errors: that of the last attempt, or of an earlier one if only that may have had an effect.
   [[nodiscard]] EntityRef with_retry(const AskRetryPolicy& policy = {}) const {
     return {detail::with_retry(via_, policy), type_, id_};
+  }
+
+  // The same address, with messages that belong to a W3C trace. A malformed `traceparent` is
+  // ignored, as the standard asks. Handlers need not call it: their messages continue their trace.
+  [[nodiscard]] EntityRef with_trace(std::string_view traceparent,
+                                     std::string_view tracestate = {}) const {
+    return {detail::with_trace(via_, traceparent, tracestate), type_, id_};
   }
 
   // Asks a node for the entity's shard, which never changes. Waits as `ask` does.

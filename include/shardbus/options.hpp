@@ -13,6 +13,7 @@
 #include "shardbus/message.hpp"
 #include "shardbus/placement.hpp"
 #include "shardbus/retry.hpp"
+#include "shardbus/tracing.hpp"
 
 namespace shardbus {
 
@@ -106,6 +107,7 @@ struct NodeOptions {
   // Largest saved state of one entity that leaves this node in a planned move, in bytes. A larger
   // one keeps its shard here.
   std::uint64_t max_state_bytes = std::uint64_t{256} << 20;
+  TracingOptions tracing{};
 };
 
 struct ClientOptions {

@@ -58,6 +58,12 @@ class AdminClient {
   // An empty `node` is the connected one.
   [[nodiscard]] AdminReply ask(const std::string& node, const std::string& method,
                                std::string_view payload = {}) const;
+  // Asks all at once, and returns their replies in the same order. Throws nothing.
+  [[nodiscard]] std::vector<Result<std::string>> ask_all(const std::vector<std::string>& nodes,
+                                                         const std::string& method,
+                                                         std::string_view payload) const;
+  // Adds the node and a remedy to the error of an ask.
+  static Status explain(const std::string& node, const std::string& method, const Status& error);
   // Oldest first; never empty.
   [[nodiscard]] std::vector<AdminMember> members() const;
 

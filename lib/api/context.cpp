@@ -60,6 +60,16 @@ Effect checked_timer(const std::string& what, std::string_view name, millisecond
 
 }  // namespace
 
+std::string Context::traceparent() const {
+  const runtime::MessageTrace* const trace = environment_of(*this).trace;
+  return trace == nullptr ? std::string() : trace->traceparent;
+}
+
+std::string Context::tracestate() const {
+  const runtime::MessageTrace* const trace = environment_of(*this).trace;
+  return trace == nullptr ? std::string() : trace->tracestate;
+}
+
 void Context::passivate() const {
   environment_of(*this).effects.push_back({Effect::Kind::passivate});
 }

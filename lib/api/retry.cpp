@@ -67,6 +67,7 @@ class RetryMessenger final : public Messenger {
   }
 
   [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+  [[nodiscard]] const AskRetryPolicy& policy() const { return policy_; }
 
  private:
   // Nodes do not deduplicate administrative asks.
@@ -79,12 +80,19 @@ class RetryMessenger final : public Messenger {
 
 }  // namespace
 
+std::optional<AskRetryPolicy> take_retry(std::shared_ptr<Messenger>& via) {
+  const auto retry = std::dynamic_pointer_cast<RetryMessenger>(via);
+  if (retry == nullptr) return std::nullopt;
+  via = retry->inner();
+  return retry->policy();
+}
+
 // A given operation id stays outermost, so that none is generated; a new policy replaces the old.
 std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
                                       const AskRetryPolicy& policy) {
   if (auto id = take_operation(via))
     return with_operation(with_retry(std::move(via), policy), std::move(*id));
-  if (const auto old = std::dynamic_pointer_cast<RetryMessenger>(via)) via = old->inner();
+  (void)take_retry(via);
   return std::make_shared<RetryMessenger>(std::move(via), policy);
 }
 

@@ -43,6 +43,10 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.reminder = value.bytes(kHeadersBytesMax);
     } else if (key == "$act") {
       out.activation = value.uint();
+    } else if (key == "traceparent") {
+      out.traceparent = value.bytes(kHeadersBytesMax);
+    } else if (key == "tracestate") {
+      out.tracestate = value.bytes(kHeadersBytesMax);
     }
   }
   return out;
@@ -95,6 +99,13 @@ std::string with_outbox(std::string_view headers, std::string_view after) {
 std::string with_reminder(std::string_view headers, std::string_view name) {
   std::string out = with_header_key(headers, "$reminder");
   Writer(out).bin(name);
+  return out;
+}
+
+std::string with_text_header(std::string_view headers, std::string_view key,
+                             std::string_view text) {
+  std::string out = with_header_key(headers, key);
+  Writer(out).str(text);
   return out;
 }
 

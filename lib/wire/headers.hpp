@@ -23,6 +23,8 @@ struct Headers {
   bool outbox = false;         // this and the next two: DURABLE.md
   std::string_view after;
   std::optional<std::string_view> reminder;
+  std::optional<std::string_view> traceparent;  // empty if it is not a string
+  std::string_view tracestate;
 };
 
 // A handler that waits for the message, directly or through the later links.
@@ -48,5 +50,6 @@ std::string with_repeat(std::string_view headers);
 // `after` may be empty.
 std::string with_outbox(std::string_view headers, std::string_view after);
 std::string with_reminder(std::string_view headers, std::string_view name);
+std::string with_text_header(std::string_view headers, std::string_view key, std::string_view text);
 
 }  // namespace shardbus::wire

@@ -130,7 +130,7 @@ void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
 
 void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
   if (asker != kNoNode) return answer(asker, slot, {code, text, {}});
-  context_.count(Count::tells_dropped);
+  context_.count_dropped_tell(code);
   context_.listener->log(
       LogLevel::warn, "delivery.tell_dropped",
       "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
@@ -147,7 +147,7 @@ void AskTable::refuse(const wire::Message& message, Errc code, std::string_view 
 // 0: there is no room, and the client has been told.
 std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin) {
   if (asks_.full()) {
-    if (!admin) context_.count(Count::errors_answered);
+    if (!admin) context_.count_failed_ask(Errc::overloaded);
     sessions_.answer(ask.session, ask.correlation, ask.reply_class,
                      {Errc::overloaded, core::kAsksFull, {}});
     return 0;
@@ -193,7 +193,7 @@ std::string AskTable::why_unsent(std::string_view type) const {
 
 std::uint64_t AskTable::open_for(ReplyCallback&& done, Time deadline, bool admin) {
   if (asks_.full()) {
-    if (!admin) context_.count(Count::errors_answered);
+    if (!admin) context_.count_failed_ask(Errc::overloaded);
     call_back(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
     return 0;
   }

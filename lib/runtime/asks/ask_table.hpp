@@ -81,7 +81,8 @@ class AskTable {
   void relay_early_replies();
   void answer_own(std::uint64_t slot, const ReplyView& reply);
   void count_ending(const AskOrigin& origin, const ReplyView& reply) {
-    if (!origin.admin) context_.count(reply.ok() ? Count::replies : Count::errors_answered);
+    if (origin.admin) return;
+    reply.ok() ? context_.count(Count::replies) : context_.count_failed_ask(reply.error);
   }
   void call_back(ReplyCallback&& callback, const ReplyView& reply);
   void call_now(ReplyCallback& callback, const ReplyView& reply);

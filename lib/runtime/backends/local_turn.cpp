@@ -54,6 +54,7 @@ void LocalTurn::step_claimed() {
   if (!ticket_task_ && kind == Kind::invoke) {  // it may have waited long for this thread
     const Time now = type_->clock();
     const auto late = [now](const Letter& letter) { return now != kNever && letter.expired(now); };
+    if (began != kNever && now != kNever) began = now;
     if (!gate_.is_open() || letters.find(late) != nullptr) report_.outcome = TurnOutcome::skipped;
   }
   if (!report_.outcome) step(ticket_task_);
@@ -74,6 +75,8 @@ void LocalTurn::step(std::coroutine_handle<> task) {
   } else {
     environment_.context.serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
     environment_.durable = durable.get();
+    const Letter* const traced = letters.find([](const Letter& one) { return one.traits.traced; });
+    environment_.trace = traced == nullptr ? nullptr : traced->trace.get();
     if (durable) durable->entity = cell->entity.get();
     task_ = kind == Kind::invoke ? invoke() : kind == Kind::activate ? activate() : deactivate();
     task_->start(*this);

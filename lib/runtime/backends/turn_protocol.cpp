@@ -1,5 +1,7 @@
 #include "runtime/backends/turn_protocol.hpp"
 
+#include <forward_list>
+
 namespace shardbus::runtime {
 
 namespace {
@@ -56,6 +58,7 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent
   const std::shared_ptr<Turn> turn = sent.turn;
   if (turn->durable) turn->durable->before = {};  // or each pipelined turn would keep a state
   wire::Invoke order{head, turn->concurrent};
+  std::forward_list<std::string> traced_headers;
   for (std::uint32_t left = turn->letters.size(); left > 0; --left) {
     std::unique_ptr<Letter> letter = turn->letters.pop();
     const wire::Message& message = letter->message();
@@ -67,6 +70,10 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent
     if (!relay.none() && !turn->durable) sent.relays.push_back(relay.slot);
     order.calls.push_back(
         {relay, message.method, workers_.time_left_ms(*letter), message.headers, message.payload});
+    if (letter->trace != nullptr && letter->trace->span) {
+      order.calls.back().headers = traced_headers.emplace_front(
+          wire::with_new_parent(message.headers, letter->trace->traceparent));
+    }
     turn->letters.push(std::move(letter));
   }
   if (order.calls.empty()) {

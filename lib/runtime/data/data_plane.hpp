@@ -43,6 +43,7 @@ class DataPlane {
     context_.slice_end = kNever;
     context_.held = !context_.listener->awake(now);
     if (born_ == Time{}) born_ = now;
+    entities_.traffic.advance(now);
   }
   // Before each frame of a pass, and before what has waited is run: the process may have stood
   // still since the pass began.
@@ -110,6 +111,13 @@ class DataPlane {
                                                     std::size_t limit) {
     return active_ids(entities_.table, type, after, limit);
   }
+  [[nodiscard]] EntityActivity activity(const TypeInfo& type, std::string_view id) {
+    return activity_of(entities_.table, type, id);
+  }
+  [[nodiscard]] RecentTraffic recent_traffic(std::size_t keys) {
+    return entities_.traffic.recent(keys);
+  }
+  [[nodiscard]] NodeMeters& meters() { return context_.meters; }
   // Until then, activations and deactivations are logged at debug level.
   void trace_entities_until(Time until) { entities_.activations.trace_until(until); }
 

@@ -199,7 +199,7 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
     sessions_.send_error(*session, envelope.correlation, Errc::overloaded,
                          session->implicit ? kImplicitAsksFull : "over the credit");
   } else {
-    context_.count(Count::tells_dropped);
+    context_.count_dropped_tell(Errc::overloaded);
   }
   if (!session->implicit && ++session->strikes >= kStrikesMax) {
     context_.count(Count::kicked);

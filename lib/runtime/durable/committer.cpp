@@ -23,6 +23,7 @@ void Committer::gather() {
   }
   if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
   began_ = context_.now;
+  sent_ = context_.exact_time();
   in_doubt_ = false;
 }
 
@@ -63,6 +64,7 @@ void Committer::on_failure(const Status& error) {
 
 void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
   context_.count(Count::commits);
+  context_.meters.commit.add(context_.exact_time() - sent_);
   for (std::size_t i = 0; i < batches_.size(); ++i) {
     Batch& batch = *batches_[i];
     if (outcomes.at(i) == store::Outcome::committed) {

@@ -43,6 +43,7 @@ class Committer {
   std::vector<std::unique_ptr<Batch>> batches_;  // of its shards
   std::uint64_t numbers_ = 0;
   Time began_{};
+  Time sent_{};  // for the first time; `began_` is only the time of the pass
   Time retry_at_ = kNever;
   bool in_doubt_ = false;  // an attempt may have been applied
   bool failing_ = false;   // the last commit was given up

@@ -6,6 +6,16 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+store::OutboxMessage traced_copy(const DurableGate& gate, const Outgoing& message) {
+  std::string headers;
+  const MessageTrace* const trace = HandlerScope::trace_for(&gate);
+  return owned_message(trace == nullptr ? message : trace->pass_on(message, headers));
+}
+
+}  // namespace
+
 // Keeps the gate alive until it has run, at the latest when it is destroyed.
 class DurableGate::Delayed {
  public:
@@ -51,7 +61,7 @@ void DurableGate::after_commit(std::size_t bytes, UniqueFunction<void(bool)> sen
 Status DurableGate::tell(const Outgoing& message) {
   if (Status valid = gate_->node().validate(message); !valid) return valid;
   if (message.type.starts_with('$')) return {Errc::no_such_type, std::string(message.type)};
-  store::OutboxMessage owned = owned_message(message);
+  store::OutboxMessage owned = traced_copy(*this, message);
   if (DurableTurn* const running = turn()) {
     if (!running->replaying) running->changes.tells.push_back(std::move(owned));
     return {};
@@ -70,7 +80,7 @@ Status DurableGate::tell(const Outgoing& message) {
 void DurableGate::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (const Status room = check_room(); !room) return done({room.code(), room.text(), {}});
   if (DurableTurn* const running = turn()) running->asked = true;
-  store::OutboxMessage owned = owned_message(message);
+  store::OutboxMessage owned = traced_copy(*this, message);
   const std::size_t bytes = bytes_of(owned);
   after_commit(bytes, [this, owned = std::move(owned), timeout,
                        done = std::move(done)](bool committed) mutable {
@@ -93,7 +103,10 @@ Result<std::string> DurableGate::ask_and_wait(const Outgoing& message, milliseco
   HandlerEnvironment* const running = HandlerScope::current();
   DurableTurn* const paused =
       running == nullptr ? nullptr : std::exchange(running->durable, nullptr);
-  Result<std::string> reply = gate_->ask_and_wait(message, timeout);
+  std::string headers;
+  const MessageTrace* const trace = HandlerScope::trace_for(this);
+  Result<std::string> reply =
+      gate_->ask_and_wait(trace == nullptr ? message : trace->pass_on(message, headers), timeout);
   if (running != nullptr) running->durable = paused;
   return reply;
 }

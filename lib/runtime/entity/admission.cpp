@@ -17,6 +17,9 @@ constexpr std::string_view kBacklogFull =
 [[gnu::flatten]] void Admission::deliver(EntityShard& shard, std::uint64_t sender,
                                          const wire::Message& message, Time deadline) {
   context_.count(Count::delivered);
+  traffic_.count(shard, message);
+  if (tracer_.root_due()) [[unlikely]]
+    return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
   if (!shard.direct || shard.strict || !message.headers.empty() ||
       !shard.kind.behaviour.methods.empty() || message.method.starts_with('$')) {
     return deliver_any(shard, sender, message, deadline);
@@ -28,7 +31,7 @@ constexpr std::string_view kBacklogFull =
       return deliver_any(shard, sender, message, deadline);
     }
     const Raised queue_only(context_.in_user_code);
-    return scheduler_.call(shard, *cell, sender, message);
+    return scheduler_.call(shard, *cell, sender, message, context_.now);
   }
   if (!fits(*shard.backlog, message, 1)) return deliver_any(shard, sender, message, deadline);
   std::unique_ptr<Letter> letter = table_.make_letter(shard, sender, message, deadline);
@@ -39,10 +42,11 @@ constexpr std::string_view kBacklogFull =
 }
 
 [[gnu::noinline]] void Admission::deliver_any(EntityShard& shard, std::uint64_t sender,
-                                              const wire::Message& message, Time deadline) {
+                                              const wire::Message& message, Time deadline,
+                                              bool starts_trace) {
   const bool tell = message.kind == wire::Kind::tell;
   if (!(tell ? keeps_tell(shard) : has_room(shard, message))) {
-    return refuse(message, Errc::overloaded, kBacklogFull);
+    return refuse(shard, message, Errc::overloaded, kBacklogFull);
   }
   const bool yields =
       shard.direct && context_.slice_over() && (tell || fits(*shard.backlog, message, 1));
@@ -50,15 +54,16 @@ constexpr std::string_view kBacklogFull =
   const Raised queue_only(context_.in_user_code);
   LetterTraits traits;
   if (!classify(shard, message, traits)) return;
+  if (starts_trace) traits.traced = traits.special = true;
   Cell& cell = shard.cell(message.id);
   if (cell.work == nullptr) {
     if (now && !traits.special && deadline > context_.pulse() && scheduler_.may_call(shard, cell)) {
-      return scheduler_.call(shard, cell, sender, message);
+      return scheduler_.call(shard, cell, sender, message, context_.now);
     }
   } else if (cell.work->mailbox.size() >= shard.kind.behaviour.mailbox_messages) {
     const bool pooled = shard.local() && table_.pooled() && shard.pause == Pause::none;
     if (now && pooled && message.kind == wire::Kind::ask) {
-      return refuse(message, Errc::mailbox_full, message.id);
+      return refuse(shard, message, Errc::mailbox_full, message.id);
     }
     context_.long_mailbox = true;
   }
@@ -75,7 +80,7 @@ void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
   const bool room = message.kind == wire::Kind::tell
                         ? keeps_tell(shard)
                         : fits(*shard.backlog, message, kWithReserve) || is_exempt(shard, message);
-  if (!room) return refuse(message, Errc::overloaded, kBacklogFull);
+  if (!room) return refuse(shard, message, Errc::overloaded, kBacklogFull);
   LetterTraits traits;
   if (!classify(shard, message, traits)) return;
   queue(shard, shard.cell(message.id),
@@ -151,7 +156,8 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
   traits = traits_of(shard.kind, message);
   if (message.headers.empty()) return true;
   if (!traits.has_operation && wire::parse_headers(message.headers).bad_operation) {
-    refuse(message, Errc::invalid_argument, "the operation id must be a string of 1 to 64 bytes");
+    refuse(shard, message, Errc::invalid_argument,
+           "the operation id must be a string of 1 to 64 bytes");
     return false;
   }
   return !cycles_.take_probe(shard, message) &&
@@ -162,6 +168,7 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
                       LetterTraits traits) {
   Work& work = table_.plain_work(shard, cell);
   letter->traits = traits;
+  if (traits.traced) tracer_.begin(shard, *letter);
   EntityTable::note(work, *letter);
   table_.enqueue(work, std::move(letter));
   table_.schedule(work);
@@ -170,7 +177,9 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
   if (stalled || (traits.chained && shard.draining())) table_.sweep_by(context_.now);
 }
 
-void Admission::refuse(const wire::Message& message, Errc code, std::string_view text) {
+void Admission::refuse(EntityShard& shard, const wire::Message& message, Errc code,
+                       std::string_view text) {
+  shard.kind.totals.refusals.add(code);
   asks_.refuse(message, code, text);
 }
 

@@ -13,8 +13,14 @@ class Admission {
   static constexpr std::size_t kWithReserve = 4;
 
   Admission(DataContext& context, AskTable& asks, EntityTable& table, Scheduler& scheduler,
-            CallCycles& cycles)
-      : context_(context), asks_(asks), table_(table), scheduler_(scheduler), cycles_(cycles) {}
+            CallCycles& cycles, TrafficMeter& traffic, Tracer& tracer)
+      : context_(context),
+        asks_(asks),
+        table_(table),
+        scheduler_(scheduler),
+        cycles_(cycles),
+        traffic_(traffic),
+        tracer_(tracer) {}
 
   void deliver(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
                Time deadline);
@@ -44,15 +50,17 @@ class Admission {
   }
   bool classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits);
   void deliver_any(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
-                   Time deadline);
+                   Time deadline, bool starts_trace = false);
   void queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> letter, LetterTraits traits);
-  void refuse(const wire::Message& message, Errc code, std::string_view text);
+  void refuse(EntityShard& shard, const wire::Message& message, Errc code, std::string_view text);
 
   DataContext& context_;
   AskTable& asks_;
   EntityTable& table_;
   Scheduler& scheduler_;
   CallCycles& cycles_;
+  TrafficMeter& traffic_;
+  Tracer& tracer_;
 };
 
 }  // namespace shardbus::runtime

@@ -21,10 +21,12 @@ struct EntityRuntime {
         operations(data, asks),
         faults(data),
         deadlines(data),
-        turns(data, asks, table, activations, operations, faults),
-        scheduler(data, table, activations, operations, turns),
+        traffic(data, table),
+        tracer(data),
+        turns(data, asks, {table, activations, operations, faults, traffic, tracer}),
+        scheduler(data, table, activations, operations, turns, traffic),
         cycles(data, asks, table, turns),
-        admission(data, asks, table, scheduler, cycles),
+        admission(data, asks, table, scheduler, cycles, traffic, tracer),
         watchdog(data, table, activations, turns, cycles),
         moves(data,
               {table, activations, operations, turns, scheduler, replies, faults, deadlines}) {}
@@ -48,6 +50,8 @@ struct EntityRuntime {
   Operations operations;
   MoveFaults faults;
   DrainDeadlines deadlines;
+  TrafficMeter traffic;
+  Tracer tracer;
   Turns turns;
   Scheduler scheduler;
   CallCycles cycles;

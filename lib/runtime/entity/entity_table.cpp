@@ -1,6 +1,7 @@
 #include "runtime/entity/entity_table.hpp"
 
 #include "wire/headers.hpp"
+#include "wire/trace_context.hpp"
 
 namespace shardbus::runtime {
 
@@ -33,11 +34,12 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
     const wire::Headers headers = wire::parse_headers(message.headers);
     traits.has_operation = headers.operation.has_value();
     traits.outbox = headers.outbox;
+    traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
     traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
   }
-  traits.special =
-      traits.waits || traits.has_operation || traits.kind != LetterTraits::Kind::message;
+  traits.special = traits.waits || traits.has_operation || traits.traced ||
+                   traits.kind != LetterTraits::Kind::message;
   return traits;
 }
 
@@ -132,6 +134,7 @@ std::unique_ptr<Letter> EntityTable::make_letter(EntityShard& shard, std::uint64
   std::unique_ptr<Letter> letter = std::move(free_letters_.back());
   free_letters_.pop_back();
   letter->sequence = ++sequence_;
+  letter->kind = &shard.kind;
   letter->backlog = shard.backlog;
   letter->bytes = message.bytes() + kLetterOverhead;
   letter->queued = context_.now;
@@ -149,6 +152,7 @@ void EntityTable::recycle(std::unique_ptr<Letter> letter) {
   constexpr std::size_t kSpareLettersMax = 16384;
   uncount(*letter);
   letter->kept.end();
+  letter->trace.reset();
   if (free_letters_.size() < kSpareLettersMax) free_letters_.push_back(std::move(letter));
 }
 

@@ -11,9 +11,11 @@
 
 #include "base/block_cache.hpp"
 #include "core/shard/usage_order.hpp"
+#include "core/traffic/sampler.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
 #include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/meters.hpp"
 #include "runtime/entity/output_gate.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
@@ -73,16 +75,6 @@ struct LocalType {
   std::function<Time()> clock;
 };
 
-struct TypeStats {
-  std::string type;
-  std::uint64_t active = 0;
-  std::uint64_t queued = 0;   // messages
-  std::uint64_t running = 0;  // turns
-  std::uint64_t activations = 0;
-  std::uint64_t passivations = 0;
-  std::uint64_t restarts = 0;
-};
-
 struct EntityKind {
   struct Used {
     EntityShard* shard = nullptr;
@@ -99,6 +91,7 @@ struct EntityKind {
   Behaviour behaviour;
   DurablePort* durable = nullptr;  // each is set if the behaviour needs it
   RememberPort* remember = nullptr;
+  core::Sampler timings{16};
   bool was_stored = false;      // either has ever been
   bool starts_in_turn = false;  // a plain inline call cannot activate an entity
   bool passivates = false;
@@ -146,6 +139,7 @@ struct EntityShard {
   bool releasing = false;  // such a worker has yet to return it
   bool sealed = false;     // its states are being sent, so no message may run
   bool faulted = false;    // a save has failed during this move
+  ShardMeters load;
   std::size_t active = 0;
   std::size_t turns = 0;
   std::size_t dormant = 0;

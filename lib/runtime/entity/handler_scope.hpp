@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/model/changes.hpp"
+#include "runtime/entity/message_trace.hpp"
 #include "shardbus/entity.hpp"
 
 namespace shardbus::runtime {
@@ -60,6 +61,7 @@ struct HandlerEnvironment {
   std::vector<Effect> effects{};  // applied when the entity's code returns or suspends
   WaitingCaller* caller = nullptr;
   DurableTurn* durable = nullptr;
+  const MessageTrace* trace = nullptr;
 };
 
 class HandlerScope {
@@ -74,6 +76,26 @@ class HandlerScope {
   [[nodiscard]] static DurableTurn* durable_turn() {
     return slot() == nullptr ? nullptr : slot()->durable;
   }
+  // Of the running handler, if it sends through `gate`.
+  [[nodiscard]] static const MessageTrace* trace_for(const Messenger* gate) {
+    const HandlerEnvironment* const running = slot();
+    const bool traced = running != nullptr && running->trace != nullptr;
+    return traced && running->context.messenger().get() == gate ? running->trace : nullptr;
+  }
+
+  // While a handler waits, callbacks that run on its thread are not part of its trace.
+  class TracePause {
+   public:
+    TracePause() : trace_(slot() == nullptr ? nullptr : std::exchange(slot()->trace, nullptr)) {}
+    ~TracePause() {
+      if (trace_ != nullptr) slot()->trace = trace_;
+    }
+    TracePause(const TracePause&) = delete;
+    TracePause& operator=(const TracePause&) = delete;
+
+   private:
+    const MessageTrace* trace_;
+  };
 
  private:
   static HandlerEnvironment*& slot() {

@@ -35,6 +35,8 @@ std::vector<TypeStats> stats_by_type(EntityTable& table) {
   for (const EntityKind& kind : table.kinds()) {
     all.push_back(kind.totals);
     if (kind.info != nullptr) all.back().type = kind.info->name;
+    for (const std::unique_ptr<EntityShard>& shard : kind.shards)
+      all.back().messages += shard == nullptr ? 0 : shard->load.messages();
   }
   for (const EntityShard* const shard : table.shards()) {
     all[shard->kind.info->index].active += shard->active;
@@ -46,6 +48,18 @@ std::vector<TypeStats> stats_by_type(EntityTable& table) {
   }
   std::erase_if(all, [](const TypeStats& stats) { return stats.type.empty(); });
   return all;
+}
+
+EntityActivity activity_of(EntityTable& table, const TypeInfo& type, std::string_view id) {
+  if (type.index >= table.kinds().size()) return {};
+  const auto& shards = table.kinds()[type.index].shards;
+  const std::uint32_t shard = type.shard_of(id).value;
+  const bool used = shard < shards.size() && shards[shard] != nullptr;
+  const Cell* const cell = used ? shards[shard]->cells.find(id) : nullptr;
+  if (cell == nullptr) return {};
+  const Work* const work = cell->work;
+  return {cell->phase != core::Phase::inactive, work == nullptr ? 0 : work->mailbox.size(),
+          work == nullptr ? 0 : work->turns.size()};
 }
 
 std::vector<std::string> active_ids(EntityTable& table, std::string_view type,

@@ -20,6 +20,12 @@ struct ShardLoad {
 std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only);
 // Of the types that this node hosts or has hosted.
 std::vector<TypeStats> stats_by_type(EntityTable& table);
+struct EntityActivity {
+  bool active = false;
+  std::uint64_t queued = 0;   // messages
+  std::uint64_t running = 0;  // turns
+};
+EntityActivity activity_of(EntityTable& table, const TypeInfo& type, std::string_view id);
 // The first `limit` active ids after `after`, in byte order.
 std::vector<std::string> active_ids(EntityTable& table, std::string_view type,
                                     std::optional<std::string_view> after, std::size_t limit);

@@ -1,34 +1,45 @@
 #include "runtime/entity/output_gate.hpp"
 
+#include "runtime/entity/handler_scope.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
 
 constexpr const char* kFenced = "the entity's shard has moved, or its node's lease has ended";
 
-Outgoing from_entity(Outgoing message) {
+Outgoing from_entity(const OutputGate* gate, Outgoing message, std::string& headers) {
   message.from_entity = true;
-  return message;
+  const MessageTrace* const trace = HandlerScope::trace_for(gate);
+  return trace == nullptr ? message : trace->pass_on(message, headers);
 }
 
 }  // namespace
 
 Status OutputGate::tell(const Outgoing& message) {
-  return is_open() ? node_->tell(from_entity(message)) : Status(Errc::not_ready, kFenced);
+  if (!is_open()) return {Errc::not_ready, kFenced};
+  std::string headers;
+  return node_->tell(from_entity(this, message, headers));
 }
 
 Status OutputGate::keep_tell(const Outgoing& message) {
-  return is_open() ? node_->keep_tell(from_entity(message)) : Status(Errc::not_ready, kFenced);
+  if (!is_open()) return {Errc::not_ready, kFenced};
+  std::string headers;
+  return node_->keep_tell(from_entity(this, message, headers));
 }
 
 void OutputGate::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (!is_open()) return done({Errc::not_ready, kFenced, {}});
-  node_->ask(from_entity(message), timeout, std::move(done));
+  std::string headers;
+  node_->ask(from_entity(this, message, headers), timeout, std::move(done));
 }
 
 Result<std::string> OutputGate::ask_and_wait(const Outgoing& message, milliseconds timeout) {
   if (!is_open()) return Status(Errc::not_ready, kFenced);
-  return node_->ask_and_wait(from_entity(message), timeout);
+  std::string headers;
+  const Outgoing sent = from_entity(this, message, headers);
+  const HandlerScope::TracePause others_may_run;
+  return node_->ask_and_wait(sent, timeout);
 }
 
 Status OutputGate::answer(const ReplyAddress& to, const ReplyView& reply) {

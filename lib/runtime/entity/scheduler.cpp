@@ -13,8 +13,16 @@ DurablePort* durable_port_for(const Work& work, const Letter& letter) {
 
 }  // namespace
 
-void Scheduler::call(EntityShard& shard, Cell& cell, std::uint64_t sender,
-                     const wire::Message& message) {
+[[gnu::noinline]] void Scheduler::call_timed(EntityShard& shard, Cell& cell, std::uint64_t sender,
+                                             const wire::Message& message, Time queued) {
+  const std::uint32_t weight = shard.kind.timings.take();
+  const Time started = context_.exact_time();
+  run_handler(shard, cell, sender, message);
+  traffic_.time(shard, weight, queued, started);
+}
+
+void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,
+                            const wire::Message& message) {
   if (cell.phase != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
   if (shard.kind.passivates) use(shard, cell);
   HandlerEnvironment& environment = *shard.environment;
@@ -89,7 +97,7 @@ void Scheduler::step(EntityShard& shard) {
   }
   std::unique_ptr<Letter> letter = work.mailbox.pop();
   work.mailbox.empty() ? table_.release(work) : table_.schedule(work);
-  call(shard, cell, letter->kept.sender(), letter->message());
+  call(shard, cell, letter->kept.sender(), letter->message(), letter->queued);
   table_.recycle(std::move(letter));
 }
 
@@ -294,7 +302,7 @@ void Scheduler::invoke(Work& work, Letter& letter) {
   }
   if (!letter.traits.special && letter.progress.tick == 0 && may_call(shard, *work.cell)) {
     table_.schedule(work);
-    call(shard, *work.cell, letter.kept.sender(), letter.message());
+    call(shard, *work.cell, letter.kept.sender(), letter.message(), letter.queued);
     return table_.recycle(letters.pop());
   }
   if (!work.mailbox.empty() && !shard.local()) table_.schedule(work);

@@ -8,12 +8,13 @@ namespace shardbus::runtime {
 class Scheduler {
  public:
   Scheduler(DataContext& context, EntityTable& table, Activations& activations,
-            Operations& operations, Turns& turns)
+            Operations& operations, Turns& turns, TrafficMeter& traffic)
       : context_(context),
         table_(table),
         activations_(activations),
         operations_(operations),
-        turns_(turns) {}
+        turns_(turns),
+        traffic_(traffic) {}
 
   // Whether a plain message for this entity, which has no turn in progress, needs none either.
   [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
@@ -21,7 +22,13 @@ class Scheduler {
            (!shard.strict || context_.strict_right->holds());
   }
   // Runs the handler on the borrowed message. The caller sets `in_user_code`.
-  void call(EntityShard& shard, Cell& cell, std::uint64_t sender, const wire::Message& message);
+  // `queued`: when the message reached this node.
+  void call(EntityShard& shard, Cell& cell, std::uint64_t sender, const wire::Message& message,
+            const Time& queued) {
+    if (shard.kind.timings.due()) [[unlikely]]
+      return call_timed(shard, cell, sender, message, queued);
+    run_handler(shard, cell, sender, message);
+  }
 
   // Takes up to `budget` steps, and counts it down.
   void run(std::size_t& budget);
@@ -29,6 +36,10 @@ class Scheduler {
   void step(EntityShard& shard);
 
  private:
+  void run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,
+                   const wire::Message& message);
+  void call_timed(EntityShard& shard, Cell& cell, std::uint64_t sender,
+                  const wire::Message& message, Time queued);
   void after_call(EntityShard& shard, Cell& cell, std::string_view method,
                   const std::string& failure, Time began);
   void advance(Work& work);
@@ -51,6 +62,7 @@ class Scheduler {
   Activations& activations_;
   Operations& operations_;
   Turns& turns_;
+  TrafficMeter& traffic_;
 };
 
 }  // namespace shardbus::runtime

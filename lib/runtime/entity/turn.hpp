@@ -17,6 +17,7 @@
 namespace shardbus::runtime {
 
 struct DurableCall;
+struct EntityKind;
 struct EntityShard;
 
 struct LetterTraits {
@@ -29,6 +30,7 @@ struct LetterTraits {
   bool has_operation = false;
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
   bool reminder = false;
+  bool traced = false;
   std::uint16_t batch = 0;
 };
 
@@ -53,6 +55,7 @@ struct Letter {
 
   Letter* next = nullptr;
   std::uint64_t sequence = 0;
+  EntityKind* kind = nullptr;
   Backlog* backlog = nullptr;
   QueueSize* share = nullptr;  // of its type, or the backlog's excess
   std::size_t bytes = 0;       // as counted in both
@@ -60,6 +63,7 @@ struct Letter {
   LetterTraits traits;
   Progress progress;
   KeptMessage kept;
+  std::unique_ptr<MessageTrace> trace;
   std::shared_ptr<DurableCall> call;  // during a turn of a durable entity
 };
 using Letters = core::Mailbox<Letter>;
@@ -99,6 +103,8 @@ struct Turn {
   std::shared_ptr<const std::string> state;  // to load, or as saved
   std::unique_ptr<DurableTurn> durable;
   Time since{};
+  Time began = kNever;       // exact; set only if it is timed or traced
+  std::uint32_t weight = 0;  // as a sample of EntityKind::timings
 };
 
 // Why a shard cannot start a turn.

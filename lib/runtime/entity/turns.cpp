@@ -4,14 +4,15 @@
 
 namespace shardbus::runtime {
 
-Turns::Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
-             Operations& operations, MoveFaults& faults)
+Turns::Turns(DataContext& context, AskTable& asks, Parts parts)
     : context_(context),
       asks_(asks),
-      table_(table),
-      activations_(activations),
-      operations_(operations),
-      faults_(faults),
+      table_(parts.table),
+      activations_(parts.activations),
+      operations_(parts.operations),
+      faults_(parts.faults),
+      traffic_(parts.traffic),
+      tracer_(parts.tracer),
       numbers_(context.self().value / 2) {}  // a hash, so call chains can compare across nodes
 
 std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) {
@@ -23,7 +24,10 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   turn->cell = work.cell;
   turn->since = context_.recent();
   turn->letters = std::move(letters);
-  if (kind == Turn::Kind::invoke) turn->access = turn->letters.front()->traits.access;
+  if (kind == Turn::Kind::invoke) {
+    turn->access = turn->letters.front()->traits.access;
+    start_clock(*turn);
+  }
   if (kind == Turn::Kind::activate) {
     turn->resumes = work.details.dormant;
     const bool loaded_in_advance = turn->resumes && work.details.wants_load;
@@ -45,13 +49,23 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   return turn;
 }
 
+void Turns::start_clock(Turn& turn) {
+  EntityShard& shard = *turn.shard;
+  if (shard.untracked) return;  // its worker does not say when a handler ends
+  if (shard.kind.timings.due()) turn.weight = shard.kind.timings.take();
+  const auto traced = [](const Letter& letter) { return letter.traits.traced; };
+  if (turn.weight > 0 || turn.letters.find(traced) != nullptr) turn.began = context_.exact_time();
+}
+
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
   work.details.load.remove(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
-  if (next != work.turns.end() && !(*next)->concurrent) (*next)->since = context_.recent();
+  if (next == work.turns.end() || (*next)->concurrent) return;
+  (*next)->since = context_.recent();
+  if (!work.shard->local() && (*next)->began != kNever) (*next)->began = context_.exact_time();
 }
 
 void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
@@ -91,8 +105,12 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     }
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
     if (!failed && !work.details.stop) cell.failures = 0;
+    if (turn.weight > 0)
+      traffic_.time(shard, turn.weight, turn.letters.front()->queued, turn.began);
+    const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
+      if (!shard.untracked) tracer_.end(*letter, turn.began, failed ? failure : "");
       if (letter->traits.outbox && !turn.durable) operations_.on_handled(shard, *letter);
       table_.recycle(std::move(letter));
     }
@@ -216,6 +234,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     if (answered) table_.durable()->abandon(*turn, why);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
+      tracer_.end(letter, turn->started() ? turn->since : kNever, why);
       const ReplyAddress caller = letter.reply_address(context_.self());
       if (!turn->durable && letter.traits.outbox) {
         operations_.on_abandoned(*work.shard, letter, why);
@@ -229,6 +248,9 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
 void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
   if (letter->progress.tick != 0)
     activations_.timers().consume(letter->progress.tick, context_.now);
+  letter->kind->totals.refusals.add(code);
+  if (letter->trace != nullptr)
+    tracer_.end(*letter, kNever, Status(code, std::string(text)).message());
   asks_.answer(letter->reply_address(context_.self()), {code, text, {}});
   table_.recycle(std::move(letter));
 }
@@ -244,12 +266,15 @@ void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view t
 // The caller's own node reports the timeout.
 void Turns::drop_expired(std::unique_ptr<Letter> letter) {
   context_.count(Count::expired_unstarted);
+  letter->kind->totals.refusals.add(Errc::expired);
+  tracer_.end(*letter, kNever, "expired: the deadline passed before the handler started");
   table_.recycle(std::move(letter));
 }
 
 // A durable entity's hook may have changed it.
 void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed) {
   const ReplyAddress caller = letter->reply_address(context_.self());
+  tracer_.end(*letter, Time{}, {});
   table_.recycle(std::move(letter));
   if (!caller.valid()) return;
   const auto answer = [this, caller, changed](bool committed) {

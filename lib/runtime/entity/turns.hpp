@@ -7,13 +7,22 @@
 #include "runtime/entity/activations.hpp"
 #include "runtime/entity/move_faults.hpp"
 #include "runtime/entity/operations.hpp"
+#include "runtime/entity/tracer.hpp"
+#include "runtime/entity/traffic_meter.hpp"
 
 namespace shardbus::runtime {
 
 class Turns {
  public:
-  Turns(DataContext& context, AskTable& asks, EntityTable& table, Activations& activations,
-        Operations& operations, MoveFaults& faults);
+  struct Parts {
+    EntityTable& table;
+    Activations& activations;
+    Operations& operations;
+    MoveFaults& faults;
+    TrafficMeter& traffic;
+    Tracer& tracer;
+  };
+  Turns(DataContext& context, AskTable& asks, Parts parts);
 
   // The caller passes it to Backend::start.
   std::shared_ptr<Turn> open(Work& work, Turn::Kind kind, Letters letters);
@@ -31,6 +40,7 @@ class Turns {
 
  private:
   void close(Work& work, Turn& turn);
+  void start_clock(Turn& turn);
   void ran(Work& work, Turn& turn, bool failed, std::string_view error);
   void deactivated(Work& work, Turn& turn, bool failed, std::string_view error);
   void loaded(Work& work, TurnOutcome outcome, std::string_view error);
@@ -43,6 +53,8 @@ class Turns {
   Activations& activations_;
   Operations& operations_;
   MoveFaults& faults_;
+  TrafficMeter& traffic_;
+  Tracer& tracer_;
   std::uint64_t numbers_;
 };
 

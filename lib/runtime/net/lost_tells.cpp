@@ -12,7 +12,7 @@ void count_lost_tells(DataContext& context, std::string_view frame) {
   while (!frame.empty() && wire::next_envelope(frame, envelope) == Errc::ok) {
     if (envelope.kind != wire::Kind::tell) continue;
     ++tells;
-    context.count(Count::tells_dropped);
+    context.count_dropped_tell(Errc::unknown_outcome);
   }
   if (tells == 0) return;
   context.listener->log(LogLevel::warn, "delivery.tell_dropped",

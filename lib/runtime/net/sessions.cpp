@@ -56,7 +56,7 @@ void Sessions::answer(std::uint64_t number, std::string_view opaque,
 
 void Sessions::send_error(FrontSession& session, const wire::Correlation& correlation, Errc code,
                           std::string_view text) {
-  context_.count(Count::errors_answered);
+  context_.count_failed_ask(code);
   (void)begin(session);
   wire::encode(session.batch, wire::Reply{correlation, static_cast<std::uint16_t>(code), text, {}});
   commit(session);

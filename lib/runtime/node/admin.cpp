@@ -7,6 +7,7 @@
 
 #include "base/hash.hpp"
 #include "runtime/node/admin_entities.hpp"
+#include "runtime/node/admin_traffic.hpp"
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "shardbus/version.hpp"
@@ -335,12 +336,19 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return answer_result(plane, to, admin_move_faults(call.payload, plane));
   } else if (call.method == "stats") {
     return answer_result(plane, to, admin_stats(plane));
+  } else if (call.method == "entity") {
+    return answer_result(plane, to, admin_entity(call.payload, plane));
+  } else if (call.method == "traffic") {
+    return answer_result(plane, to, admin_traffic(call.payload, plane));
+  } else if (call.method == "metrics") {
+    return answer_result(plane, to, admin_metrics(plane));
   } else {
     return plane.answer(
         to,
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, down, order, plan, "
-         "moves, move_faults, history, owners, entities, stats, events, deduplicates and store_*",
+         "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
+         "deduplicates and store_*",
          {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});

@@ -17,6 +17,12 @@ struct PageArguments {
   MSGPACK_DEFINE_MAP(type, after, limit)
 };
 
+struct EntityArguments {
+  std::string type;
+  std::string id;
+  MSGPACK_DEFINE_MAP(type, id)
+};
+
 struct FaultArguments {
   std::uint64_t after = 0;
   MSGPACK_DEFINE_MAP(after)
@@ -43,6 +49,20 @@ Result<std::string> admin_entities(std::string_view payload, DataPlane& plane) {
   out.value(std::string_view("ids"));
   out.array(ids.size());
   for (const std::string& id : ids) out.bytes(id);
+  return std::string(out.result());
+}
+
+Result<std::string> admin_entity(std::string_view payload, DataPlane& plane) {
+  const auto given = unpack<EntityArguments>(payload);
+  if (!given) return given.error();
+  const Type* const type = plane.shards().find_type(given->type);
+  if (type == nullptr) return Status(Errc::no_such_type, given->type);
+  const EntityActivity activity = plane.activity(*type->info, given->id);
+  AdminWriter out;
+  out.map(3);
+  out.entry("active", activity.active);
+  out.entry("queued", activity.queued);
+  out.entry("running", activity.running);
   return std::string(out.result());
 }
 

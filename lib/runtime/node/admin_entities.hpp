@@ -10,6 +10,7 @@ namespace shardbus::runtime {
 
 // Errors: decode_failed, invalid_argument, no_such_type.
 Result<std::string> admin_entities(std::string_view payload, DataPlane& plane);
+Result<std::string> admin_entity(std::string_view payload, DataPlane& plane);
 std::string admin_stats(DataPlane& plane);
 Result<std::string> admin_move_faults(std::string_view payload, DataPlane& plane);
 

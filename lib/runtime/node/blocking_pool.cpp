@@ -3,6 +3,7 @@
 #include <system_error>
 #include <utility>
 
+#include "transport/now.hpp"
 #include "transport/threads.hpp"
 
 namespace shardbus::runtime {
@@ -39,6 +40,11 @@ void BlockingPool::stop() {
   for (std::thread& thread : threads) thread.join();
 }
 
+PoolUse BlockingPool::use() {
+  const std::lock_guard lock(mutex_);
+  return {"blocking", threads_max_, busy_, queue_.size(), busy_time_.until(transport::now())};
+}
+
 void BlockingPool::run() {
   inside_blocking_pool = true;
   std::unique_lock lock(mutex_);
@@ -47,11 +53,11 @@ void BlockingPool::run() {
     if (stopping_) return;
     UniqueFunction<void()> work = std::move(queue_.front());
     queue_.pop_front();
-    ++busy_;
+    busy_time_.set(transport::now(), ++busy_);
     lock.unlock();
     std::exchange(work, {})();
     lock.lock();
-    --busy_;
+    busy_time_.set(transport::now(), --busy_);
   }
 }
 

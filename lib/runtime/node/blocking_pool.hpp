@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/shared/pool_use.hpp"
 #include "shardbus/function.hpp"
 
 namespace shardbus::runtime {
@@ -22,6 +23,8 @@ class BlockingPool {
   void post(UniqueFunction<void()> work);
   // Finishes what runs and drops what waits. Not from one of its threads.
   void stop();
+  // Counts the threads that it may start.
+  [[nodiscard]] PoolUse use();
   // True on a thread of any such pool.
   [[nodiscard]] static bool inside();
 
@@ -34,6 +37,7 @@ class BlockingPool {
   std::deque<UniqueFunction<void()>> queue_;
   std::vector<std::thread> threads_;
   std::size_t busy_ = 0;
+  BusyTime busy_time_;
   bool stopping_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "transport/now.hpp"
 #include "transport/threads.hpp"
 
 namespace shardbus::runtime {
@@ -67,6 +68,19 @@ void Lane::dispatch() {
   }
 }
 
+void Lane::set_own_busy(bool busy) {
+  own_busy_ = busy;
+  busy_time_.set(transport::now(), busy ? 1 : 0);
+}
+
+void Lane::add_use(PoolUse& use) {
+  const std::lock_guard lock(mutex_);
+  ++use.threads;
+  use.busy += own_busy_ ? 1 : 0;
+  use.queued += plain_.size() + awaited_.size();
+  use.busy_time += busy_time_.until(transport::now());
+}
+
 void Lane::run(bool spare) {
   current_lane = this;
   std::condition_variable& signal = spare ? spare_signal_ : own_signal_;
@@ -83,14 +97,14 @@ void Lane::run(bool spare) {
     queue.pop_front();
     ++running_;
     idle_spares_ -= spare ? 1 : 0;
-    if (!spare) own_busy_ = true;
+    if (!spare) set_own_busy(true);
     lock.unlock();
     std::exchange(job.work, {})();
     finish_(std::move(job.done));
     lock.lock();
     --running_;
     idle_spares_ += spare ? 1 : 0;
-    if (!spare) own_busy_ = false;
+    if (!spare) set_own_busy(false);
     dispatch();
   }
 }

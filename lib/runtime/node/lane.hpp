@@ -12,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/shared/pool_use.hpp"
 #include "shardbus/function.hpp"
 
 namespace shardbus::runtime {
@@ -33,6 +34,8 @@ class Lane {
   }
   // Finishes what runs and drops what waits. Not from one of its threads.
   void stop();
+  // Adds this lane, as one thread.
+  void add_use(PoolUse& use);
   // The lane of this thread, or null.
   [[nodiscard]] static Lane* current();
 
@@ -54,6 +57,7 @@ class Lane {
 
   std::deque<Job>* next_queue(bool spare);
   void dispatch();
+  void set_own_busy(bool busy);
   void run(bool spare);
 
   std::function<bool()> awake_;
@@ -64,6 +68,7 @@ class Lane {
   std::vector<std::thread> threads_;
   std::uint64_t posted_ = 0;
   std::uint32_t running_ = 0, returning_ = 0, idle_spares_ = 0;
+  BusyTime busy_time_;
   bool own_busy_ = false;
   bool stopping_ = false;
 };

@@ -53,6 +53,10 @@ Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
   options.seeds = transport::normal_seeds(options.seeds).value();
   if (options.max_state_bytes == 0)
     return Status(Errc::invalid_argument, "max_state_bytes is 0; allowed: 1 or more");
+  if (const double ratio = options.tracing.sample_ratio; !(ratio >= 0 && ratio <= 1)) {
+    return Status(Errc::invalid_argument,
+                  "tracing.sample_ratio is " + std::to_string(ratio) + "; allowed: 0 to 1");
+  }
   auto core = std::make_shared<NodeCore>(std::move(options));
   Status opened = core->open();
   if (!opened) return opened;
@@ -214,6 +218,14 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   // Until then nobody else may have the shards of this node, should it stand still.
   config.worker_lease = options_.failure_timeout + options_.stable_after - options_.gossip_interval;
   config.clock = transport::now;
+  config.wall_clock = std::chrono::system_clock::now;
+  config.tracing = options_.tracing;
+  config.trace_seed = random();
+  config.pools = [this] {
+    std::vector<PoolUse> pools{blocking_.use()};
+    if (pool_ != nullptr) pools.push_back(pool_->use());
+    return pools;
+  };
   config.pulse = &link_->pulse();
   return std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                      pool_.get());
@@ -296,7 +308,10 @@ Status NodeCore::tell(const Outgoing& message) {
   if (fault != transport::Fault::none) return transport::explain(fault, message);
   if (refuses_calls()) return Status(Errc::stopped);
   Errc outcome = Errc::ok;
-  const auto tell = [&](DataPlane& plane) { outcome = plane.tell(message); };
+  const auto tell = [&](DataPlane& plane) {
+    outcome = plane.tell(message);
+    if (outcome != Errc::ok) plane.meters().refused_tells.add(outcome);
+  };
   if (!link_->try_run(tell)) {
     ReplyCallback nobody;
     if (link_->leave_message(message, {}, nobody)) return {};

@@ -29,6 +29,11 @@ class Pool final : public Executor {
                     UniqueFunction<void()> done) override {
     lanes_[lane % lanes_.size()].post(std::move(work), std::move(done), true);
   }
+  [[nodiscard]] PoolUse use() {
+    PoolUse sum{"handlers"};
+    for (Lane& lane : lanes_) lane.add_use(sum);
+    return sum;
+  }
   // Finishes what runs and drops what waits. Not from inside a handler.
   void stop() {
     for (Lane& lane : lanes_) lane.begin_stop();

@@ -111,6 +111,7 @@ bool Regions::take_stopped() {
                            "type=" + type.name + " shard=" + std::to_string(stopped->id.value) +
                                " reason=the next owner has no timers or operation ids; upgrade it");
   }
+  if (!stopped->stays) ++entities_.table.kind(*type.info).totals.handoffs_out;
   core::Region::Outputs outputs;
   stopped->stays ? region.refuse(outputs) : departures_.finish(*stopped, region.next());
   region.on_stopped(std::move(stopped->states), std::move(stopped->unstarted), outputs);
@@ -332,7 +333,9 @@ void Regions::on_stream_envelope(NodeKey from, const wire::Envelope& envelope) {
   if (envelope.kind == wire::Kind::stream_ack) {
     region.on_ack(from, input->generation);
   } else {
+    const bool owned = region.owns();
     region.on_item(from, input->generation, input->index, std::move(input->item), outputs);
+    if (!owned && region.owns()) ++entities_.table.kind(*type->info).totals.handoffs_in;
   }
   carry_out(*type, id, outputs);
   release_to_drain(*type, id);

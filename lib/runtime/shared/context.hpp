@@ -10,12 +10,15 @@
 #include <string>
 #include <string_view>
 
+#include "base/error_counts.hpp"
+#include "base/latency_histogram.hpp"
 #include "base/marks.hpp"
 #include "base/model/cluster.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "runtime/shared/backlog.hpp"
+#include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
 #include "runtime/shared/strict_right.hpp"
 #include "wire/limits.hpp"
@@ -55,6 +58,19 @@ struct DataConfig {
   StoreOptions store = {};        // `custom` is the opened store, or null
   RememberOptions remember = {};  // likewise
   std::uint64_t max_state_bytes = std::uint64_t{256} << 20;
+  TracingOptions tracing = {};
+  std::uint64_t trace_seed = 1;  // separate, because span ids reveal it
+  std::function<std::chrono::system_clock::time_point()> wall_clock = [] {
+    return std::chrono::system_clock::time_point{};
+  };
+  std::function<std::vector<PoolUse>()> pools = [] { return std::vector<PoolUse>{}; };
+};
+
+// What the node measures besides its counters.
+struct NodeMeters {
+  ErrorCounts failed_asks;    // of its own callers and clients
+  ErrorCounts refused_tells;  // at the call, or dropped later
+  LatencyHistogram commit;
 };
 
 // Reasons and outcomes that are counted; names are what operators see in `status`.
@@ -170,6 +186,7 @@ struct DataContext {
   bool long_mailbox = false;  // a message was queued beyond mailbox_messages; see PressureGauge
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
   Marks rare;
+  NodeMeters meters;
 
   explicit DataContext(DataConfig c)
       : config(std::move(c)),
@@ -179,6 +196,11 @@ struct DataContext {
   [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
   // Unlike `now`, this advances during a slow inline handler.
   [[nodiscard]] Time recent() const { return std::max(now, pulse()); }
+  // Reads the clock, so it is for samples only.
+  [[nodiscard]] Time exact_time() const {
+    const Time read = config.clock();
+    return read == kNever ? recent() : read;
+  }
   [[nodiscard]] bool slice_over() const { return slice_end <= pulse(); }
   [[nodiscard]] QueueSize buffer_limit() const {
     return {config.buffered_messages, config.buffered_bytes};
@@ -193,6 +215,14 @@ struct DataContext {
   }
   void count(Count what, std::uint64_t times = 1) {
     counts[static_cast<std::size_t>(what)] += times;
+  }
+  void count_failed_ask(Errc code) {
+    count(Count::errors_answered);
+    meters.failed_asks.add(code);
+  }
+  void count_dropped_tell(Errc code) {
+    count(Count::tells_dropped);
+    meters.refused_tells.add(code);
   }
   [[nodiscard]] std::uint64_t counted(Count what) const {
     return counts[static_cast<std::size_t>(what)];

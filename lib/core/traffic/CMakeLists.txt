@@ -1,0 +1,1 @@
+shardbus_module(core_traffic SOURCES key_sketch.cpp remedy.cpp)

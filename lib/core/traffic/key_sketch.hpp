@@ -1,0 +1,56 @@
+// Finds the entities that get most messages, in constant memory.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace shardbus::core {
+
+struct KeyCount {
+  // Records the kind of one of its messages.
+  void inspect(std::string_view called, bool is_read);
+
+  std::uint64_t shard = 0;  // the caller's number for its type and shard
+  std::string id;
+  std::uint64_t messages = 0;
+  std::uint64_t inspected = 0;
+  std::uint64_t reads = 0;  // of the inspected ones
+  std::string method;       // the majority of the inspected ones, if there is one
+  std::uint64_t method_lead = 0;
+};
+
+// A set-associative table of counters. A key that is not in its set wears down the smallest counter
+// there and finally replaces it. So no count is too high, and a heavy key, which is never the
+// smallest, is counted exactly.
+class KeySketch {
+ public:
+  // `secret`: see quick_hash.
+  explicit KeySketch(std::uint64_t secret) : secret_(secret) {}
+
+  // Returns the key's counter; null if it had none and had to compete for one.
+  KeyCount* add(std::uint64_t shard, std::string_view id, std::uint32_t weight);
+  // Heaviest first.
+  [[nodiscard]] std::vector<KeyCount> top(std::size_t limit) const;
+  void clear();
+
+ private:
+  static constexpr std::size_t kSets = 128;
+  static constexpr std::size_t kWays = 4;
+  struct Set {
+    std::array<std::uint64_t, kWays> hashes{};
+    std::array<KeyCount, kWays> keys;
+  };
+
+  std::uint64_t secret_;
+  std::vector<Set> sets_;  // empty until the first key
+  bool used_ = false;
+};
+
+// Adds up the counts of equal keys, and returns the heaviest first.
+std::vector<KeyCount> merge_counts(std::span<const KeyCount> counts, std::size_t limit);
+
+}  // namespace shardbus::core

@@ -1,0 +1,28 @@
+// The trace that a message belongs to, while it waits and while it is handled.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/time.hpp"
+#include "shardbus/message.hpp"
+#include "shardbus/tracing.hpp"
+#include "wire/trace_context.hpp"
+
+namespace shardbus::runtime {
+
+struct MessageTrace {
+  // Returns `message` as a child of this one. Its headers point into `storage`.
+  [[nodiscard]] Outgoing pass_on(Outgoing message, std::string& storage) const {
+    message.headers = storage = wire::with_trace(message.headers, traceparent, tracestate);
+    return message;
+  }
+
+  // For the messages that its handler sends. Handler threads read these two.
+  std::string traceparent;
+  std::string tracestate;
+  std::optional<TraceSpan> span;  // none: the context is only passed on
+  Time arrived{};
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,73 @@
+// Measures the messages that reach this node's entities: exact counts for each shard, and samples
+// of keys and latencies.
+#pragma once
+
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "core/traffic/key_sketch.hpp"
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+// The last four to five seconds. The pointers are valid as long as the entity table.
+struct RecentTraffic {
+  struct Shard {
+    const EntityShard* shard = nullptr;
+    std::uint64_t messages = 0;
+    std::uint64_t queued = 0;
+  };
+  struct Key {
+    const EntityShard* shard = nullptr;
+    core::KeyCount count;
+  };
+
+  Duration window{};
+  std::vector<Shard> shards;  // all that are not idle, busiest first
+  std::vector<Key> keys;      // busiest first
+};
+
+class TrafficMeter {
+ public:
+  TrafficMeter(DataContext& context, EntityTable& table);
+
+  void advance(Time now) {
+    if (now >= next_slice_) [[unlikely]]
+      start_slice(now);
+  }
+  void count(EntityShard& shard, const wire::Message& message) {
+    if (shard.load.this_second++ == 0) [[unlikely]]
+      touch(shard);
+    if (sampler_.due()) [[unlikely]]
+      sample(shard, message);
+  }
+  // For a sample of EntityKind::timings. The handler has just ended.
+  void time(EntityShard& shard, std::uint32_t weight, Time queued, Time started);
+
+  [[nodiscard]] RecentTraffic recent(std::size_t keys);
+
+ private:
+  struct Second {
+    Time start{};
+    std::vector<std::pair<EntityShard*, std::uint64_t>> shards{};
+    std::vector<core::KeyCount> keys{};
+  };
+
+  void start_slice(Time now);
+  void close_second();
+  void touch(EntityShard& shard);
+  void sample(const EntityShard& shard, const wire::Message& message);
+
+  DataContext& context_;
+  EntityTable& table_;
+  core::Sampler sampler_;
+  core::KeySketch sketch_;
+  Time next_slice_{};
+  Time born_ = kNever;
+  Time second_{};  // the start of the current one
+  std::vector<EntityShard*> touched_;
+  std::deque<Second> past_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,1 @@
+shardbus_test(unit traffic SOURCES traffic_test.cpp)
