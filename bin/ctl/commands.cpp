@@ -14,6 +14,7 @@
 #include "ctl/inspect.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
+#include "ctl/traffic.hpp"
 
 namespace shardbusctl {
 
@@ -367,6 +368,7 @@ void add_commands(CLI::App& app, const Globals& globals) {
   add_activate(app, globals);
   add_passivate(app, globals);
   add_inspect(app, globals);
+  add_traffic(app, globals);
   add_down(app, globals);
   add_wait(app, globals);
   add_operate(app, globals);
