@@ -21,19 +21,24 @@ shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/call
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
-                      ctl/render_moves.cpp)
+                      ctl/render_moves.cpp ctl/render_traffic.cpp)
 
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
-                      daemon/store_options.cpp)
+                      daemon/http_options.cpp daemon/store_options.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
+if(TARGET shardbus::http)
+  target_link_libraries(shardbus_config PUBLIC shardbus::http)
+  target_compile_definitions(shardbus_config PUBLIC SHARDBUS_WITH_HTTP)
+endif()
 
-add_executable(shardbusd shardbusd.cpp daemon/accept.cpp daemon/resources.cpp daemon/signals.cpp)
+add_executable(shardbusd shardbusd.cpp daemon/accept.cpp daemon/observability.cpp
+               daemon/resources.cpp daemon/signals.cpp)
 target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
-               ctl/move_watch.cpp
+               ctl/move_watch.cpp ctl/traffic.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp

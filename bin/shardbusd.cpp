@@ -19,6 +19,7 @@
 #include "daemon/config.hpp"
 #include "daemon/exit_codes.hpp"
 #include "daemon/log.hpp"
+#include "daemon/observability.hpp"
 #include "daemon/resources.hpp"
 #include "daemon/signals.hpp"
 
@@ -86,12 +87,13 @@ struct Addresses {
   MSGPACK_DEFINE_MAP(peer, gossip)
 };
 
-std::string ready_line(const Node& node, const DaemonOptions& options) {
+std::string ready_line(const Node& node, const DaemonOptions& options, const std::string& http) {
   std::string line = "ready name=" + node.name() + " listen=" + node.listen_address();
   const auto addresses =
       node.entity("$node", "").ask<Addresses>("status", msgpack::type::nil_t(), milliseconds(1000));
   if (addresses) line += " peer=" + addresses->peer + " gossip=" + addresses->gossip;
-  return line + " cluster=" + options.node.cluster + " pid=" + std::to_string(::getpid()) + "\n";
+  line += " cluster=" + options.node.cluster + " pid=" + std::to_string(::getpid());
+  return line + (http.empty() ? "" : " http=" + http) + "\n";
 }
 
 Exit say(const std::string& text) {
@@ -108,13 +110,14 @@ bool write_all(int descriptor, std::string_view text) {
 }
 
 // Waits until the node takes part in a cluster, then says so once.
-void announce_when_ready(const Node& node, const Config& config, std::atomic<bool>& ready) {
+void announce_when_ready(const Node& node, const Config& config, const std::string& http,
+                         std::atomic<bool>& ready) {
   Status up;
   do up = node.wait_ready(milliseconds(60'000));
   while (up.code() == Errc::timeout);
   if (!up) return;
   ready = true;
-  const std::string line = ready_line(node, config.options);
+  const std::string line = ready_line(node, config.options, http);
   // A closed stdout is no reason to stop serving.
   (void)write_all(STDOUT_FILENO, line);
   if (config.request.ready_fd >= 0 && !write_all(config.request.ready_fd, line))
@@ -152,11 +155,11 @@ Exit leave(Node& node, Signals& signals, const DaemonOptions& options, milliseco
                   (left.text().starts_with("shards were not") ? "; raise --leave-timeout" : ""));
 }
 
-Exit serve(Node& node, Signals& signals, const Config& config) {
+Exit serve(Node& node, Signals& signals, const Config& config, const std::string& http) {
   const DaemonOptions& options = config.options;
   std::atomic<bool> ready = false;
   // Ends at latest when the node stops, as wait_ready() does.
-  const Background announcing([&] { announce_when_ready(node, config, ready); });
+  const Background announcing([&] { announce_when_ready(node, config, http, ready); });
   int signal = signals.wait(&announcing);
   if (signal == 0 && !ready)
     return fail(Exit::runtime_failure, "the node stopped before it was ready");
@@ -193,15 +196,20 @@ Exit run(Config& config, Signals& signals) {
   options.node.log = stderr_sink(options.log_format, options.log_level);
   if (const std::string missing = raise_descriptor_limit(options.node.sessions); !missing.empty())
     return fail(Exit::resources, missing);
+  Observability observability;
+  if (const Status started = observability.start_exporter(options); !started)
+    return fail(exit_of(started), "otlp_endpoint: " + started.message());
   shardbus::Result<Node> node = start_node(options, signals);
   if (!node) return fail(exit_of_start(node.error()), node.error().message());
   options.node.log(shardbus::LogLevel::info, "daemon.started",
                    "name=" + node->name() + " listen=" + node->listen_address());
+  if (const Status started = observability.start_endpoint(*node, options); !started)
+    return fail(exit_of(started), "http_listen: " + started.message());
   if (options.builtin_types) {
     if (const Status hosted = host_builtin_types(*node, options.builtin); !hosted)
       return fail(exit_of(hosted), "built-in entity types: " + hosted.message());
   }
-  return serve(*node, signals, config);
+  return serve(*node, signals, config, observability.url());
 }
 
 Exit refuse(const Config& config) {

@@ -19,6 +19,7 @@ shardbus_require_header(SHARDBUS_ROBIN_MAP_INCLUDE_DIR tsl/robin_set.h robin-map
 shardbus_optional_library(SQLITE sqlite3 sqlite3.h libsqlite3-dev)
 shardbus_optional_library(POSTGRESQL libpq libpq-fe.h libpq-dev)
 shardbus_optional_library(ZLIB zlib zlib.h zlib1g-dev)
+shardbus_optional_http()
 if(SHARDBUS_BUILD_TOOLS OR SHARDBUS_BUILD_TESTS)
   shardbus_require_package(CLI11 libcli11-dev)
   shardbus_require_package(nlohmann_json nlohmann-json3-dev)

@@ -44,6 +44,12 @@ std::vector<Listener> listeners_of(const shardbus::NodeOptions& node) {
   return all;
 }
 
+std::vector<Listener> with_http(std::vector<Listener> all, const DaemonOptions& options) {
+  if (const auto http = shardbus_tools::parse_address(options.http_listen))
+    all.push_back({"http_listen", *http});
+  return all;
+}
+
 bool overlap(const Address& a, const Address& b) {
   const auto covers = [](const Address& wide, const Address& other) {
     return wide.host == "::" || (wide.is_wildcard() && !other.is_ipv6());
@@ -51,8 +57,10 @@ bool overlap(const Address& a, const Address& b) {
   return a.port != 0 && a.port == b.port && (a.host == b.host || covers(a, b) || covers(b, a));
 }
 
-void check_ports(const std::vector<Listener>& all, Problems& problems) {
-  if (all.size() < 3) {
+void check_ports(const DaemonOptions& options, Problems& problems) {
+  const std::vector<Listener> own = listeners_of(options.node);
+  const std::vector<Listener> all = with_http(own, options);
+  if (own.size() < 3) {
     problems.push_back({"listen", "the ports after " + std::to_string(all[0].address.port) +
                                       " are for peer_listen and gossip_listen; choose one below "
                                       "65534, or set both"});
@@ -120,10 +128,11 @@ std::string host_problem(const std::string& host) {
 
 }  // namespace
 
-std::vector<AddressProblem> check_addresses(const shardbus::NodeOptions& node) {
+std::vector<AddressProblem> check_addresses(const DaemonOptions& options) {
+  const shardbus::NodeOptions& node = options.node;
   Problems problems;
   const std::vector<Listener> all = listeners_of(node);
-  check_ports(all, problems);
+  check_ports(options, problems);
   if (const auto advertise = shardbus_tools::parse_advertise(node.advertise)) {
     const std::string problem = advertise_problem(*advertise, all);
     if (!problem.empty())
@@ -139,9 +148,9 @@ std::vector<AddressProblem> check_addresses(const shardbus::NodeOptions& node) {
   return problems;
 }
 
-std::vector<AddressProblem> check_listen_hosts(const shardbus::NodeOptions& node) {
+std::vector<AddressProblem> check_listen_hosts(const DaemonOptions& options) {
   Problems problems;
-  for (const Listener& one : listeners_of(node)) {
+  for (const Listener& one : with_http(listeners_of(options.node), options)) {
     const std::string problem = one.given ? host_problem(one.address.host) : "";
     if (!problem.empty()) problems.push_back({one.key, problem});
   }

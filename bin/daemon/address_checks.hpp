@@ -1,9 +1,10 @@
 // Finds addresses that are well-formed but cannot work.
 #pragma once
 
-#include <shardbus/options.hpp>
 #include <string>
 #include <vector>
+
+#include "daemon/options.hpp"
 
 namespace shardbusd {
 
@@ -13,9 +14,9 @@ struct AddressProblem {
 };
 
 // What Node::start would refuse on any machine. Each address by itself must have been checked.
-std::vector<AddressProblem> check_addresses(const shardbus::NodeOptions& node);
+std::vector<AddressProblem> check_addresses(const DaemonOptions& options);
 // Listen hosts that this machine does not have. Resolves names, so it may block. A port that is in
 // use is no problem: the node that is about to be restarted may hold it.
-std::vector<AddressProblem> check_listen_hosts(const shardbus::NodeOptions& node);
+std::vector<AddressProblem> check_listen_hosts(const DaemonOptions& options);
 
 }  // namespace shardbusd

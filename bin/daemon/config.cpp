@@ -6,6 +6,7 @@
 
 #include "common/nearest.hpp"
 #include "daemon/address_checks.hpp"
+#include "daemon/http_options.hpp"
 
 namespace shardbusd {
 namespace {
@@ -98,9 +99,11 @@ bool was_refused(const Config& config, const std::string& key) {
 void check_together(Config& config) {
   const shardbus::NodeOptions& node = config.options.node;
   // An `advertise` that was refused is not also reported as missing.
-  if (!was_refused(config, "advertise")) report(check_addresses(node), config);
+  if (!was_refused(config, "advertise")) report(check_addresses(config.options), config);
   // A start finds these by binding, and exits with its own code.
-  if (config.request.action == Action::check_config) report(check_listen_hosts(node), config);
+  if (config.request.action == Action::check_config)
+    report(check_listen_hosts(config.options), config);
+  report(check_http_options(config.options), config);
   const auto refuse_policy = [&](const std::string& key, const std::string& problem) {
     config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
   };

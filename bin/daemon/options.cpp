@@ -12,6 +12,7 @@
 #include "common/nearest.hpp"
 #include "common/redact.hpp"
 #include "common/words.hpp"
+#include "daemon/http_options.hpp"
 #include "daemon/store_options.hpp"
 
 namespace shardbusd {
@@ -19,6 +20,14 @@ namespace {
 
 constexpr std::uint64_t kSecond = 1000;
 constexpr std::uint64_t kMaxCredit = 1U << 20;
+
+// People copy the address from a browser.
+std::string_view without_http_scheme(std::string_view text) {
+  constexpr std::string_view kScheme = "http://";
+  if (shardbus_tools::normal_word(text.substr(0, kScheme.size())) != kScheme) return text;
+  text.remove_prefix(kScheme.size());
+  return text.ends_with('/') ? text.substr(0, text.size() - 1) : text;
+}
 
 std::vector<Option> identity_options() {
   using O = DaemonOptions;
@@ -219,6 +228,10 @@ std::optional<std::string> in_form(Form form, std::string_view text) {
     case Form::optional_address:
       if (const auto address = shardbus_tools::parse_address(bare)) return address->text();
       return only_if(form == Form::optional_address && bare.empty(), bare);
+    case Form::http_address:
+      if (const auto address = shardbus_tools::parse_address(without_http_scheme(bare)))
+        return address->text().substr(std::string_view("tcp://").size());
+      return only_if(bare.empty(), bare);
     case Form::seed:
       if (const auto seed = shardbus_tools::parse_seed(bare)) return seed->text;
       return std::nullopt;
@@ -370,6 +383,8 @@ std::string describe_text(const Option& option) {
     case Form::address:
     case Form::optional_address:
       return "tcp://HOST:PORT";
+    case Form::http_address:
+      return "HOST:PORT";
     case Form::seed:
       return "tcp://HOST:PORT, dns://NAME:PORT or file:///PATH";
     case Form::store:
@@ -389,7 +404,7 @@ const std::vector<Option>& option_table() {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
          std::vector{placement_options(), store_options(), remember_options(), time_options(),
-                     bound_options()})
+                     http_options(), bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();

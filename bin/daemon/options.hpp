@@ -24,6 +24,10 @@ struct DaemonOptions {
   milliseconds leave_timeout{10'000};
   shardbus::LogLevel log_level = shardbus::LogLevel::info;
   LogFormat log_format = LogFormat::text;
+  std::string http_listen{};
+  std::string otlp_endpoint{};
+  std::string otlp_service_name = "shardbus";
+  std::uint32_t trace_one_in = 0;
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a
@@ -42,6 +46,7 @@ enum class Form : std::uint8_t {
   host,
   address,
   optional_address,
+  http_address,
   seed,
   store,
   remember_store

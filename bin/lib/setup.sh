@@ -17,6 +17,9 @@ product zlib1g-dev          header:zlib.h
 product libcli11-dev        header:CLI/CLI.hpp
 product libtomlplusplus-dev header:toml++/toml.h
 product nlohmann-json3-dev  header:nlohmann/json.hpp
+product libcpp-httplib-dev  header:httplib.h
+product prometheus-cpp-dev  header:prometheus/text_serializer.h
+product libprotozero-dev    header:protozero/pbf_writer.hpp
 product python3             python:sys
 product python3-zmq         python:zmq
 product python3-msgpack     python:msgpack
@@ -26,6 +29,9 @@ tests   libgmock-dev        header:gmock/gmock.h
 tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
 tests   python3-pytest      python:pytest
+observe python3-prometheus-client python:prometheus_client
+observe python3-venv        python:ensurepip
+observe ca-certificates     optional
 postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip

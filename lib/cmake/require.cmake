@@ -43,6 +43,32 @@ function(shardbus_optional_library name module header package)
   endif()
 endfunction()
 
+# Defines the option SHARDBUS_WITH_HTTP. Sets SHARDBUS_HTTP if libshardbus-http is built.
+function(shardbus_optional_http)
+  set(default OFF)  # for a project that embeds this one
+  if(PROJECT_IS_TOP_LEVEL)
+    set(default AUTO)
+  endif()
+  set(SHARDBUS_WITH_HTTP ${default} CACHE STRING "Build libshardbus-http: ON, OFF or AUTO")
+  string(TOUPPER "${SHARDBUS_WITH_HTTP}" wanted)
+  if(NOT wanted OR NOT PKG_CONFIG_FOUND)
+    return()
+  endif()
+  # Later releases of cpp-httplib change the stream interface that lib/http/protocol.cpp implements.
+  pkg_check_modules(shardbus_http_deps QUIET GLOBAL IMPORTED_TARGET "cpp-httplib<0.15"
+                    prometheus-cpp-core)
+  find_path(SHARDBUS_JSON_INCLUDE_DIR nlohmann/json.hpp)
+  find_path(SHARDBUS_PROTOZERO_INCLUDE_DIR protozero/pbf_writer.hpp)
+  set(packages "libcpp-httplib-dev prometheus-cpp-dev nlohmann-json3-dev libprotozero-dev")
+  if(shardbus_http_deps_FOUND AND SHARDBUS_JSON_INCLUDE_DIR AND SHARDBUS_PROTOZERO_INCLUDE_DIR)
+    set(SHARDBUS_HTTP ON PARENT_SCOPE)
+  elseif(wanted STREQUAL "AUTO" AND NOT SHARDBUS_BUILD_TESTS)
+    message(STATUS "shardbus: building without libshardbus-http (Debian packages: ${packages})")
+  else()
+    shardbus_missing("cpp-httplib before 0.15, prometheus-cpp, nlohmann-json, protozero" ${packages})
+  endif()
+endfunction()
+
 function(shardbus_stop_if_missing)
   get_property(missing GLOBAL PROPERTY SHARDBUS_MISSING)
   if(missing)

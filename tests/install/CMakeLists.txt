@@ -1,6 +1,6 @@
 foreach(way IN ITEMS cmake pkg_config)
   shardbus_command_test(install ${way} TIMEOUT 180
-                        NEEDS shardbus shardbus_static shardbusd shardbusctl
+                        NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl
                         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_install.sh ${way}
                                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER}
                                 "${SHARDBUS_SANITIZER}")

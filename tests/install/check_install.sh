@@ -19,6 +19,7 @@ build_with_cmake() {
   cmake --build "$work/build"
   "$work/build/consumer"
   "$work/build/consumer_static"
+  "$work/build/consumer_http"
 }
 
 build_with_pkg_config() {

@@ -1,0 +1,79 @@
+// The optional HTTP component: metrics, health checks, the web console and OTLP export.
+// Link `shardbus::http`, from `find_package(shardbus COMPONENTS http)`.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "shardbus/export.hpp"
+#include "shardbus/options.hpp"
+#include "shardbus/status.hpp"
+#include "shardbus/tracing.hpp"
+
+namespace shardbus {
+
+class Node;
+
+struct OtlpOptions {
+  // "http://HOST:PORT" or "https://..."; without a path, "/v1/traces" is appended.
+  std::string endpoint{};
+  std::string service_name = "shardbus";
+  LogSink log{};  // told when the collector fails and when it works again; empty: nobody is
+};
+
+// Sends spans to an OpenTelemetry collector in batches, as protobuf over HTTP. It queues 8,192
+// spans or 8 MiB. Further spans, and batches that the collector does not take, are dropped.
+//
+// Ownership: copies share one exporter. The last one flushes for up to a second.
+// Threads: any. Has one thread of its own.
+class SHARDBUS_EXPORT OtlpExporter {
+ public:
+  // Does not connect yet. Errors: those of `check`.
+  static Result<OtlpExporter> start(OtlpOptions options);
+  // Errors: bad_address.
+  static Status check(const std::string& endpoint);
+
+  // For TracingOptions::sink. It may outlive the exporter, and then drops its spans.
+  [[nodiscard]] SpanSink sink() const;
+  [[nodiscard]] std::uint64_t exported() const;
+  [[nodiscard]] std::uint64_t dropped() const;
+
+  class Impl;
+
+ private:
+  explicit OtlpExporter(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+struct HttpOptions {
+  // "HOST:PORT", with an IPv6 host in brackets; port 0 takes a free one.
+  std::string listen = "127.0.0.1:7480";
+  std::optional<OtlpExporter> exporter{};  // its counters join the metrics
+};
+
+// Serves /metrics, /healthz, /readyz and the read-only console of one node, without authentication.
+//
+// Ownership: move-only; the destructor stops it. It may outlive its node, and then answers 503.
+// Threads: has its own, which may run the node's inline handlers as any caller may. Do not destroy
+// it inside a handler or callback.
+class SHARDBUS_EXPORT HttpEndpoint {
+ public:
+  // Errors: bad_address, address_in_use, exhausted.
+  static Result<HttpEndpoint> start(const Node& node, HttpOptions options);
+  HttpEndpoint(HttpEndpoint&&) noexcept;
+  HttpEndpoint& operator=(HttpEndpoint&&) noexcept;
+  ~HttpEndpoint();
+
+  // "http://HOST:PORT", with the real port.
+  [[nodiscard]] std::string url() const;
+
+  class Impl;
+
+ private:
+  explicit HttpEndpoint(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace shardbus

@@ -1,0 +1,14 @@
+// The read-only queries of the console, as JSON.
+#pragma once
+
+#include <string>
+
+#include "http/exchange.hpp"
+#include "http/node_queries.hpp"
+
+namespace shardbus::http {
+
+// `query`: what follows "/api/" in the path.
+Response answer_console(const NodeQueries& node, const std::string& query, const Request& request);
+
+}  // namespace shardbus::http

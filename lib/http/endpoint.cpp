@@ -1,0 +1,96 @@
+// HttpEndpoint: the paths that it serves.
+#include <system_error>
+#include <utility>
+
+#include "http/console_api.hpp"
+#include "http/console_files.hpp"
+#include "http/health.hpp"
+#include "http/metrics.hpp"
+#include "http/protocol.hpp"
+#include "http/server.hpp"
+#include "http/text.hpp"
+#include "shardbus/http.hpp"
+#include "shardbus/node.hpp"
+
+namespace shardbus {
+
+namespace {
+
+http::Response verdict(const std::string& problem) {
+  return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : http::as_utf8(problem)) + "\n"};
+}
+
+std::string content_type_of(std::string_view name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  return name.ends_with(".js") ? "text/javascript; charset=utf-8" : "image/svg+xml";
+}
+
+http::Response console_file(const std::string& path) {
+  for (const http::ConsoleFile& file : http::console_files()) {
+    if (path == "/" + std::string(file.name) || (path == "/" && file.name == "index.html"))
+      return {200, std::string(file.content), content_type_of(file.name)};
+  }
+  return {404, "not found; this endpoint has /, /metrics, /healthz and /readyz\n"};
+}
+
+}  // namespace
+
+class HttpEndpoint::Impl {
+ public:
+  Impl(const Node& node, std::optional<OtlpExporter> exporter, http::Listener listener)
+      : url_(std::move(listener.url)),
+        node_(node.messenger()),
+        exporter_(std::move(exporter)),
+        protocol_([this](const http::Request& request) { return route(request); }),
+        server_(std::move(listener.socket),
+                [this](const std::string& head) { return protocol_.respond(head); }) {}
+
+  [[nodiscard]] const std::string& url() const { return url_; }
+
+ private:
+  http::Response route(const http::Request& request) {
+    const std::string& path = request.path;
+    if (path == "/healthz") return verdict(liveness_.why_dead(node_));
+    if (path == "/readyz") {
+      const Result<http::Json> status = node_.ask("", "status");
+      return verdict(status ? http::why_unready(*status) : status.error().message());
+    }
+    if (path == "/metrics") {
+      Result<std::string> page = http::scrape(node_, exporter_);
+      if (!page) return verdict(page.error().message());
+      return {200, std::move(*page), "text/plain; version=0.0.4; charset=utf-8"};
+    }
+    if (path.starts_with("/api/")) return http::answer_console(node_, path.substr(5), request);
+    return console_file(path);
+  }
+
+  std::string url_;
+  http::NodeQueries node_;
+  std::optional<OtlpExporter> exporter_;
+  http::Liveness liveness_;
+  http::Protocol protocol_;
+  http::Server server_;  // last: its threads use the rest
+};
+
+Result<HttpEndpoint> HttpEndpoint::start(const Node& node, HttpOptions options) {
+  Result<http::Listener> listener = http::listen_at(options.listen);
+  if (!listener) return listener.error();
+  try {
+    return HttpEndpoint(
+        std::make_unique<Impl>(node, std::move(options.exporter), std::move(*listener)));
+  } catch (const std::system_error& error) {
+    return Status(Errc::exhausted, std::string("the HTTP endpoint's threads: ") + error.what());
+  }
+}
+
+HttpEndpoint::HttpEndpoint(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+HttpEndpoint::HttpEndpoint(HttpEndpoint&&) noexcept = default;
+HttpEndpoint& HttpEndpoint::operator=(HttpEndpoint&&) noexcept = default;
+HttpEndpoint::~HttpEndpoint() = default;
+
+std::string HttpEndpoint::url() const {
+  return impl_->url();
+}
+
+}  // namespace shardbus

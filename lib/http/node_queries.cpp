@@ -1,0 +1,85 @@
+#include "http/node_queries.hpp"
+
+#include <atomic>
+#include <future>
+#include <utility>
+
+namespace shardbus::http {
+
+namespace {
+
+// A scrape must not fail because another member is slow.
+constexpr milliseconds kMemberTimeout{1000};
+
+// A node's own blocking ask waits for its polling thread, which an inline handler can hold forever.
+class BoundedMessenger final : public Messenger {
+ public:
+  explicit BoundedMessenger(std::shared_ptr<Messenger> inner) : inner_(std::move(inner)) {}
+
+  Status tell(const Outgoing& message) override { return inner_->tell(message); }
+  Status answer(const ReplyAddress& to, const ReplyView& reply) override {
+    return inner_->answer(to, reply);
+  }
+
+  void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
+    // Asks that were given up here stay in the node's inbox, which the application needs too.
+    constexpr std::uint32_t kOpenMax = 8192;
+    if (*open_ >= kOpenMax) return done({Errc::overloaded, "the node is not answering", {}});
+    ++*open_;
+    inner_->ask(message, timeout,
+                [open = open_, done = std::move(done)](const ReplyView& reply) mutable {
+                  --*open;
+                  done(reply);
+                });
+  }
+
+  Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
+    std::promise<Result<std::string>> promise;
+    std::future<Result<std::string>> result = promise.get_future();
+    ask(message, timeout, [promise = std::move(promise)](const ReplyView& reply) mutable {
+      if (reply.ok()) return promise.set_value(std::string(reply.payload));
+      promise.set_value(Status(reply.error, std::string(reply.text)));
+    });
+    if (result.wait_for(timeout) == std::future_status::ready) return result.get();
+    return Status(Errc::timeout, "the node did not answer; an inline handler may be blocking it");
+  }
+
+ private:
+  std::shared_ptr<Messenger> inner_;
+  std::shared_ptr<std::atomic<std::uint32_t>> open_ =
+      std::make_shared<std::atomic<std::uint32_t>>(0);
+};
+
+template <class Bytes>
+Result<Json> parse_reply(const Bytes& bytes) {
+  Json parsed = Json::from_msgpack(bytes.begin(), bytes.end(), true, false);
+  if (parsed.is_discarded()) return Status(Errc::decode_failed, "the node's reply is not msgpack");
+  return parsed;
+}
+
+}  // namespace
+
+NodeQueries::NodeQueries(std::shared_ptr<Messenger> via)
+    : via_(std::make_shared<BoundedMessenger>(std::move(via))) {}
+
+Result<Json> NodeQueries::ask(const std::string& node, const std::string& method,
+                              const Json& arguments, milliseconds timeout) const {
+  std::string payload;
+  Json::to_msgpack(arguments, payload);
+  const auto reply = via_->ask_and_wait({"$node", node, method, payload}, timeout);
+  if (!reply) return reply.error();
+  return parse_reply(*reply);
+}
+
+// The status always fits the first part of a store reply.
+Result<Json> NodeQueries::store_status(const std::string& node) const {
+  Result<Json> part = ask(node, "store_status");
+  if (!part) return part;
+  return parse_reply(part->at("data").get_binary());
+}
+
+Result<ClusterTraffic> NodeQueries::traffic(const TrafficQuery& query) const {
+  return ClusterControl(via_, kMemberTimeout).traffic(query);
+}
+
+}  // namespace shardbus::http

@@ -1,0 +1,30 @@
+// Administrative asks for HTTP requests. They end in time even while a handler blocks the node.
+#pragma once
+
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "shardbus/control.hpp"
+
+namespace shardbus::http {
+
+using Json = nlohmann::json;
+
+// Threads: any.
+class NodeQueries {
+ public:
+  explicit NodeQueries(std::shared_ptr<Messenger> via);
+
+  // An empty `node` is this one. Strings in the reply may be invalid UTF-8, and ids are binary.
+  Result<Json> ask(const std::string& node, const std::string& method, const Json& arguments = {},
+                   milliseconds timeout = milliseconds(3000)) const;
+  // Errors: config_mismatch without a store.
+  Result<Json> store_status(const std::string& node) const;
+  Result<ClusterTraffic> traffic(const TrafficQuery& query) const;
+
+ private:
+  std::shared_ptr<Messenger> via_;
+};
+
+}  // namespace shardbus::http
