@@ -65,7 +65,8 @@ function(shardbus_optional_http)
   elseif(wanted STREQUAL "AUTO" AND NOT SHARDBUS_BUILD_TESTS)
     message(STATUS "shardbus: building without libshardbus-http (Debian packages: ${packages})")
   else()
-    shardbus_missing("cpp-httplib before 0.15, prometheus-cpp, nlohmann-json, protozero" ${packages})
+    shardbus_missing("cpp-httplib before 0.15, prometheus-cpp, nlohmann-json, protozero"
+                     ${packages})
   endif()
 endfunction()
 

@@ -66,8 +66,12 @@ struct Await {
 };
 struct Block : Await {};
 struct Pass : Await {};
-struct Throw : Await {};
-struct Add : Await {};
+struct Throw {
+  MSGPACK_DEFINE_MAP()
+};
+struct Add {
+  MSGPACK_DEFINE_MAP()
+};
 
 struct Hop {
   template <class M>

@@ -15,7 +15,8 @@ class Hop:
     async def go(self, path):
         if not path:
             return self.ctx.node
-        return await self.ctx.entity(path[0], self.ctx.id).ask_async("go", {"path": path[1:]})
+        following = self.ctx.entity(path[0], self.ctx.id_bytes)
+        return await following.ask_async("go", {"path": path[1:]})
 
     def get_slowly(self):
         time.sleep(0.03)

@@ -53,7 +53,7 @@ def test_each_kind_of_key_gets_its_remedy(nodes):
         slow = [bus.entity("slow", "rebuilt").ask_future("get_slowly", timeout=PATIENCE)
                 for _ in range(100)]
         calls = [("read", "get")] * 8 + [("mixed", "get")] * 6 + [("mixed", "set")] * 2
-        for _ in range(40):
+        for _ in range(120):
             futures = [bus.entity("kv", key).ask_future(method, 1) for key, method in calls]
             futures += [bus.entity("counter", "written").ask_future("add") for _ in range(8)]
             for future in futures:

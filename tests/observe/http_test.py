@@ -15,7 +15,8 @@ from observed import api, cluster, eventually, fetch, scrape, worker
 
 @pytest.fixture(scope="module")
 def node():
-    with cluster(1, "--workers", "2", "--store", "memory", "--builtin-persistence", "state") as nodes:
+    durable = ["--store", "memory", "--builtin-persistence", "state"]
+    with cluster(1, "--workers", "2", *durable) as nodes:
         yield nodes[0]
 
 

@@ -22,7 +22,8 @@ TRACE, CALLER = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 
 
 def attributes(message):
-    return {one.key: getattr(one.value, one.value.WhichOneof("value")) for one in message.attributes}
+    return {one.key: getattr(one.value, one.value.WhichOneof("value"))
+            for one in message.attributes}
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -62,7 +63,8 @@ def test_a_trace_crosses_three_nodes():
         parent = CALLER
         for index, span in enumerate(sorted(server.spans, key=lambda span: span.name)):
             name, given = "abc"[index], attributes(span)
-            assert (span.name, span.trace_id.hex(), span.trace_state) == (f"{name}/go", TRACE, "k=v")
+            assert span.name == f"{name}/go"
+            assert (span.trace_id.hex(), span.trace_state) == (TRACE, "k=v")
             assert span.parent_span_id.hex() == parent
             assert span.kind == trace_pb2.Span.SPAN_KIND_SERVER
             assert began <= span.start_time_unix_nano < span.end_time_unix_nano <= time.time_ns()
@@ -91,7 +93,8 @@ def test_a_node_starts_traces_and_flushes_them_when_it_stops():
 
 def test_export_resumes_after_a_refusing_or_failing_collector():
     port = free_port()
-    with (cluster(1, "--otlp-endpoint", f"http://127.0.0.1:{port}", "--trace-one-in", "1") as (node,),
+    url = f"http://127.0.0.1:{port}"
+    with (cluster(1, "--otlp-endpoint", url, "--trace-one-in", "1") as (node,),
           shardbus.connect(node.address) as bus):
         bus.entity("kv", "x").ask("get")
         node.wait_for_log("otlp.failed")

@@ -5,8 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/quick_hash.hpp"
-
 namespace shardbus::core {
 
 namespace {
@@ -41,16 +39,12 @@ void KeyCount::inspect(std::string_view called, bool is_read) {
   vote(*this, called, 1);
 }
 
-KeyCount* KeySketch::add(std::uint64_t shard, std::string_view id, std::uint32_t weight) {
+KeyCount* KeySketch::compete(std::uint64_t hash, std::uint64_t shard, std::string_view id,
+                             std::uint32_t weight) {
   if (!std::exchange(used_, true)) sets_.resize(kSets);
-  const std::uint64_t hash = quick_hash(id, secret_ + (shard << 8)) | std::uint64_t{1} << 63;
   Set& set = sets_[hash % kSets];
   std::size_t least = 0;
-  for (std::size_t way = 0; way < kWays; ++way) {
-    if (set.hashes[way] != hash) continue;
-    set.keys[way].messages += weight;
-    return &set.keys[way];
-  }
+#pragma GCC unroll 4
   for (std::size_t way = 1; way < kWays; ++way) {
     if (set.keys[way].messages < set.keys[least].messages) least = way;
   }

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/quick_hash.hpp"
+
 namespace shardbus::core {
 
 struct KeyCount {
@@ -32,7 +34,19 @@ class KeySketch {
   explicit KeySketch(std::uint64_t secret) : secret_(secret) {}
 
   // Returns the key's counter; null if it had none and had to compete for one.
-  KeyCount* add(std::uint64_t shard, std::string_view id, std::uint32_t weight);
+  KeyCount* add(std::uint64_t shard, std::string_view id, std::uint32_t weight) {
+    const std::uint64_t hash = quick_hash(id, secret_ + (shard << 8)) | std::uint64_t{1} << 63;
+    if (used_) {
+      Set& set = sets_[hash % kSets];
+#pragma GCC unroll 4
+      for (std::size_t way = 0; way < kWays; ++way) {
+        if (set.hashes[way] != hash) continue;
+        set.keys[way].messages += weight;
+        return &set.keys[way];
+      }
+    }
+    return compete(hash, shard, id, weight);
+  }
   // Heaviest first.
   [[nodiscard]] std::vector<KeyCount> top(std::size_t limit) const;
   void clear();
@@ -44,6 +58,9 @@ class KeySketch {
     std::array<std::uint64_t, kWays> hashes{};
     std::array<KeyCount, kWays> keys;
   };
+
+  KeyCount* compete(std::uint64_t hash, std::uint64_t shard, std::string_view id,
+                    std::uint32_t weight);
 
   std::uint64_t secret_;
   std::vector<Set> sets_;  // empty until the first key

@@ -1,6 +1,5 @@
 #include "core/traffic/remedy.hpp"
 
-#include <algorithm>
 #include <array>
 
 namespace shardbus::core {
@@ -29,11 +28,13 @@ Remedy remedy_for(const KeyLoad& key) {
 bool is_named_as_read(std::string_view method) {
   static constexpr std::array<std::string_view, 8> kVerbs{"get",   "read",   "list", "find",
                                                           "fetch", "lookup", "peek", "query"};
-  return std::ranges::any_of(kVerbs, [method](std::string_view verb) {
-    if (method.size() < verb.size() || (method[0] | 0x20) != verb[0]) return false;
-    if (method.substr(1, verb.size() - 1) != verb.substr(1)) return false;
+  const int first = method.empty() ? 0 : method[0] | 0x20;
+#pragma GCC unroll 8
+  for (const std::string_view verb : kVerbs) {
+    if (first != verb[0] || !method.substr(1).starts_with(verb.substr(1))) continue;
     return method.size() == verb.size() || method[verb.size()] < 'a' || method[verb.size()] > 'z';
-  });
+  }
+  return false;
 }
 
 }  // namespace shardbus::core

@@ -43,7 +43,6 @@ class DataPlane {
     context_.slice_end = kNever;
     context_.held = !context_.listener->awake(now);
     if (born_ == Time{}) born_ = now;
-    entities_.traffic.advance(now);
   }
   // Before each frame of a pass, and before what has waited is run: the process may have stood
   // still since the pass began.
@@ -115,7 +114,7 @@ class DataPlane {
     return activity_of(entities_.table, type, id);
   }
   [[nodiscard]] RecentTraffic recent_traffic(std::size_t keys) {
-    return entities_.traffic.recent(keys);
+    return entities_.traffic.recent(keys, uptime());
   }
   [[nodiscard]] NodeMeters& meters() { return context_.meters; }
   // Until then, activations and deactivations are logged at debug level.

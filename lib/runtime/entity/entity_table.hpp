@@ -91,7 +91,7 @@ struct EntityKind {
   Behaviour behaviour;
   DurablePort* durable = nullptr;  // each is set if the behaviour needs it
   RememberPort* remember = nullptr;
-  core::Sampler timings{16};
+  core::Sampler timings{32};
   bool was_stored = false;      // either has ever been
   bool starts_in_turn = false;  // a plain inline call cannot activate an entity
   bool passivates = false;

@@ -10,10 +10,10 @@ namespace {
 
 constexpr Duration kSamplingSlice = milliseconds(100);
 constexpr Duration kPastSeconds = std::chrono::seconds(4);
-// Gives about 50,000 samples in a window, for a standard error of at most a quarter point.
-constexpr std::uint32_t kKeySamplesPerDoubling = 512;
+// Gives over 20,000 samples in a busy window, for a standard error of at most a third of a point.
+constexpr std::uint32_t kKeySamplesPerDoubling = 256;
 constexpr std::size_t kKeysKeptPerSecond = 128;
-constexpr std::uint64_t kAlwaysInspected = 4;
+constexpr std::uint64_t kAlwaysInspected = 16;
 
 bool only_reads(const EntityKind& kind, const wire::Message& message) {
   if (message.kind != wire::Kind::ask) return false;
@@ -21,6 +21,11 @@ bool only_reads(const EntityKind& kind, const wire::Message& message) {
     if (method.name == message.method && method.access == MethodAccess::read_only) return true;
   }
   return core::is_named_as_read(message.method);
+}
+
+[[gnu::noinline]] void inspect(core::KeyCount& key, const EntityKind& kind,
+                               const wire::Message& message) {
+  key.inspect(message.method, only_reads(kind, message));
 }
 
 }  // namespace
@@ -33,13 +38,13 @@ TrafficMeter::TrafficMeter(DataContext& context, EntityTable& table)
 
 [[gnu::noinline]] void TrafficMeter::start_slice(Time now) {
   next_slice_ = now - now.time_since_epoch() % kSamplingSlice + kSamplingSlice;
-  born_ = std::min(born_, now);
   sampler_.restart();
-  for (EntityKind& kind : table_.kinds()) kind.timings.restart();
   const Time second = std::chrono::floor<std::chrono::seconds>(now);
   if (second == second_) return;
   if (!touched_.empty()) close_second();
   second_ = second;
+  samples_this_second_ = 0;
+  for (EntityKind& kind : table_.kinds()) kind.timings.restart();
   while (!past_.empty() && past_.front().start < second - kPastSeconds) past_.pop_front();
 }
 
@@ -60,8 +65,11 @@ void TrafficMeter::close_second() {
 [[gnu::noinline]] void TrafficMeter::sample(const EntityShard& shard,
                                             const wire::Message& message) {
   core::KeyCount* const key = sketch_.add(shard.key(), message.id, sampler_.take());
-  if (key != nullptr && (key->inspected < kAlwaysInspected || sampler_.one_in_eight()))
-    key->inspect(message.method, only_reads(shard.kind, message));
+  if (key == nullptr) return;
+  // Inspecting costs more than counting, which does not matter for few messages or slow handlers.
+  if (sampler_.one_in_eight() || ++samples_this_second_ <= kAlwaysInspected ||
+      shard.load.typical_handler_seconds > 1e-3)
+    inspect(*key, shard.kind, message);
 }
 
 void TrafficMeter::time(EntityShard& shard, std::uint32_t weight, Time queued, Time started) {
@@ -77,7 +85,8 @@ void TrafficMeter::time(EntityShard& shard, std::uint32_t weight, Time queued, T
   load.wait_seconds += std::chrono::duration<double>(waited).count() * weight;
 }
 
-RecentTraffic TrafficMeter::recent(std::size_t keys) {
+RecentTraffic TrafficMeter::recent(std::size_t keys, Duration uptime) {
+  advance();
   std::map<std::uint64_t, RecentTraffic::Shard> shards;
   const auto entry = [&](const EntityShard* shard) -> RecentTraffic::Shard& {
     return shards.try_emplace(shard->key(), RecentTraffic::Shard{shard}).first->second;
@@ -93,7 +102,7 @@ RecentTraffic TrafficMeter::recent(std::size_t keys) {
       entry(work->shard).queued += work->mailbox.size();
   }
   RecentTraffic out;
-  out.window = std::max(context_.now - std::max(born_, second_ - kPastSeconds), kSamplingSlice);
+  out.window = std::clamp(uptime, kSamplingSlice, context_.now - second_ + kPastSeconds);
   for (const auto& one : shards) out.shards.push_back(one.second);
   std::ranges::stable_sort(out.shards, std::greater{}, &RecentTraffic::Shard::messages);
   for (core::KeyCount& count : core::merge_counts(counts, keys))

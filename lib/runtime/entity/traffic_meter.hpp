@@ -32,11 +32,8 @@ class TrafficMeter {
  public:
   TrafficMeter(DataContext& context, EntityTable& table);
 
-  void advance(Time now) {
-    if (now >= next_slice_) [[unlikely]]
-      start_slice(now);
-  }
   void count(EntityShard& shard, const wire::Message& message) {
+    advance();
     if (shard.load.this_second++ == 0) [[unlikely]]
       touch(shard);
     if (sampler_.due()) [[unlikely]]
@@ -45,7 +42,7 @@ class TrafficMeter {
   // For a sample of EntityKind::timings. The handler has just ended.
   void time(EntityShard& shard, std::uint32_t weight, Time queued, Time started);
 
-  [[nodiscard]] RecentTraffic recent(std::size_t keys);
+  [[nodiscard]] RecentTraffic recent(std::size_t keys, Duration uptime);
 
  private:
   struct Second {
@@ -54,6 +51,10 @@ class TrafficMeter {
     std::vector<core::KeyCount> keys{};
   };
 
+  void advance() {
+    if (context_.now >= next_slice_) [[unlikely]]
+      start_slice(context_.now);
+  }
   void start_slice(Time now);
   void close_second();
   void touch(EntityShard& shard);
@@ -64,8 +65,8 @@ class TrafficMeter {
   core::Sampler sampler_;
   core::KeySketch sketch_;
   Time next_slice_{};
-  Time born_ = kNever;
   Time second_{};  // the start of the current one
+  std::uint64_t samples_this_second_ = 0;
   std::vector<EntityShard*> touched_;
   std::deque<Second> past_;
 };

@@ -40,7 +40,7 @@ TEST(Sampler, TakesFewOfAFloodAndStaysUnbiasedForPeriodicTraffic) {
 
 // Five seconds as a node sees them: ten slices in each, and one sketch for each second.
 std::vector<KeyCount> estimate(int per_second, const std::function<std::string()>& next_key) {
-  Sampler sampler(512);
+  Sampler sampler(256);
   KeySketch sketch(7);
   std::vector<KeyCount> seconds;
   for (int i = 0; i < 5 * per_second; ++i) {
