@@ -11,11 +11,13 @@ except ModuleNotFoundError as missing:
         f"python3-msgpack, for /usr/bin/python3): {missing} for {_sys.executable}",
         name=missing.name) from None
 
+from .cached_entity import CachedEntity
 from .client import AsyncClient, AsyncEntity, Client, Entity, connect, connect_async
 from .control import AsyncControl, Control
 from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
                             EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)
 from .copies import copy_ids, original_id
+from .copy_survey import CopyPlacement
 from .error_table import *  # noqa: F403  one class per error of the protocol
 from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
@@ -40,7 +42,7 @@ __all__ = [
     "ActiveEntity", "ActiveEntityPage", "AsyncControl", "AsyncEventSubscription", "ClusterEvent",
     "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
-    "CommutativeKey", "PartialWrite", "ReadCache", "ReadCacheStats", "ReplicatedKey",
-    "SingleFlight", "copy_ids", "original_id",
+    "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
+    "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from . import checks, wire
-from .error_table import Exhausted, InvalidArgument, TooLarge
+from .error_table import InvalidArgument
 from .hashing import fnv1a64, shard_of
 
 MAX_COPIES = 64
@@ -42,13 +42,15 @@ class CopySearch:
             return
         self._number += 1
         if self._number > MAX_CANDIDATES:
-            raise Exhausted(f"{MAX_CANDIDATES} ids for copies of {self._id!r} reach only "
-                            f"{len(self.found)} of {self._copies} shards; use fewer copies, or a "
-                            "partitioner that depends on the start of the id")
+            raise InvalidArgument(
+                f"the type's partitioner puts {MAX_CANDIDATES} candidate ids into only "
+                f"{len(self.found)} shards; use that many copies, or let it hash the {{tag}} that "
+                "begins an id")
         self.candidate = b"{%s.%d}%s" % (self._digest, self._number, self._id)
         if len(self.candidate) > wire.ID_BYTES:
-            raise TooLarge(f"an id of {len(self._id)} bytes gives a copy's id of "
-                           f"{len(self.candidate)} bytes, limit {wire.ID_BYTES}; shorten the id")
+            raise InvalidArgument(
+                f"the id has {len(self._id)} bytes, and that of a copy would have "
+                f"{len(self.candidate)}, limit {wire.ID_BYTES}; shorten the id")
 
 
 def copy_ids(entity_id: str | bytes, copies: int, shard_count: int) -> list[bytes]:

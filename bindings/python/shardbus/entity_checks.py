@@ -1,4 +1,4 @@
-"""What the classes that call through an `Entity` need in order to fail as its own methods do."""
+"""What the classes that call through an `Entity` need in order to behave as it does."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ def checked_entity(entity: object) -> Entity:
     return entity
 
 
-def blocking_form(entity: object, method: str) -> None:
+def follow_client(target: object, entity: Entity, *methods: str) -> None:
+    """On an asyncio client, these methods are their awaitable forms."""
     if isinstance(entity, AsyncEntity):
-        raise InvalidArgument(f"`{method}` would block the event loop of an asyncio client; "
-                              f"await `{method}_async`")
+        for method in methods:
+            setattr(target, method, getattr(target, f"{method}_async"))
 
 
 class _OutcomeOfCall:

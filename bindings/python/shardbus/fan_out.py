@@ -32,8 +32,11 @@ class FanOut:
         self._reply_type = reply_type
         self._retry = checked_policy(retry)
 
-    def time_left(self) -> float | None:
-        return None if self._deadline is None else max(0.0, self._deadline - clock.now())
+    def time_left(self, limit: float | None = None) -> float | None:
+        if self._deadline is None:
+            return limit
+        left = max(0.0, self._deadline - clock.now())
+        return left if limit is None else min(left, limit)
 
     def has_time(self) -> bool:
         left = self.time_left()
@@ -49,9 +52,9 @@ class FanOut:
         return self._admin_class(self._caller, self.time_left())
 
     async def ask(self, entity_id: bytes, method: str, payload: Any,
-                  operation: str | bytes | None = None) -> Any:
+                  operation: str | bytes | None = None, limit: float | None = None) -> Any:
         return await self._caller.ask_async(
-            (self._type, entity_id), method, payload, self.time_left(), operation,
+            (self._type, entity_id), method, payload, self.time_left(limit), operation,
             self._reply_type, self._retry)
 
     async def ask_all(self, ids: Sequence[bytes], method: str, payload: Any,
@@ -70,8 +73,8 @@ class BlockingFanOut(FanOut):
     _admin_class = BlockingAdmin
 
     async def ask(self, entity_id: bytes, method: str, payload: Any,
-                  operation: str | bytes | None = None) -> Any:
-        return self._send(entity_id, method, payload, operation).result()
+                  operation: str | bytes | None = None, limit: float | None = None) -> Any:
+        return self._send(entity_id, method, payload, operation, limit).result()
 
     async def ask_all(self, ids: Sequence[bytes], method: str, payload: Any,
                       operation: str | bytes | None = None) -> list[Any]:
@@ -85,8 +88,9 @@ class BlockingFanOut(FanOut):
                 for one in sent]
 
     def _send(self, entity_id: bytes, method: str, payload: Any,
-              operation: str | bytes | None) -> Future[Any]:
+              operation: str | bytes | None, limit: float | None = None) -> Future[Any]:
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("do not wait for a split key in callbacks")
-        return self._caller.ask_future((self._type, entity_id), method, payload, self.time_left(),
-                                       operation, self._reply_type, self._retry, waits=True)
+        return self._caller.ask_future(
+            (self._type, entity_id), method, payload, self.time_left(limit), operation,
+            self._reply_type, self._retry, waits=True)

@@ -18,11 +18,10 @@ Wake = Callable[[], None]
 @dataclasses.dataclass(frozen=True)
 class ReadCacheStats:
     hits: int  # reads answered from the cache
-    misses: int  # asks that were sent
-    joins: int  # reads that waited for the ask of another
-    evictions: int  # unexpired entries that were removed to make room
-    entries: int
-    bytes: int  # of keys and encoded replies
+    shared: int  # reads that joined an ask in flight
+    asks: int  # that were sent
+    entries: int  # including expired ones that nothing has displaced yet
+    bytes: int  # of requests and encoded replies
 
 
 class Flight:
@@ -109,8 +108,8 @@ class Flights:
     def stats(self) -> ReadCacheStats:
         with self._lock:
             store = self._store
-            stored = (0, 0, 0) if store is None else (store.evictions, len(store), store.bytes)
-            return ReadCacheStats(self._hits, self._misses, self._joins, *stored)
+            stored = (0, 0) if store is None else (len(store), store.bytes)
+            return ReadCacheStats(self._hits, self._joins, self._misses, *stored)
 
     def _cached(self, key: ReadKey) -> bytes | None:
         reply = None if self._store is None else self._store.get(key, clock.now())

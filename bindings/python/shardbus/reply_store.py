@@ -28,7 +28,7 @@ class ReplyStore:
         self._max_bytes = max_bytes
         self._entries: collections.OrderedDict[ReadKey, _Entry] = collections.OrderedDict()
         self._keys: dict[Address, set[ReadKey]] = {}
-        self.bytes = self.evictions = 0
+        self.bytes = 0
 
     def __len__(self) -> int:
         return len(self._entries)
@@ -53,10 +53,9 @@ class ReplyStore:
             return
         while self._entries:
             oldest, entry = next(iter(self._entries.items()))
-            if now < entry.expires:
-                if len(self) < self._max_entries and self.bytes + size <= self._max_bytes:
-                    break
-                self.evictions += 1
+            room = len(self) < self._max_entries and self.bytes + size <= self._max_bytes
+            if room and now < entry.expires:
+                break
             self._remove(oldest)
         self._entries[key] = _Entry(reply, now + self._ttl, size)
         self._keys.setdefault(key.address, set()).add(key)

@@ -8,17 +8,18 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from . import checks
+from . import behaviour, checks
 from .admin import run_blocking
-from .client import DEFAULT_TIMEOUT, Entity
+from .client import DEFAULT_TIMEOUT, AsyncEntity, Entity
 from .copies import MAX_COPIES, CopySearch
-from .copy_placement import CopyPlacement
-from .entity_checks import blocking_form, checked_entity, outcome_of_call
-from .error_table import InvalidArgument, NoSuchType, UnknownOutcome
+from .copy_survey import CopyPlacement
+from .entity_checks import checked_entity, follow_client, outcome_of_call
+from .error_table import InvalidArgument, NoSuchType, Timeout, UnknownOutcome
 from .errors import ShardbusError, error_from_code
 from .fan_out import BlockingFanOut, FanOut
 from .hashing import fnv1a64, shard_of
 from .retry import RetryPolicy
+from .spreader import Spreader
 
 PLACE_TIMEOUT = 30.0
 
@@ -44,45 +45,45 @@ class SplitKey:
     is in seconds and covers the whole call. All users of a key must agree on `copies`.
     """
 
+    _AWAITABLE = ("copies", "place", "unplace", "read", "write")
+
     def __init__(self, entity: Entity, copies: int) -> None:
         self._entity = checked_entity(entity)
         self._count = checks.whole("copies", copies, 1, MAX_COPIES)
         self._ids: dict[int, bytes] = {}  # by shard, once known
         # A random start, so that short-lived clients do not all use the first copy.
         self._turns = itertools.count(random.randrange(copies))
+        follow_client(self, entity, *self._AWAITABLE)
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self._entity!r}, copies={self._count})"
 
     def copies(self, timeout: float | None = DEFAULT_TIMEOUT) -> list[Entity]:
         """Returns the address of each copy."""
-        return _run(self._entities(self._blocking("copies", timeout)))
+        return _run(self._entities(BlockingFanOut(self._entity, timeout)))
 
     async def copies_async(self, timeout: float | None = DEFAULT_TIMEOUT) -> list[Entity]:
         return await _marked(self._entities(FanOut(self._entity, timeout)))
 
-    def place(self, timeout: float | None = PLACE_TIMEOUT) -> list[str]:
-        """Pins the copies' shards to distinct nodes and waits. Returns the node of each copy.
+    def place(self, timeout: float | None = PLACE_TIMEOUT, *,
+              repin: bool = False) -> list[CopyPlacement]:
+        """Pins the copies' shards to distinct nodes, or as evenly as there are nodes, and waits.
 
-        With fewer nodes than copies it spreads them evenly. Active pins are kept, so any number of
-        clients may call it at any time. After a Timeout the moves go on.
+        Any number of clients may call it at once. Pins that exist stay, unless `repin` is set, for
+        use after nodes were added or replaced. After a Timeout the moves go on.
         """
-        return _run(self._place(self._blocking("place", timeout)))
+        return _run(self._place(BlockingFanOut(self._entity, timeout), repin))
 
-    async def place_async(self, timeout: float | None = PLACE_TIMEOUT) -> list[str]:
-        return await _marked(self._place(FanOut(self._entity, timeout)))
+    async def place_async(self, timeout: float | None = PLACE_TIMEOUT, *,
+                          repin: bool = False) -> list[CopyPlacement]:
+        return await _marked(self._place(FanOut(self._entity, timeout), repin))
 
-    def unplace(self, timeout: float | None = PLACE_TIMEOUT) -> None:
-        """Removes the pins of the copies' shards, whoever has set them."""
-        _run(self._unplace(self._blocking("unplace", timeout)))
+    def unplace(self, timeout: float | None = PLACE_TIMEOUT) -> list[CopyPlacement]:
+        """Unpins the copies' shards, whoever pinned them. The copies and their states stay."""
+        return _run(self._unplace(BlockingFanOut(self._entity, timeout)))
 
-    async def unplace_async(self, timeout: float | None = PLACE_TIMEOUT) -> None:
-        await _marked(self._unplace(FanOut(self._entity, timeout)))
-
-    def _blocking(self, name: str, timeout: float | None, reply_type: Any = None,
-                  retry: RetryPolicy | None = None) -> FanOut:
-        blocking_form(self._entity, name)
-        return BlockingFanOut(self._entity, timeout, reply_type, retry)
+    async def unplace_async(self, timeout: float | None = PLACE_TIMEOUT) -> list[CopyPlacement]:
+        return await _marked(self._unplace(FanOut(self._entity, timeout)))
 
     async def _resolve(self, calls: FanOut) -> list[bytes]:
         if not self._ids:
@@ -109,17 +110,36 @@ class SplitKey:
         return [type(entity)(entity._caller, entity.type, entity_id)
                 for entity_id in await self._resolve(calls)]
 
-    async def _place(self, calls: FanOut) -> list[str]:
+    async def _place(self, calls: FanOut, repin: bool) -> list[CopyPlacement]:
         await self._resolve(calls)
-        return await CopyPlacement(calls, self._entity.type, self._ids).place()
+        return await Spreader(calls, self._entity.type, self._ids).place(repin)
 
-    async def _unplace(self, calls: FanOut) -> None:
+    async def _unplace(self, calls: FanOut) -> list[CopyPlacement]:
         await self._resolve(calls)
-        await CopyPlacement(calls, self._entity.type, self._ids).unplace()
+        return await Spreader(calls, self._entity.type, self._ids).unplace()
+
+    async def _in_turn(self, calls: FanOut) -> list[bytes]:
+        """Returns all ids, beginning with the copy whose turn it is."""
+        ids = await self._resolve(calls)
+        first = next(self._turns) % len(ids)
+        return ids[first:] + ids[:first]
 
 
 class ReplicatedKey(SplitKey):
-    """For a key that is mostly read: each copy holds the whole value."""
+    """For a key that is mostly read: each copy holds the whole value.
+
+    With `skip_empty`, a reply of None means that the copy has no state, as when it is new or its
+    node has crashed, and the read goes on to the next. So it does after `attempt_timeout` seconds.
+    """
+
+    def __init__(self, entity: Entity, copies: int, *, skip_empty: bool = False,
+                 attempt_timeout: float | None = None) -> None:
+        super().__init__(entity, copies)
+        if attempt_timeout is not None and not behaviour.milliseconds("attempt_timeout",
+                                                                      attempt_timeout):
+            raise InvalidArgument("attempt_timeout=0: use a positive number of seconds, or None")
+        self._skip_empty = skip_empty
+        self._attempt_timeout = attempt_timeout
 
     def read(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT, *,
              reply_type: Any = None, retry: RetryPolicy | None = None) -> Any:
@@ -127,7 +147,8 @@ class ReplicatedKey(SplitKey):
 
         The method must be read-only.
         """
-        return _run(self._read(self._blocking("read", timeout, reply_type, retry), method, payload))
+        calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
+        return _run(self._read(calls, method, payload))
 
     async def read_async(self, method: str, payload: Any = None,
                          timeout: float | None = DEFAULT_TIMEOUT, *, reply_type: Any = None,
@@ -142,7 +163,7 @@ class ReplicatedKey(SplitKey):
 
         If any fails it raises PartialWrite, or the plain error if no copy can have been changed.
         """
-        calls = self._blocking("write", timeout, reply_type, retry)
+        calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
         return _run(self._write(calls, method, payload, operation))
 
     async def write_async(self, method: str, payload: Any = None,
@@ -154,13 +175,24 @@ class ReplicatedKey(SplitKey):
         return await _marked(self._write(calls, method, payload, operation))
 
     async def _read(self, calls: FanOut, method: str, payload: Any) -> Any:
-        ids, first = await self._resolve(calls), next(self._turns)
-        for step in itertools.count():
+        ids = await self._in_turn(calls)
+        failure: ShardbusError | None = None
+        for entity_id in ids:
+            last = entity_id is ids[-1]
             try:
-                return await calls.ask(ids[(first + step) % len(ids)], method, payload)
+                reply = await calls.ask(entity_id, method, payload,
+                                        limit=None if last else self._attempt_timeout)
+                if reply is not None or not self._skip_empty:
+                    return reply
             except ShardbusError as error:
-                if step == len(ids) - 1 or not (calls.is_transient(error) and calls.has_time()):
+                if not calls.is_transient(error):
                     raise
+                failure = error
+            if not last and not calls.has_time():
+                raise failure or Timeout("the copies that were read in time have no state")
+        if failure is not None:  # that copy may be the one with the state, so None would be a guess
+            raise failure
+        return None
 
     async def _write(self, calls: FanOut, method: str, payload: Any,
                      operation: str | bytes | None) -> list[Any]:
@@ -187,8 +219,11 @@ class CommutativeKey(SplitKey):
     def write(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT,
               operation: str | bytes | None = None, *, reply_type: Any = None,
               retry: RetryPolicy | None = None) -> Any:
-        """Asks the copies in turn. An operation id always goes to the same copy."""
-        calls = self._blocking("write", timeout, reply_type, retry)
+        """Asks the copies in turn, and the next if the write was certainly not delivered.
+
+        An operation id always goes to the same copy.
+        """
+        calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
         return _run(self._write(calls, method, payload, operation))
 
     async def write_async(self, method: str, payload: Any = None,
@@ -200,7 +235,9 @@ class CommutativeKey(SplitKey):
 
     def tell(self, method: str, payload: Any = None, operation: str | bytes | None = None) -> None:
         """`write` without a reply. It waits only as the key's first call."""
-        _run(self._tell(self._blocking("tell", DEFAULT_TIMEOUT), method, payload, operation))
+        if isinstance(self._entity, AsyncEntity):
+            raise InvalidArgument("on an asyncio client, await `tell_async`")
+        _run(self._tell(BlockingFanOut(self._entity, DEFAULT_TIMEOUT), method, payload, operation))
 
     async def tell_async(self, method: str, payload: Any = None,
                          operation: str | bytes | None = None) -> None:
@@ -210,7 +247,7 @@ class CommutativeKey(SplitKey):
              merge: Callable[[list[Any]], _Result], reply_type: Any = None,
              retry: RetryPolicy | None = None) -> _Result:
         """Asks all copies and returns `merge(replies)`. If one fails, it raises that error."""
-        calls = self._blocking("read", timeout, reply_type, retry)
+        calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
         return _run(self._read(calls, method, payload, merge))
 
     async def read_async(self, method: str, payload: Any = None,
@@ -220,19 +257,29 @@ class CommutativeKey(SplitKey):
         calls = FanOut(self._entity, timeout, reply_type, retry)
         return await _marked(self._read(calls, method, payload, merge))
 
-    async def _choose(self, calls: FanOut, operation: str | bytes | None) -> bytes:
+    async def _choices(self, calls: FanOut, operation: str | bytes | None) -> list[bytes]:
+        """Only the copy that has seen an operation id recognises its repeat."""
         checks.operation(operation)
+        if not operation:
+            return await self._in_turn(calls)
         ids = await self._resolve(calls)
         raw = operation.encode() if isinstance(operation, str) else operation
-        return ids[(fnv1a64(raw) if raw else next(self._turns)) % len(ids)]
+        return [ids[fnv1a64(raw) % len(ids)]]
 
     async def _write(self, calls: FanOut, method: str, payload: Any,
                      operation: str | bytes | None) -> Any:
-        return await calls.ask(await self._choose(calls, operation), method, payload, operation)
+        *others, last = await self._choices(calls, operation)
+        for entity_id in others:
+            try:
+                return await calls.ask(entity_id, method, payload)
+            except ShardbusError as error:
+                if error.may_have_happened or not (calls.is_transient(error) and calls.has_time()):
+                    raise
+        return await calls.ask(last, method, payload, operation)
 
     async def _tell(self, calls: FanOut, method: str, payload: Any,
                     operation: str | bytes | None) -> None:
-        address = (self._entity.type, await self._choose(calls, operation))
+        address = (self._entity.type, (await self._choices(calls, operation))[0])
         self._entity._caller.tell(address, method, payload, operation)
 
     async def _read(self, calls: FanOut, method: str, payload: Any,

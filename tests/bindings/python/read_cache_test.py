@@ -20,6 +20,10 @@ HELD = collections.defaultdict(list)  # reply ports by id
 SHARED = shardbus.ReadCache(3600)
 
 
+def via(cache, entity):
+    return cache.wrap(entity, ["get", "blob", "held", "reads_itself", "absent"])
+
+
 @dataclasses.dataclass
 class Page:
     lines: list
@@ -46,7 +50,8 @@ class Source:
         HELD[self.ctx.id].append(reply)
 
     def reads_itself(self):
-        return SHARED.ask(self.ctx.entity("page", self.ctx.id), "reads_itself", timeout=PATIENCE)
+        itself = via(SHARED, self.ctx.entity("page", self.ctx.id))
+        return itself.ask("reads_itself", timeout=PATIENCE)
 
 
 @shardbus.host("reader")
@@ -55,20 +60,20 @@ class Reader:
         self.ctx = ctx
 
     def threaded(self, page, method):
-        return SHARED.ask(self.ctx.entity("page", page), method, timeout=PATIENCE)
+        return via(SHARED, self.ctx.entity("page", page)).ask(method, timeout=PATIENCE)
 
     async def awaiting(self, page, method):
-        return await SHARED.ask_async(self.ctx.entity("page", page), method, timeout=PATIENCE)
+        return await via(SHARED, self.ctx.entity("page", page)).ask_async(method, timeout=PATIENCE)
 
     async def many(self, count):
         pages = [self.ctx.entity("page", f"{self.ctx.id}-{number}") for number in range(count)]
         flight = shardbus.SingleFlight()
         return len(await asyncio.gather(
-            *(flight.ask_async(page, "get", timeout=PATIENCE) for page in pages)))
+            *(via(flight, page).ask_async("get", timeout=PATIENCE) for page in pages)))
 
     def passes_error_on(self):
         try:
-            SHARED.ask(self.ctx.entity("page", "p"), "absent")
+            via(SHARED, self.ctx.entity("page", "p")).ask("absent")
         except shardbus.NoSuchMethod as error:
             raise shardbus.Refusal(error) from None
 
@@ -112,19 +117,39 @@ def port(page, number=0):
 
 
 def joined(cache, count):
-    wait_until(lambda: cache.stats().joins >= count, f"{count} reads have joined")
+    wait_until(lambda: cache.stats().shared >= count, f"{count} reads have joined")
 
 
 def test_a_hit_is_a_private_copy_until_it_is_invalidated(page):
     cache = shardbus.ReadCache(3600)
-    cache.ask(page, "get")["lines"].append("changed by the caller")
+    via(cache, page).ask("get")["lines"].append("changed by the caller")
     page.ask("append", "a")
-    assert cache.ask(page, "get") == {"lines": []}
-    assert cache.ask(page, "get", reply_type=Page) == Page([])
-    assert cache.ask(page, "get", 1) == {"lines": ["a"]}  # another payload
+    assert via(cache, page).ask("get") == {"lines": []}
+    assert via(cache, page).ask("get", reply_type=Page) == Page([])
+    assert via(cache, page).ask("get", 1) == {"lines": ["a"]}  # another payload
     cache.invalidate(page)
-    assert cache.stats() == shardbus.ReadCacheStats(2, 2, 0, 0, 0, 0)
-    assert cache.ask(page, "get") == {"lines": ["a"]}
+    assert cache.stats() == shardbus.ReadCacheStats(hits=2, shared=0, asks=2, entries=0, bytes=0)
+    assert via(cache, page).ask("get") == {"lines": ["a"]}
+    assert runs(page) == 3
+
+
+@pytest.mark.parametrize("write", ["ask", "tell", "tell_wait"])
+def test_a_read_sees_an_earlier_write_through_any_wrapper(page, write):
+    cache = shardbus.ReadCache(3600)
+    for count in range(1, 20):
+        getattr(via(cache, page), write)("append", count)
+        assert len(via(cache, page).ask("get")["lines"]) == count
+
+
+def test_a_failed_write_invalidates_and_an_operation_id_bypasses(page):
+    cached = via(shardbus.ReadCache(3600), page)
+    cached.ask("get")
+    cached.ask("get", operation="once")
+    cached.ask("get")
+    assert runs(page) == 2
+    with pytest.raises(shardbus.DecodeFailed):
+        cached.ask("append")
+    cached.ask("get")
     assert runs(page) == 3
 
 
@@ -132,16 +157,16 @@ def test_the_ttl_counts_from_the_reply_and_nothing_is_refreshed(page, threads, m
     now = [0.0]
     monkeypatch.setattr("shardbus.flights.clock", type("Clock", (), {"now": lambda: now[0]}))
     cache = shardbus.ReadCache(1)
-    first = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    first = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page)
     now[0] = 5  # a rebuild that is slower than the ttl
     port(page).send("old")
     assert first.result() == "old"
     now[0] = 5.999
-    assert cache.ask(page, "held") == "old"
+    assert via(cache, page).ask("held") == "old"
     now[0] = 6
-    assert cache.stats().misses == 1
-    second = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    assert cache.stats().asks == 1
+    second = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page, 1).send("new")
     assert second.result() == "new"
 
@@ -151,29 +176,31 @@ def test_threads_and_tasks_share_one_ask_and_single_flight_keeps_nothing(page, t
 
     async def tasks():
         return await asyncio.gather(
-            *(flight.ask_async(page, "held", timeout=None) for _ in range(100)))
+            *(via(flight, page).ask_async("held", timeout=None) for _ in range(100)))
 
-    blocked = [threads.submit(flight.ask, page, "held", timeout=PATIENCE) for _ in range(8)]
+    blocked = [threads.submit(via(flight, page).ask, "held", timeout=PATIENCE) for _ in range(8)]
     awaited = threads.submit(asyncio.run, tasks())
     joined(flight, 107)
     port(page).send([1])
     values = [one.result() for one in blocked] + awaited.result()
     assert values == [[1]] * 108 and len(set(map(id, values))) == 108
     assert runs(page) == 1
-    assert [flight.ask(page, "get") for _ in range(2)] and runs(page) == 3
+    for _ in range(2):
+        via(flight, page).ask("get")
+    assert runs(page) == 3
 
 
 def test_every_waiter_gets_the_error_and_it_is_not_kept(page, threads):
     cache = shardbus.ReadCache(3600)
-    waiters = [threads.submit(cache.ask, page, "held", timeout=PATIENCE) for _ in range(3)]
+    waiters = [threads.submit(via(cache, page).ask, "held", timeout=PATIENCE) for _ in range(3)]
     joined(cache, 2)
     port(page).fail(shardbus.NotAuthorised("not you"))
     errors = [one.exception() for one in waiters]
     assert [(type(one), one.text) for one in errors] == [(shardbus.NotAuthorised, "not you")] * 3
     assert len(set(map(id, errors))) == 3
-    again = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    again = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page, 1).send(None)
-    assert again.result() is None and cache.ask(page, "held") is None and runs(page) == 2
+    assert again.result() is None and via(cache, page).ask("held") is None and runs(page) == 2
 
 
 @pytest.mark.parametrize("how", ["timeout", "cancelled"])
@@ -182,14 +209,14 @@ def test_the_first_caller_leaves_and_closes_its_loop(page, threads, how):
 
     async def first():
         if how == "timeout":
-            await cache.ask_async(page, "held", timeout=0.02)
-        await asyncio.wait_for(cache.ask_async(page, "held", timeout=PATIENCE), 0.02)
+            await via(cache, page).ask_async("held", timeout=0.02)
+        await asyncio.wait_for(via(cache, page).ask_async("held", timeout=PATIENCE), 0.02)
 
     with pytest.raises(shardbus.Timeout if how == "timeout" else asyncio.TimeoutError):
         asyncio.run(first())
-    patient = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    patient = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     with pytest.raises(shardbus.Timeout):
-        cache.ask(page, "held", timeout=0.02)
+        via(cache, page).ask("held", timeout=0.02)
     joined(cache, 2)
     port(page).send("late")
     assert patient.result() == "late" and runs(page) == 1
@@ -198,14 +225,14 @@ def test_the_first_caller_leaves_and_closes_its_loop(page, threads, how):
 def test_a_waiter_that_outlasts_the_shared_ask_sends_another(page, threads, monkeypatch):
     monkeypatch.setattr(shared_read, "DEFAULT_TIMEOUT", 0)
     cache = shardbus.ReadCache(3600)
-    hasty = threads.submit(cache.ask, page, "held", timeout=0.5)
-    wait_until(lambda: cache.stats().misses, "the ask is sent")
-    patient = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    hasty = threads.submit(via(cache, page).ask, "held", timeout=0.5)
+    wait_until(lambda: cache.stats().asks, "the ask is sent")
+    patient = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     assert isinstance(hasty.exception(), shardbus.Timeout)
-    wait_until(lambda: cache.stats().misses == 2, "it is sent again")
+    wait_until(lambda: cache.stats().asks == 2, "it is sent again")
 
     def answered():
-        for held in HELD[page.id.decode()][1:]:
+        for held in HELD[page.id.decode()]:
             held.send("second")
         return patient.done()
 
@@ -216,25 +243,25 @@ def test_a_waiter_that_outlasts_the_shared_ask_sends_another(page, threads, monk
 @pytest.mark.parametrize("forget", ["invalidate", "clear"])
 def test_an_invalidated_ask_is_neither_joined_nor_kept(page, threads, forget):
     cache = shardbus.ReadCache(3600)
-    before = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    before = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page)
     cache.invalidate(page) if forget == "invalidate" else cache.clear()
-    after = threads.submit(cache.ask, page, "held", timeout=PATIENCE)
+    after = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page, 1).send("new")
     assert after.result() == "new"
     port(page).send("old")
     assert before.result() == "old"
-    assert cache.ask(page, "held") == "new"
+    assert via(cache, page).ask("held") == "new"
 
 
 def test_a_reply_beyond_the_byte_limit_is_returned_and_evicts_nothing(page):
     cache = shardbus.ReadCache(3600, max_bytes=100_000)
     for size in (60_000, 900_000, 900_000, 60_000):
-        assert len(cache.ask(page, "blob", size)) == size
+        assert len(via(cache, page).ask("blob", size)) == size
     assert runs(page) == 3
-    cache.ask(page, "blob", 50_000)
+    via(cache, page).ask("blob", 50_000)
     stats = cache.stats()
-    assert (stats.entries, stats.evictions) == (1, 1) and 50_000 < stats.bytes < 51_000
+    assert stats.entries == 1 and 50_000 < stats.bytes < 51_000
 
 
 def test_the_least_recently_used_and_the_expired_entries_go():
@@ -246,7 +273,7 @@ def test_the_least_recently_used_and_the_expired_entries_go():
     store.put(c, b"C", 1)
     assert [store.get(key, 2) for key in (a, b, c)] == [b"A", None, b"C"]
     store.put(b, b"B", 11)
-    assert (len(store), store.bytes, store.evictions) == (1, 6, 1)
+    assert (len(store), store.bytes) == (1, 6)
     assert list(store._keys) == [b.address]
 
 
@@ -254,14 +281,14 @@ def test_clients_of_two_clusters_do_not_share_entries(cluster):
     cache = shardbus.ReadCache(3600)
     with Cluster([]) as other:
         other.start().ask("counter", "c", "add", {"amount": 7})
-        assert cache.ask(other.bus.entity("counter", "c"), "get") == 7
-        assert cache.ask(cluster.bus.entity("counter", "c"), "get") == 0
+        assert via(cache, other.bus.entity("counter", "c")).ask("get") == 7
+        assert via(cache, cluster.bus.entity("counter", "c")).ask("get") == 0
     with pytest.raises(shardbus.Stopped):
-        cache.ask(other.bus.entity("counter", "d"), "get")
+        via(cache, other.bus.entity("counter", "d")).ask("get")
 
 
 def test_a_retry_policy_repeats_the_shared_ask(page, threads):
-    read = threads.submit(shardbus.SingleFlight().ask, page, "held", timeout=PATIENCE,
+    read = threads.submit(via(shardbus.SingleFlight(), page).ask, "held", timeout=PATIENCE,
                           retry=shardbus.RetryPolicy())
     port(page).fail(shardbus.Busy())
     port(page, 1).send("done")
@@ -269,7 +296,7 @@ def test_a_retry_policy_repeats_the_shared_ask(page, threads):
 
 
 def test_handlers_of_every_kind_share_one_ask(cluster, page):
-    before = SHARED.stats().joins
+    before = SHARED.stats().shared
     payload = {"page": page.id.decode(), "method": "held"}
     asks = [cluster.bus.entity(kind, f"{method}{number}").ask_future(method, payload, PATIENCE)
             for kind in ("reader", "durable-reader") for method in ("awaiting", "threaded")
@@ -296,7 +323,7 @@ def test_more_misses_in_handlers_than_the_worker_has_credit(cluster):
 
 def test_a_cycle_through_the_cache_is_reported(cluster):
     with pytest.raises(shardbus.HandlerFailed, match="call_cycle"):
-        SHARED.ask(cluster.worker.entity("page", "loop"), "reads_itself", timeout=PATIENCE)
+        via(SHARED, cluster.worker.entity("page", "loop")).ask("reads_itself", timeout=PATIENCE)
 
 
 def test_a_handler_cannot_pass_on_not_delivered(cluster):
@@ -311,7 +338,7 @@ def test_a_forked_child_neither_joins_the_parent_nor_waits_for_its_lock(page):
         if child == 0:
             threading.Timer(PATIENCE, os._exit, [2]).start()
             try:
-                os._exit(cache.ask(page, "get", timeout=PATIENCE) != {"lines": []})
+                os._exit(via(cache, page).ask("get", timeout=PATIENCE) != {"lines": []})
             finally:
                 os._exit(3)
     assert os.waitpid(child, 0)[1] == 0
@@ -321,17 +348,20 @@ def test_an_asyncio_client(cluster):
     async def main():
         async with await shardbus.connect_async(cluster.node.address) as bus:
             cache, counter = shardbus.ReadCache(3600), bus.entity("counter", "async")
-            assert await cache.ask_async(counter, "get") == 0
+            cached = via(cache, counter)
+            assert await cached.ask("get") == 0
             await counter.ask("add", {"amount": 1})
-            assert await cache.ask_async(counter, "get") == 0
-            with pytest.raises(shardbus.InvalidArgument, match="ask_async"):
-                cache.ask(counter, "get")
+            assert await cached.ask("get") == 0
+            await cached.ask("add", {"amount": 1})
+            assert await cached.ask("get") == 2
+            await cached.tell_wait("add", {"amount": 1})
+            assert await cached.ask("get") == 3
 
     asyncio.run(main())
 
 
 @pytest.mark.parametrize(("options", "text"), [
-    ({"ttl": 0}, "SingleFlight"), ({"ttl": -1}, "ttl"), ({"ttl": float("nan")}, "ttl"),
+    ({"ttl": -1}, "ttl"), ({"ttl": float("nan")}, "ttl"),
     ({"ttl": "1s"}, "ttl"), ({"ttl": 1, "max_entries": 0}, "max_entries"),
     ({"ttl": 1, "max_bytes": 1.5}, "max_bytes")])
 def test_bad_options(options, text):
@@ -341,9 +371,10 @@ def test_bad_options(options, text):
 
 def test_bad_arguments_are_refused_on_a_hit_too(page):
     cache = shardbus.ReadCache(3600)
-    cache.ask(page, "get")
-    for call in (lambda: cache.ask("page", "get"), lambda: cache.invalidate(None),
-                 lambda: cache.ask(page, "get", timeout="1"),
-                 lambda: cache.ask(page, "get", retry=3)):
+    via(cache, page).ask("get")
+    for call in (lambda: via(cache, "page"), lambda: cache.invalidate(None),
+                 lambda: cache.wrap(page, "get"), lambda: cache.wrap(page, []),
+                 lambda: via(cache, page).ask("get", timeout="1"),
+                 lambda: via(cache, page).ask("get", retry=3)):
         with pytest.raises(shardbus.InvalidArgument):
             call()

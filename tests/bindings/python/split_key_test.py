@@ -4,6 +4,7 @@ import asyncio
 import collections
 import json
 import random
+import re
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,11 +14,13 @@ from conftest import ROOT
 from daemons import PATIENCE, Daemon
 from durable_cluster import Cluster
 from raw_peer import wait_until
+from shardbus.admin import Admin
 from shardbus.copies import CopySearch
 from shardbus.copy_plan import Copy, plan
 
 VECTORS = json.loads((ROOT / "tests/vectors/copy_ids.json").read_text(encoding="utf-8"))
 REFUSING = {}  # errors by id
+SILENT = {}  # unanswered ports by id
 
 
 @shardbus.host("tally", shards=32)
@@ -33,6 +36,12 @@ class Tally:
         if self.ctx.id_bytes in REFUSING:
             raise shardbus.Refusal(REFUSING[self.ctx.id_bytes])
         return self.total
+
+    def known(self, reply: shardbus.ReplyPort):
+        if self.ctx.id_bytes in SILENT:
+            SILENT[self.ctx.id_bytes].append(reply)
+        else:
+            reply.send(self.get() or None)
 
     def who(self):
         return [self.get(), self.ctx.id_bytes, self.ctx.node]
@@ -75,6 +84,10 @@ def nodes_of(key):
     return [copy.ask("who", timeout=PATIENCE)[2] for copy in key.copies()]
 
 
+def placed(key, **options):
+    return [copy.node for copy in key.place(**options)]
+
+
 def spread(nodes):
     return sorted(collections.Counter(nodes).values())
 
@@ -82,7 +95,9 @@ def spread(nodes):
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster([], [Tally, User]) as running:
-        yield start(running, 4)
+        start(running, 4).ctl("rebalance", "--suspend")  # so that only the tests move shards
+        wait_until(lambda: not running.bus.control().handoffs(), "no shard is moving")
+        yield running
 
 
 @pytest.fixture
@@ -112,7 +127,7 @@ def test_an_id_that_is_no_copy_is_its_own_original(other):
     (("a", 0, 8), shardbus.InvalidArgument, "1 to 64"),
     (("a", 65, 256), shardbus.InvalidArgument, "1 to 64"),
     (("a", 9, 8), shardbus.InvalidArgument, "only 8"),
-    (("x" * 245, 2, 8), shardbus.TooLarge, "shorten the id")])
+    (("x" * 245, 2, 8), shardbus.InvalidArgument, "shorten the id")])
 def test_impossible_copies(arguments, kind, text):
     with pytest.raises(kind, match=text):
         shardbus.copy_ids(*arguments)
@@ -120,7 +135,7 @@ def test_impossible_copies(arguments, kind, text):
 
 def test_the_search_gives_up_on_a_partitioner_that_ignores_the_prefix():
     search = CopySearch(b"a", 2, 8)
-    with pytest.raises(shardbus.Exhausted, match="only 1 of 2 shards"):
+    with pytest.raises(shardbus.InvalidArgument, match="only 1 shards"):
         while True:
             search.offer(3)
 
@@ -131,7 +146,7 @@ def test_a_plan_is_even_minimal_and_the_same_at_every_stage():
         nodes = list("abcdefghij"[:rng.randint(1, 10)])
         copies = [Copy(rng.choice([*nodes[:rng.randint(1, 10)], "drained", None]), False)
                   for _ in range(rng.randint(1, 16))]
-        wanted = plan(b"key", copies, nodes)
+        wanted = plan(b"key", copies, nodes, nodes)
         loads = [list(wanted.values()).count(node) for node in nodes]
         assert sum(loads) == len(copies) and max(loads) - min(loads) <= 1
         had = sorted(sum(copy.node == node for copy in copies) for node in nodes)
@@ -140,7 +155,7 @@ def test_a_plan_is_even_minimal_and_the_same_at_every_stage():
         for number, node in wanted.items():
             for fixed in (False, True):  # moved, and then pinned
                 copies[number] = Copy(node, fixed)
-                assert plan(b"key", copies, nodes) == wanted
+                assert plan(b"key", copies, nodes, nodes) == wanted
 
 
 def test_replicated_reads_take_turns_and_see_each_write(entity):
@@ -181,6 +196,32 @@ def test_a_read_passes_over_copies_with_transient_errors_only(entity):
             key.read("who")
 
 
+def test_a_read_can_skip_new_and_silent_copies(entity):
+    key = shardbus.ReplicatedKey(entity, 3, skip_empty=True)
+    assert key.read("known") is None
+    entity.ask("add", 4)
+    assert [key.read("known") for _ in range(3)] == [4] * 3
+    REFUSING[entity.id] = shardbus.Busy()
+    for _ in range(3):
+        with pytest.raises(shardbus.Busy):  # not None
+            key.read("known")
+    REFUSING.clear()
+    hasty = shardbus.ReplicatedKey(entity, 2, attempt_timeout=0.05)
+    SILENT[hasty.copies()[1].id] = []
+    hasty._turns = iter([1])
+    assert hasty.read("known", timeout=PATIENCE) == 4
+
+
+def test_a_commutative_write_moves_on_only_if_it_was_not_delivered(entity):
+    key = shardbus.CommutativeKey(entity, 2)
+    REFUSING[entity.id] = shardbus.Busy()
+    assert [key.write("add", 1) for _ in range(2)] == [1, 2]
+    REFUSING[entity.id] = shardbus.UnknownOutcome()
+    with pytest.raises(shardbus.UnknownOutcome):
+        for _ in range(2):
+            key.write("add", 1)
+
+
 def test_commutative_writes_survive_splitting_further_and_repeats(entity):
     entity.ask("add", 100)
     key = shardbus.CommutativeKey(entity, 4)
@@ -205,17 +246,21 @@ def test_an_asyncio_client(cluster, entity):
     async def main():
         async with await shardbus.connect_async(cluster.node.address, route="owners") as bus:
             key = shardbus.ReplicatedKey(bus.entity("tally", entity.id), 4)
-            assert len(set(await key.place_async())) == 4
+            assert len({copy.node for copy in await key.place()}) == 4
             assert await key.write_async("add", 2) == [2] * 4
-            assert await key.read_async("get") == 2
+            assert await key.read("get") == 2
             copies = await key.copies_async()
             assert await copies[3].ask("get") == 2
             REFUSING[copies[3].id] = shardbus.Busy()
             with pytest.raises(shardbus.PartialWrite):
                 await key.write_async("add", 2)
-            await key.unplace_async()
-            with pytest.raises(shardbus.InvalidArgument, match="read_async"):
-                key.read("get")
+            assert [copy.pinned_to for copy in await key.unplace()] == [None] * 4
+            parts = shardbus.CommutativeKey(bus.entity("tally", "async parts"), 4)
+            await parts.write("add", 1)
+            await parts.tell_async("add", 1)
+            assert await parts.read("get", merge=sum) == 2
+            with pytest.raises(shardbus.InvalidArgument, match="tell_async"):
+                parts.tell("add", 1)
 
     asyncio.run(main())
 
@@ -261,7 +306,7 @@ def test_forty_clients_place_one_key_at_once(cluster):
 
     def place(number):
         with shardbus.connect(cluster.nodes[number % 4].address, timeout=PATIENCE) as bus:
-            return shardbus.ReplicatedKey(bus.entity("tally", hot.id), 4).place()
+            return placed(shardbus.ReplicatedKey(bus.entity("tally", hot.id), 4))
 
     with ThreadPoolExecutor(40) as threads:
         results = list(threads.map(place, range(40)))
@@ -275,9 +320,9 @@ def test_forty_clients_place_one_key_at_once(cluster):
 
 
 def test_more_copies_than_nodes_leave_the_first_where_they_are(entity):
-    first = shardbus.ReplicatedKey(entity, 2).place()
+    first = placed(shardbus.ReplicatedKey(entity, 2))
     key = shardbus.ReplicatedKey(entity, 10)
-    nodes = key.place()
+    nodes = placed(key)
     assert nodes[:2] == first and spread(nodes) == [2, 2, 3, 3] and nodes_of(key) == nodes
 
 
@@ -287,9 +332,31 @@ def test_the_pins_and_cordons_of_an_operator_are_respected(cluster, entity):
     for copy in key.copies()[:2]:
         cluster.ctl("move", f"tally:{copy.shard_id()}", pinned, "--pin")
     cluster.ctl("cordon", cordoned)
-    nodes = key.place()
+    nodes = placed(key)
     cluster.ctl("uncordon", cordoned)
     assert nodes[:2] == [pinned] * 2 and sorted(nodes[2:]) == sorted(free)
+
+
+def test_nodes_of_the_first_release_lack_the_owners_method(entity, monkeypatch):
+    ask = Admin.ask
+    monkeypatch.setattr(Admin, "ask", lambda self, node, method, *rest: ask(
+        self, node, "absent" if method == "owners" else method, *rest))
+    assert len(set(placed(shardbus.ReplicatedKey(entity, 4)))) == 4
+
+
+def test_the_example_in_the_readme(capsys):
+    text = (ROOT / "bindings/python/README.md").read_text(encoding="utf-8")
+    example = re.search(r"## Hot keys\n.*?```python\n(.*?)```", text, re.S)[1]
+    with Daemon() as node:
+        exec(example.replace("tcp://127.0.0.1:7400", node.ready().address), {})
+    assert capsys.readouterr().out == "Welcome\nSale\n1\n"
+
+
+def test_no_pin_is_set_unless_all_fit(cluster, entity, monkeypatch):
+    monkeypatch.setattr("shardbus.spreader.MAX_PINS", 3)
+    with pytest.raises(shardbus.Exhausted, match="need 4 more"):
+        shardbus.ReplicatedKey(entity, 4).place()
+    assert not pins(cluster)
 
 
 def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
@@ -300,17 +367,20 @@ def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
         cluster.ctl("wait", "--members", "5")
         key = shardbus.ReplicatedKey(cluster.bus.entity("tally", "hot"), 6)
         names = [node.fields["name"] for node in cluster.nodes]
-        assert spread(key.place()) == [1, 1, 2, 2]
+        assert spread(placed(key)) == [1, 1, 2, 2]
         key.write("add", 3)
 
         cluster.ctl("drain", names[1])
-        nodes = key.place()
+        kept = [copy for copy in key.place() if copy.pinned_to == names[1]]
+        assert kept and all(copy.node != names[1] for copy in kept)
+        nodes = placed(key, repin=True)
         assert spread(nodes) == [2, 2, 2] and names[1] not in nodes
         assert key.write("get") == [3] * 6
 
         cluster.nodes[0].send(signal.SIGKILL)  # the coordinator
-        nodes = key.place()
-        assert collections.Counter(nodes) == {names[2]: 3, names[3]: 3}
+        assert collections.Counter(placed(key, repin=True)) == {names[2]: 3, names[3]: 3}
+        skipping = shardbus.ReplicatedKey(cluster.bus.entity("tally", "hot"), 6, skip_empty=True)
+        assert [skipping.read("known", timeout=PATIENCE) for _ in range(6)] == [3] * 6
         assert key.write("add", 1, PATIENCE).count(4) == 4  # the others have lost their state
 
 

@@ -22,4 +22,4 @@ def test_the_node_says_which_ids_have_distinct_shards():
         with shardbus.Worker(address, [Room]), shardbus.connect(address) as bus:
             key = shardbus.ReplicatedKey(bus.entity("room", "cart-42"), 3)
             assert key.write("who") == ["cart-42", "{6ef6fe4c.1}cart-42", "{6ef6fe4c.10}cart-42"]
-            assert len(set(key.place())) == 1
+            assert [copy.shard for copy in key.place()] == [7, 3, 4]
