@@ -29,7 +29,7 @@ from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
 from .send_queue import WaitingTell
 from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
-from .tracing import OPENTELEMETRY, TRACES, outgoing_headers
+from .tracing import OPENTELEMETRY, current_traces, outgoing_headers
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -74,7 +74,7 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
               deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
     headers = None
-    if OPENTELEMETRY in sys.modules or TRACES.get() is not None:  # saves a call when not tracing
+    if OPENTELEMETRY in sys.modules or current_traces() is not None:  # saves a call
         headers = outgoing_headers(type_name)
     if operation is not None:
         checks.operation(operation)

@@ -37,8 +37,9 @@ class _Traces(NamedTuple):
 
 
 _NO_TRACES = _Traces()
-TRACES: contextvars.ContextVar[_Traces | None] = contextvars.ContextVar(
+_TRACES: contextvars.ContextVar[_Traces | None] = contextvars.ContextVar(
     "shardbus_traces", default=None)
+current_traces = _TRACES.get  # bound once, because every message calls it
 
 
 def parse(traceparent: object, tracestate: object) -> Trace | None:
@@ -57,17 +58,17 @@ def trace_context(traceparent: str | None, tracestate: str | None = None) -> Ite
     It applies to the current thread or task, and to tasks that it creates. A `traceparent` that is
     None or malformed is ignored, so the headers of an HTTP request can be passed unchecked.
     """
-    trace, traces = parse(traceparent, tracestate), TRACES.get()
-    token = TRACES.set((traces or _NO_TRACES)._replace(explicit=trace) if trace else traces)
+    trace, traces = parse(traceparent, tracestate), _TRACES.get()
+    token = _TRACES.set((traces or _NO_TRACES)._replace(explicit=trace) if trace else traces)
     try:
         yield
     finally:
-        TRACES.reset(token)
+        _TRACES.reset(token)
 
 
 def outgoing_headers(type_name: str) -> dict[str, Any] | None:
     """Returns a new map with the trace headers for a message that is sent now, if it has any."""
-    traces = TRACES.get() or _NO_TRACES
+    traces = _TRACES.get() or _NO_TRACES
     trace = traces.explicit or _of_current_span(traces.span) or traces.handled
     if trace is None or type_name.startswith("$"):  # those are not the application's work
         return None
@@ -78,7 +79,7 @@ def outgoing_headers(type_name: str) -> dict[str, Any] | None:
 
 def handled() -> Trace | None:
     """Returns the trace context of the message whose handler runs, or has created this task."""
-    return (TRACES.get() or _NO_TRACES).handled
+    return (_TRACES.get() or _NO_TRACES).handled
 
 
 def begin_handler(calls: Iterable[wire.TurnCall]) -> None:
@@ -88,12 +89,12 @@ def begin_handler(calls: Iterable[wire.TurnCall]) -> None:
     if traces:
         # A batch can continue only one trace, so it takes one that is being recorded.
         trace = next((trace for trace in traces if trace.sampled), traces[0])
-        TRACES.set(_Traces(None, trace, _attach(trace)))
+        _TRACES.set(_Traces(None, trace, _attach(trace)))
 
 
 def leave_trace() -> None:
     """Keeps the trace in which a worker was started out of its handlers."""
-    TRACES.set(None)
+    _TRACES.set(None)
     api = _api()
     if api is not None:
         _make_current(api, api.INVALID_SPAN)
