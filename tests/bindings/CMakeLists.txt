@@ -1,5 +1,5 @@
 # Packages for other languages: each against the conformance vectors and a node that speaks the
-# protocol. Except for the last three, what needs a real shardbusd is in tests/integration.
+# protocol. Those of the first list need no real shardbusd.
 
 foreach(part IN ITEMS wire session dealer client owners owners_order owners_ends pool worker shell
                      readme raw_client replies binding execution turns retry durable_turns
@@ -11,6 +11,15 @@ set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(bindings python_broker SCRIPT python/broker_test.py)
 shardbus_python_test(bindings python_durable_broker SCRIPT python/durable_broker_test.py
                      TIMEOUT 300 SLOTS 1)
+foreach(part IN ITEMS read_cache split_key)
+  shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py TIMEOUT 300 SLOTS 1)
+endforeach()
+shardbus_python_test(bindings python_split_partitioner SCRIPT python/split_partitioner_test.py
+                     SLOTS 1 NEEDS custom_node)
+# Whichever comes first installs OpenTelemetry.
+foreach(part IN ITEMS tracing trace_export)
+  shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py TIMEOUT 600 SLOTS 1)
+endforeach()
 # It may have to build the released broker.
 shardbus_python_test(bindings python_durable_full SCRIPT python/durable_full_test.py
                      TIMEOUT 1800 FULL)
