@@ -11,9 +11,10 @@ set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(bindings python_broker SCRIPT python/broker_test.py)
 shardbus_python_test(bindings python_durable_broker SCRIPT python/durable_broker_test.py
                      TIMEOUT 300 SLOTS 1)
-foreach(part IN ITEMS read_cache split_key)
-  shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py TIMEOUT 300 SLOTS 1)
-endforeach()
+shardbus_python_test(bindings python_read_cache SCRIPT python/read_cache_test.py SLOTS 1)
+set(split_key SCRIPT python/split_key_test.py TIMEOUT 300 SLOTS 1)
+shardbus_python_test(bindings python_split_key ${split_key} ARGS -k "not dead_nodes")
+shardbus_python_test(bindings python_split_key_full ${split_key} ARGS -k dead_nodes FULL)
 shardbus_python_test(bindings python_split_partitioner SCRIPT python/split_partitioner_test.py
                      SLOTS 1 NEEDS custom_node)
 # Whichever comes first installs OpenTelemetry.

@@ -21,7 +21,8 @@ class CopyPlacement:
 class Survey(NamedTuple):
     coordinator: str
     copies: list[CopyPlacement]
-    open_nodes: set[str]  # up, and neither cordoned nor draining
+    usable: set[str]  # up and not draining, so that a pin to them is active
+    cordoned: set[str]
     hosting: set[str]  # own shards of the type
     pins: int  # in the cluster
     settled: bool  # no copy is moving, and the connected node knows where they are
@@ -44,7 +45,7 @@ async def survey(calls: FanOut, type_name: str, ids: Mapping[int, bytes]) -> Sur
     return Survey(
         coordinator,
         [CopyPlacement(ids[shard], shard, owners.get(shard), pins.get(shard)) for shard in ids],
-        up.difference(moves["cordoned"], moves["draining"]), set(owners.values()),
+        up.difference(moves["draining"]), set(moves["cordoned"]), set(owners.values()),
         len(moves["pins"]),
         all(shard not in moving and local.get(shard) == owners.get(shard) for shard in ids))
 

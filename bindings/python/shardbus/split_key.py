@@ -69,8 +69,9 @@ class SplitKey:
               repin: bool = False) -> list[CopyPlacement]:
         """Pins the copies' shards to distinct nodes, or as evenly as there are nodes, and waits.
 
-        Any number of clients may call it at once. Pins that exist stay, unless `repin` is set, for
-        use after nodes were added or replaced. After a Timeout the moves go on.
+        Any number of clients may call it at once. It replaces pins to nodes that are gone or
+        draining, and others only with `repin`, as after nodes were added. After a Timeout the moves
+        go on.
         """
         return _run(self._place(BlockingFanOut(self._entity, timeout), repin))
 

@@ -72,14 +72,16 @@ class Spreader:
             raise Exhausted(f"the cluster has {found.pins} of at most {MAX_PINS} pins, and the "
                             f"copies need {missing} more; unpin some")
         hosting = found.hosting | self._hosts
-        eligible = self._eligible(found, hosting)
+        usable = self._usable(found, hosting)
+        # As for the coordinator, a cordoned node is better than none.
+        eligible = usable - found.cordoned or usable
         if not eligible:
-            return f"no node that hosts the type {self._type!r} is up and free of a cordon"
+            return f"no node that hosts the type {self._type!r} is up and not draining"
         copies = [Copy(copy.pinned_to if copy.pinned_to in eligible else copy.node,
-                       copy.pinned_to is not None and copy.shard not in self._may_repin)
+                       copy.pinned_to in usable and copy.shard not in self._may_repin)
                   for copy in found.copies]
         waiting = None if found.settled else "a copy is still moving"
-        for number, node in plan(found.copies[0].id, copies, eligible, hosting).items():
+        for number, node in plan(found.copies[0].id, copies, eligible).items():
             copy = found.copies[number]
             pins = not copies[number].fixed and copy.pinned_to != node
             if not pins and copy.node == node:
@@ -94,13 +96,13 @@ class Spreader:
                 await self._order(found, "pin", copy.shard, node)
         return waiting
 
-    def _eligible(self, found: Survey, hosting: set[str]) -> set[str]:
+    def _usable(self, found: Survey, hosting: set[str]) -> set[str]:
         if self._refused is not None:
             (shard, node), self._refused = self._refused, None
             # Otherwise the cause was a pin that another client has just set.
             if any(copy.shard == shard and copy.pinned_to in (None, node) for copy in found.copies):
                 self._non_hosts.add(node)
-        return found.open_nodes - (self._non_hosts - hosting)
+        return found.usable - (self._non_hosts - hosting)
 
     async def _move(self, found: Survey, copy: CopyPlacement, node: str) -> bool:
         """Finds out whether a node without shards of the type hosts it; `pin` accepts any node."""

@@ -146,7 +146,7 @@ def test_a_plan_is_even_minimal_and_the_same_at_every_stage():
         nodes = list("abcdefghij"[:rng.randint(1, 10)])
         copies = [Copy(rng.choice([*nodes[:rng.randint(1, 10)], "drained", None]), False)
                   for _ in range(rng.randint(1, 16))]
-        wanted = plan(b"key", copies, nodes, nodes)
+        wanted = plan(b"key", copies, nodes)
         loads = [list(wanted.values()).count(node) for node in nodes]
         assert sum(loads) == len(copies) and max(loads) - min(loads) <= 1
         had = sorted(sum(copy.node == node for copy in copies) for node in nodes)
@@ -155,7 +155,7 @@ def test_a_plan_is_even_minimal_and_the_same_at_every_stage():
         for number, node in wanted.items():
             for fixed in (False, True):  # moved, and then pinned
                 copies[number] = Copy(node, fixed)
-                assert plan(b"key", copies, nodes, nodes) == wanted
+                assert plan(b"key", copies, nodes) == wanted
 
 
 def test_replicated_reads_take_turns_and_see_each_write(entity):
@@ -335,6 +335,8 @@ def test_the_pins_and_cordons_of_an_operator_are_respected(cluster, entity):
     nodes = placed(key)
     cluster.ctl("uncordon", cordoned)
     assert nodes[:2] == [pinned] * 2 and sorted(nodes[2:]) == sorted(free)
+    assert placed(key) == nodes
+    assert len(set(placed(key, repin=True))) == 4
 
 
 def test_nodes_of_the_first_release_lack_the_owners_method(entity, monkeypatch):
@@ -371,14 +373,12 @@ def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
         key.write("add", 3)
 
         cluster.ctl("drain", names[1])
-        kept = [copy for copy in key.place() if copy.pinned_to == names[1]]
-        assert kept and all(copy.node != names[1] for copy in kept)
-        nodes = placed(key, repin=True)
+        nodes = placed(key)
         assert spread(nodes) == [2, 2, 2] and names[1] not in nodes
         assert key.write("get") == [3] * 6
 
         cluster.nodes[0].send(signal.SIGKILL)  # the coordinator
-        assert collections.Counter(placed(key, repin=True)) == {names[2]: 3, names[3]: 3}
+        assert collections.Counter(placed(key)) == {names[2]: 3, names[3]: 3}
         skipping = shardbus.ReplicatedKey(cluster.bus.entity("tally", "hot"), 6, skip_empty=True)
         assert [skipping.read("known", timeout=PATIENCE) for _ in range(6)] == [3] * 6
         assert key.write("add", 1, PATIENCE).count(4) == 4  # the others have lost their state
