@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/hotkeys/caching_messenger.hpp"
 #include "api/operation.hpp"
 #include "api/retried_ask.hpp"
 #include "runtime/entity/handler_scope.hpp"
@@ -84,6 +85,9 @@ std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
                                       const AskRetryPolicy& policy) {
   if (auto id = take_operation(via))
     return with_operation(with_retry(std::move(via), policy), std::move(*id));
+  // Beneath a cache, one retried ask serves all who share it.
+  if (const auto cache = std::dynamic_pointer_cast<CachingMessenger>(via))
+    return cache->over(with_retry(cache->inner(), policy));
   if (const auto old = std::dynamic_pointer_cast<RetryMessenger>(via)) via = old->inner();
   return std::make_shared<RetryMessenger>(std::move(via), policy);
 }
