@@ -46,6 +46,12 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/store/render.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
+# Hot keys: `spread`, `keys` and `bench hotkey`.
+shardbus_tool_library(shardbus_hot_keys ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp
+                      ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp)
+target_sources(shardbusctl PRIVATE ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp)
+target_link_libraries(shardbusctl PRIVATE shardbus_hot_keys)
+
 # The baselines of `bench durable` use the databases' own libraries.
 foreach(driver IN ITEMS postgresql sqlite)
   string(TOUPPER ${driver} name)

@@ -15,7 +15,9 @@
 #include "common/words.hpp"
 #include "ctl/bench/bench.hpp"
 #include "ctl/commands.hpp"
+#include "ctl/keys/command.hpp"
 #include "ctl/session.hpp"
+#include "ctl/spread.hpp"
 #include "ctl/store/commands.hpp"
 
 namespace shardbusctl {
@@ -140,6 +142,8 @@ int run(int count, char** arguments) {
     add_globals(app, globals);
     add_commands(app, globals);
     add_store_commands(app, globals);
+    add_spread(app, globals);
+    add_keys(app, globals);
     bench::add_bench(app, globals);
     relax_choices(app);
     app.require_subcommand(1);

@@ -63,6 +63,9 @@ class Session {
   [[nodiscard]] shardbus::ClusterControl control() const {
     return client_.control(globals_.timeout);
   }
+  [[nodiscard]] shardbus::EntityRef entity(std::string type, std::string id) const {
+    return client_.entity(std::move(type), std::move(id));
+  }
   [[nodiscard]] const Globals& globals() const { return globals_; }
 
  private:

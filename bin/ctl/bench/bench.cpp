@@ -23,6 +23,7 @@ void add_bench(CLI::App& app, const Globals& globals) {
   add_gossip(*bench, globals);
   add_handoff(*bench, globals);
   add_failover(*bench, globals);
+  add_hotkey(*bench, globals);
   add_frozen_client(*bench, globals);
   add_busy_process(*bench);
   for (CLI::App* command :

@@ -20,6 +20,7 @@ void add_memory(CLI::App& bench, const Globals& globals);
 void add_gossip(CLI::App& bench, const Globals& globals);
 void add_handoff(CLI::App& bench, const Globals& globals);
 void add_failover(CLI::App& bench, const Globals& globals);
+void add_hotkey(CLI::App& bench, const Globals& globals);
 // Hidden: a busy neighbour.
 void add_busy_process(CLI::App& bench);
 
