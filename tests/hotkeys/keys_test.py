@@ -1,0 +1,101 @@
+"""`shardbusctl keys`: its input forms, and its agreement with a real cluster."""
+
+import collections
+import gzip
+import json
+import time
+
+import pytest
+from daemons import PATIENCE, ctl, ctl_json
+
+KEYS = [f"user-{i}" for i in range(40)] + ["größe €😀"] * 7 + ["{t}a", "{t}b"]
+TEXT = "\n".join(KEYS) + "\n"
+
+
+@pytest.fixture
+def sample(tmp_path):
+    def write(content):
+        path = tmp_path / "keys.txt"
+        path.write_bytes(content.encode() if isinstance(content, str) else content)
+        return path
+    return write
+
+
+def placement(report, name):
+    return next(one for one in report["placements"] if one["placement"] == name)
+
+
+def test_counts_keys_and_traffic(sample):
+    report = ctl_json("keys", sample(TEXT), "--shards", "12", "--nodes", "3")
+    assert (report["keys"], report["traffic"], report["warnings"]) == (43, 49, [])
+    assert (report["hottest"]["id"], report["hottest"]["traffic"]) == ("größe €😀", 7)
+    assert placement(report, "modulo")["moved"]["shards"] == 9
+    assert placement(report, "least-shards")["moved"]["shards"] == 3
+    for one in report["placements"]:
+        assert sum(node["traffic"] for node in one["nodes"]) == 49
+        assert one["by_keys"]["max"] == max(node["keys"] for node in one["nodes"])
+        assert one["by_keys"]["mean"] == pytest.approx(43 / 3, abs=1e-4)
+    piped = ctl("--json", "keys", "-", "--shards", "12", "--nodes", "3", input=TEXT)
+    assert json.loads(piped.stdout) == report
+
+
+@pytest.mark.parametrize("content", [
+    TEXT.encode("utf-8-sig"), TEXT.replace("\n", "\r\n"), TEXT.replace("\n", "\r"), TEXT[:-1],
+    TEXT + "\x1a", "\n" + TEXT.replace("\n", "\n \n\n"), TEXT.encode("utf-16"),
+    TEXT.encode("utf-16-le"), TEXT.encode("utf-16-be"), TEXT.encode("utf-32"),
+    ("\n" * 32_603 + TEXT).encode("utf-16-le"),
+], ids=range(11))
+def test_encodings_and_line_ends_give_the_same(sample, content):
+    assert ctl_json("keys", sample(content)) == ctl_json("keys", sample(TEXT))
+
+
+@pytest.mark.parametrize("content, complaint", [
+    ("\n\n", "no keys"), ("a\n" + "x" * 257, "line 2 has 257 bytes"), ("x" * 10_000, "line 1"),
+    ("abcdef\ng\0hijk\n", "line 2 has a zero byte"), (gzip.compress(b"a\n"), "gzip"),
+    (TEXT.encode("utf-16")[:-1], "not valid UTF-16"),
+], ids=range(6))
+def test_other_input_is_refused(sample, content, complaint):
+    done = ctl("keys", sample(content))
+    assert (done.returncode, done.stdout) == (2, "")
+    assert complaint in done.stderr
+
+
+def test_bad_arguments_are_refused(sample, tmp_path):
+    for arguments in ([tmp_path], [tmp_path / "absent"], [sample(TEXT), "--names", "a,a"],
+                      [sample(TEXT), "--add", "n0"], [sample(TEXT), "--shards", "0"]):
+        assert ctl("keys", *arguments).returncode == 2, arguments
+
+
+def test_doubtful_lines_are_reported_and_stay_text(sample):
+    path = sample(b'a\n a \nb,1\n"c"\n\xe9\n' + b"\x1b[2J\n" * 3)
+    report = ctl_json("keys", path)
+    assert report["keys"] == 5
+    assert [text[:6] for text in report["warnings"]] == [f"line {n}" for n in (2, 3, 4, 5)]
+    assert ctl_json("keys", path, "--exact")["keys"] == 6
+    shown = ctl("keys", path)
+    assert "\\x1b" in shown.stdout and "\x1b" not in shown.stdout
+    assert shown.stderr.count("warning") == 4
+
+
+@pytest.mark.parametrize("strategy", ["ring", "rendezvous"])
+def test_a_real_cluster_agrees(sample, nodes, strategy):
+    def owners():
+        deadline = time.monotonic() + PATIENCE
+        while nodes.ctl("plan")["moves"] or nodes.ctl("moves")["open"]:
+            assert time.monotonic() < deadline, "rebalancing did not end"
+        return [row[1] for row in nodes.ctl("shards", "--type", "kv")[0]["shards"]]
+
+    keys = KEYS[-14:]
+    report = placement(ctl_json("keys", sample("\n".join(keys)), "--type", "kv", "--names", "a,b",
+                                "--add", "c"), strategy)
+    for name in "ab":
+        nodes.start(name, "--builtin-placement", strategy)
+    before = owners()
+    shard = {key: nodes.ctl("where", "kv", key)["shard"] for key in set(keys)}
+    traffic = collections.Counter(before[shard[key]] for key in keys)
+    assert [(node["shards"], node["traffic"]) for node in report["nodes"]] == [
+        (before.count(name), traffic[name]) for name in "ab"]
+    nodes.start("c", "--builtin-placement", strategy)
+    moved = {number for number, owner in enumerate(owners()) if owner != before[number]}
+    assert report["moved"]["shards"] == len(moved)
+    assert report["moved"]["traffic"] == sum(shard[key] in moved for key in keys)
