@@ -1,6 +1,7 @@
 // The messenger behind EntityRef::with_trace.
 #include <utility>
 
+#include "api/hotkeys/caching_messenger.hpp"
 #include "api/operation.hpp"
 #include "shardbus/entity_ref.hpp"
 #include "wire/trace_context.hpp"
@@ -43,16 +44,20 @@ class TraceMessenger final : public Messenger {
 
 }  // namespace
 
-// It goes beneath an operation id and a retry policy, which must stay where with_retry finds them.
+// It goes beneath an operation id, a cache and a retry policy, which must stay where with_retry
+// finds them.
 std::shared_ptr<Messenger> with_trace(std::shared_ptr<Messenger> via, std::string_view traceparent,
                                       std::string_view tracestate) {
   const auto parent = wire::parse_traceparent(traceparent);
   if (!parent) return via;
   const std::optional<std::string> operation = take_operation(via);
+  const auto cache = std::dynamic_pointer_cast<CachingMessenger>(via);
+  if (cache) via = cache->inner();
   const std::optional<AskRetryPolicy> retry = take_retry(via);
   if (const auto old = std::dynamic_pointer_cast<TraceMessenger>(via)) via = old->inner();
   via = std::make_shared<TraceMessenger>(std::move(via), parent->text(), std::string(tracestate));
   if (retry) via = with_retry(std::move(via), *retry);
+  if (cache) via = cache->over(std::move(via));
   return operation ? with_operation(std::move(via), *operation) : via;
 }
 

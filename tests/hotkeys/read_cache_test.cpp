@@ -126,6 +126,14 @@ TEST_F(Cached, RetriesAreSharedAndOperationsBypassIt) {
   EXPECT_EQ(via->asks.size(), 2U);
 }
 
+TEST_F(Cached, ATracedReadIsStillCached) {
+  const std::string parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+  call(wrapped().with_trace(parent).with_retry());
+  EXPECT_THAT(via->asks.at(0).message.headers, testing::HasSubstr(parent));
+  via->reply(1);
+  EXPECT_EQ(*call(wrapped().with_retry().with_trace(parent)), "1");
+}
+
 TEST_F(Cached, WaitersAreBoundedAndBadOptionsRefused) {
   cache = ReadCache({.max_waiters = 2});
   for (int round = 0; round < 2; ++round) {
