@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "api/tell_patience.hpp"
 #include "base/model/behaviour.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "shardbus/entity_ref.hpp"
@@ -12,7 +13,11 @@ namespace shardbus::detail {
 // It polls, because room may appear in any of several queues, on this node or another.
 Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout) {
   constexpr Duration kLongestPause = milliseconds(4);
-  Status outcome = via.tell(message);
+  const auto attempt = [&](milliseconds left) {
+    const TellPatience patience(std::clamp(left, milliseconds(0), kLongestDelay));
+    return via.tell(message);
+  };
+  Status outcome = attempt(timeout);
   if (outcome.code() != Errc::overloaded) return outcome;
   if (transport::Reactor::inside_pass() || runtime::HandlerScope::current() != nullptr) {
     return {Errc::would_deadlock,
@@ -24,7 +29,7 @@ Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout) 
   while (outcome.code() == Errc::overloaded && transport::now() < until) {
     std::this_thread::sleep_for(pause);
     pause = std::min(2 * pause, kLongestPause);
-    outcome = via.tell(message);
+    outcome = attempt(std::chrono::ceil<milliseconds>(until - transport::now()));
   }
   return outcome;
 }

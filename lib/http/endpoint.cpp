@@ -20,6 +20,12 @@ http::Response verdict(const std::string& problem) {
   return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : http::as_utf8(problem)) + "\n"};
 }
 
+// Other requests may wait for a member that does not answer.
+bool is_health_check(const std::string& head) {
+  const std::string_view path = std::string_view(head).substr(head.find(' ') + 1);
+  return path.starts_with("/healthz") || path.starts_with("/readyz");
+}
+
 std::string content_type_of(std::string_view name) {
   if (name.ends_with(".html")) return "text/html; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
@@ -43,8 +49,9 @@ class HttpEndpoint::Impl {
         node_(node.messenger()),
         exporter_(std::move(exporter)),
         protocol_([this](const http::Request& request) { return route(request); }),
-        server_(std::move(listener.socket),
-                [this](const std::string& head) { return protocol_.respond(head); }) {}
+        server_(
+            std::move(listener.socket),
+            [this](const std::string& head) { return protocol_.respond(head); }, is_health_check) {}
 
   [[nodiscard]] const std::string& url() const { return url_; }
 

@@ -52,7 +52,7 @@ class SpanQueue {
       lock.unlock();
       const std::string failure = send(collector, taken);
       lock.lock();
-      report(failure);
+      if (!taken.empty()) report(failure);
       if (failing_) signal_.wait_for(lock, kPauseAfterFailure, [this] { return closing_; });
     }
     finished_ = true;

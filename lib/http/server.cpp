@@ -14,9 +14,10 @@ namespace shardbus::http {
 
 namespace {
 
-constexpr std::size_t kWorkerThreads = 6;
+constexpr std::size_t kPlainThreads = 4;
+constexpr std::size_t kUrgentThreads = 2;
 constexpr std::size_t kConnectionsMax = 128;
-constexpr std::size_t kWaitingRequestsMax = 64;
+constexpr std::size_t kWaitingRequestsMax = 48;
 constexpr std::size_t kHeadBytesMax = std::size_t{16} << 10;
 constexpr std::size_t kUnsentBytesMax = std::size_t{32} << 20;
 constexpr std::chrono::seconds kConnectionPatience{10};
@@ -31,15 +32,18 @@ bool would_block() {
 
 }  // namespace
 
-Server::Server(Descriptor listener, Respond respond)
+Server::Server(Descriptor listener, Respond respond, IsUrgent is_urgent)
     : listener_(std::move(listener)),
       wakeup_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      respond_(std::move(respond)) {
+      respond_(std::move(respond)),
+      is_urgent_(std::move(is_urgent)) {
   if (wakeup_.get() < 0) throw std::system_error(errno, std::generic_category());
   try {
     threads_.push_back(transport::start_thread("sb-http", [this] { run_io(); }));
-    while (threads_.size() <= kWorkerThreads)
-      threads_.push_back(transport::start_thread("sb-http", [this] { run_worker(); }));
+    for (std::size_t i = 0; i < kPlainThreads + kUrgentThreads; ++i) {
+      Queue& queue = i < kPlainThreads ? plain_ : urgent_;
+      threads_.push_back(transport::start_thread("sb-http", [this, &queue] { run_worker(queue); }));
+    }
   } catch (const std::system_error&) {
     stop();
     throw;
@@ -51,7 +55,8 @@ void Server::stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  signal_.notify_all();
+  plain_.signal.notify_all();
+  urgent_.signal.notify_all();
   wake();
   for (std::thread& thread : std::exchange(threads_, {})) thread.join();
 }
@@ -60,13 +65,13 @@ void Server::wake() {
   ::eventfd_write(wakeup_.get(), 1);
 }
 
-void Server::run_worker() {
+void Server::run_worker(Queue& queue) {
   std::unique_lock lock(mutex_);
   for (;;) {
-    signal_.wait(lock, [this] { return stopping_ || !requests_.empty(); });
+    queue.signal.wait(lock, [&] { return stopping_ || !queue.jobs.empty(); });
     if (stopping_) return;
-    Job job = std::move(requests_.front());
-    requests_.pop_front();
+    Job job = std::move(queue.jobs.front());
+    queue.jobs.pop_front();
     lock.unlock();
     try {
       job.bytes = respond_(job.bytes);
@@ -162,13 +167,14 @@ bool Server::advance(std::uint64_t number, Connection& connection) {
 }
 
 void Server::submit(std::uint64_t number, Connection& connection) {
+  Queue& queue = is_urgent_(connection.bytes) ? urgent_ : plain_;
   const std::lock_guard lock(mutex_);
-  if (requests_.size() >= kWaitingRequestsMax)
+  if (queue.jobs.size() >= kWaitingRequestsMax)
     return start_writing(connection, refusal("503 Service Unavailable"));
-  requests_.push_back({number, std::exchange(connection.bytes, {})});
+  queue.jobs.push_back({number, std::exchange(connection.bytes, {})});
   connection.stage = Connection::Stage::working;
   connection.deadline = Clock::time_point::max();
-  signal_.notify_one();
+  queue.signal.notify_one();
 }
 
 void Server::start_writing(Connection& connection, std::string response) {

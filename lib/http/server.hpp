@@ -24,8 +24,11 @@ class Server {
   // Called on several threads with the head of a request; returns the whole response.
   using Respond = std::function<std::string(const std::string& head)>;
 
+  // Requests that must not wait behind the others.
+  using IsUrgent = std::function<bool(const std::string& head)>;
+
   // Throws std::system_error without threads or descriptors.
-  Server(Descriptor listener, Respond respond);
+  Server(Descriptor listener, Respond respond, IsUrgent is_urgent);
   ~Server() { stop(); }
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -46,10 +49,15 @@ class Server {
     std::string bytes;
   };
 
+  struct Queue {
+    std::deque<Job> jobs;
+    std::condition_variable signal;
+  };
+
   void stop();
   void wake();
   void run_io();
-  void run_worker();
+  void run_worker(Queue& queue);
   bool take_responses();
   void accept_new();
   bool advance(std::uint64_t number, Connection& connection);
@@ -59,14 +67,14 @@ class Server {
   Descriptor listener_;
   Descriptor wakeup_;
   Respond respond_;
+  IsUrgent is_urgent_;
   std::map<std::uint64_t, Connection> connections_;  // oldest first; of the I/O thread
   std::uint64_t accepted_ = 0;
   Clock::time_point accept_after_{};
-  std::mutex mutex_;  // guards the next three
-  std::deque<Job> requests_;
+  std::mutex mutex_;  // guards the next four
+  Queue plain_, urgent_;
   std::deque<Job> responses_;
   bool stopping_ = false;
-  std::condition_variable signal_;
   std::vector<std::thread> threads_;
 };
 

@@ -1,6 +1,7 @@
 // A messenger whose asks and timers end when the test says so.
 #pragma once
 
+#include <climits>
 #include <deque>
 #include <map>
 #include <shardbus/read_cache.hpp>
@@ -26,7 +27,7 @@ struct HeldAsks final : Messenger {
   Result<std::string> ask_and_wait(const Outgoing&, milliseconds) override { return std::string(); }
   Status tell(const Outgoing& message) override {
     told.emplace_back(message.id);
-    return message.id == full ? Status(Errc::overloaded) : Status();
+    return message.id == full && refusals-- > 0 ? Status(Errc::overloaded) : Status();
   }
   Status answer(const ReplyAddress&, const ReplyView&) override { return {}; }
 
@@ -47,6 +48,7 @@ struct HeldAsks final : Messenger {
   std::deque<Ask> asks, timers;
   std::vector<std::string> told;
   std::string full = "nobody";  // the id whose tells are refused
+  int refusals = INT_MAX;
 };
 
 // What an ask has ended in so far: "", its value, or the name of its error.

@@ -3,6 +3,7 @@
 
 #include "api/hotkeys/reply_store.hpp"
 #include "hotkeys/held_asks.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus::test {
 namespace {
@@ -31,6 +32,15 @@ TEST_F(Cached, IdenticalReadsShareOneAskAndThenHit) {
   const ReadCacheStats stats = cache.stats();
   EXPECT_EQ(std::tuple(stats.hits, stats.shared, stats.asks, stats.entries),
             std::tuple(1, 1, 3, 1));
+}
+
+TEST_F(Cached, AHandlerOfTheSameTypeSendsItsOwnAsk) {
+  call(wrapped());
+  for (const auto& [caller, asks] : {std::pair{"other", 1U}, {"t", 2U}}) {
+    const std::string headers = wire::with_chain("", {{caller, "b", 1}});
+    wrapped().messenger()->ask({"t", "a", "get", pack(0), headers}, 1h, [](const ReplyView&) {});
+    EXPECT_EQ(via->asks.size(), asks);
+  }
 }
 
 TEST_F(Cached, ErrorsAndSingleFlightKeepNothing) {

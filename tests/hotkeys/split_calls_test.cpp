@@ -90,10 +90,20 @@ TEST_F(Split, APartialWriteMayHaveHappened) {
   for (int i = 0; i < 3; ++i) via->fail(Errc::overloaded);
   EXPECT_EQ(*refused, "overloaded");
   via->full = key.copies()[1].id();
-  EXPECT_EQ(key.replicated({"get"}).tell_wait("set").code(), Errc::unknown_outcome);
+  EXPECT_EQ(key.replicated({"get"}).tell("set").code(), Errc::unknown_outcome);
   via->full = "a";
   EXPECT_EQ(key.replicated({"get"}).tell("set").code(), Errc::overloaded);
   EXPECT_EQ(via->told.size(), 4U);
+}
+
+TEST_F(Split, AWaitingTellReachesEveryCopyOnce) {
+  via->full = key.copies()[1].id();
+  via->refusals = 3;
+  EXPECT_TRUE(key.replicated({"get"}).with_retry().tell_wait("set"));
+  const std::string slow = via->full;
+  EXPECT_THAT(via->told, testing::ElementsAre("a", slow, slow, slow, slow, key.copies()[2].id()));
+  via->refusals = INT_MAX;
+  EXPECT_EQ(key.replicated({"get"}).tell_wait("set", 1, 2ms).code(), Errc::unknown_outcome);
 }
 
 TEST_F(Split, AMergedReadIsWholeOrAnError) {

@@ -3,6 +3,7 @@
 import contextlib
 import gzip
 import json
+import select
 import signal
 import socket
 import urllib.parse
@@ -123,7 +124,12 @@ def test_a_frozen_member_does_not_fail_a_scrape():
         assert scrape(nodes[0])("members") == 3
         assert api(nodes[0], "traffic")["missing"] == ["n2"]
         assert "too old): n2" in ctl("--timeout", "2s", "hot", node=nodes[0].address).stdout
-        assert fetch(nodes[0], "/readyz")[0] == 200
+        with contextlib.ExitStack() as stack:
+            waiting = [stack.enter_context(connect(nodes[0])) for _ in range(30)]
+            for one in waiting:
+                one.sendall(b"GET /api/status?node=n2 HTTP/1.1\r\n\r\n")
+            assert fetch(nodes[0], "/readyz")[0] == 200
+            assert len(select.select(waiting, [], [], 0)[0]) < 20  # it did not wait for them
 
 
 def test_a_lookup_starts_no_entity(node):

@@ -16,7 +16,7 @@ from .shared_read import SharedRead
 
 
 class CachedEntity:
-    """Its methods are those of an Entity. Threads: safe from any."""
+    """Has an Entity's `ask`, `tell`, `tell_wait` and their async forms. Threads: safe from any."""
 
     def __init__(self, flights: Flights, entity: Entity, reads: frozenset[str]) -> None:
         self._flights = flights
@@ -78,7 +78,9 @@ class CachedEntity:
 
     @contextlib.contextmanager
     def _sending(self, method: str) -> Iterator[None]:
-        """Invalidates afterwards, when new reads queue behind the write; a failed one may count."""
+        """Invalidates before, so that a read queues behind the write, and after, whatever came."""
+        if not self._is_read(method):
+            self._flights.invalidate((self.type, self.id))
         try:
             yield
         finally:

@@ -6,7 +6,7 @@ import itertools
 import os
 import random
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any, Optional, TypeVar
 
 from . import behaviour, checks
 from .admin import run_blocking
@@ -148,13 +148,13 @@ class ReplicatedKey(SplitKey):
 
         The method must be read-only.
         """
-        calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
+        calls = BlockingFanOut(self._entity, timeout, self._or_empty(reply_type), retry)
         return _run(self._read(calls, method, payload))
 
     async def read_async(self, method: str, payload: Any = None,
                          timeout: float | None = DEFAULT_TIMEOUT, *, reply_type: Any = None,
                          retry: RetryPolicy | None = None) -> Any:
-        calls = FanOut(self._entity, timeout, reply_type, retry)
+        calls = FanOut(self._entity, timeout, self._or_empty(reply_type), retry)
         return await _marked(self._read(calls, method, payload))
 
     def write(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT,
@@ -174,6 +174,9 @@ class ReplicatedKey(SplitKey):
         """Cancelling it can leave some copies unwritten; pass `operation` to be able to repeat."""
         calls = FanOut(self._entity, timeout, reply_type, retry)
         return await _marked(self._write(calls, method, payload, operation))
+
+    def _or_empty(self, reply_type: Any) -> Any:
+        return Optional[reply_type] if self._skip_empty and reply_type is not None else reply_type
 
     async def _read(self, calls: FanOut, method: str, payload: Any) -> Any:
         ids = await self._in_turn(calls)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/hotkeys/relay.hpp"
+#include "api/tell_patience.hpp"
 #include "transport/now.hpp"
 
 namespace shardbus::detail {
@@ -69,7 +70,9 @@ Status combined_failure(const std::vector<Status>& outcomes, bool write) {
                      " copies failed (" + numbers + "): " + worst->message();
   if (!write || failed == outcomes.size()) return {worst->code(), std::move(text)};
   return {error_info(worst->code()).may_have_happened ? worst->code() : Errc::unknown_outcome,
-          text + "; the others took the message, so repeat it under the same operation id"};
+          text +
+              "; the others took the message, so repeat it under its operation id, or without one "
+              "write the whole value again"};
 }
 
 // Each reply writes only its own slot, and the last one to arrive reads them all.
@@ -124,10 +127,14 @@ void ask_one_copy(CopiesPtr copies, const OneCopy& choice, const Outgoing& messa
 }
 
 Status tell_all_copies(const Copies& copies, Outgoing message) {
+  const Time until = transport::now() + TellPatience::left();
   std::vector<Status> outcomes;
   for (const std::string& id : copies.ids) {
     message.id = id;
-    outcomes.push_back(copies.via->tell(message));
+    // Once one copy has it, `tell_wait` cannot repeat the whole, so the waiting is done here.
+    const milliseconds left = time_until(until);
+    const bool waits = !outcomes.empty() && left.count() > 0;
+    outcomes.push_back(waits ? tell_wait(*copies.via, message, left) : copies.via->tell(message));
     // Nothing has happened yet, so the caller can simply tell it again.
     if (!outcomes.front()) return outcomes.front();
   }

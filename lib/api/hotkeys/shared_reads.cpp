@@ -6,6 +6,7 @@
 
 #include "base/delay.hpp"
 #include "transport/now.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus::detail {
 namespace {
@@ -65,6 +66,14 @@ bool is_about_sender(Errc error) {
   return error == Errc::stopped || error == Errc::not_ready || error == Errc::call_cycle;
 }
 
+// A moving shard holds back other callers' reads until its handlers end, and lets only their own
+// calls through. Any handler of the type may be in the target's shard.
+bool needs_own_ask(std::string_view type, std::string_view headers) {
+  if (headers.empty()) return false;
+  const wire::CallChain chain = wire::parse_chain(wire::parse_headers(headers).chain);
+  return std::ranges::find(chain, type, &wire::ChainLink::type) != chain.end();
+}
+
 }  // namespace
 
 void SharedReads::read(const std::shared_ptr<Messenger>& via, const Outgoing& message,
@@ -83,7 +92,7 @@ void SharedReads::join(const std::string& key, const Outgoing& message, Waiter w
     return answer_hit(*waiter.via, std::move(reply), std::move(waiter.done));
   }
   const auto found = joinable_.find(key);
-  const bool first = found == joinable_.end();
+  const bool first = found == joinable_.end() || needs_own_ask(message.type, waiter.headers);
   const std::size_t bytes = waiter.headers.size() + (first ? 2 * key.size() : 0);
   if (waiters_ >= options_.max_waiters || waiting_bytes_ + bytes > kWaitingBytesMax) {
     lock.unlock();

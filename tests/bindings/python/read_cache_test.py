@@ -141,6 +141,16 @@ def test_a_read_sees_an_earlier_write_through_any_wrapper(page, write):
         assert len(via(cache, page).ask("get")["lines"]) == count
 
 
+def test_a_read_does_not_overtake_a_write_in_flight(page):
+    cached = via(shardbus.ReadCache(3600), page)
+    cached.ask("get")
+
+    async def both():
+        return await asyncio.gather(cached.ask_async("append", 1), cached.ask_async("get"))
+
+    assert asyncio.run(both())[1] == {"lines": [1]}
+
+
 def test_a_failed_write_invalidates_and_an_operation_id_bypasses(page):
     cached = via(shardbus.ReadCache(3600), page)
     cached.ask("get")

@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import dataclasses
 import json
 import random
 import re
@@ -36,6 +37,9 @@ class Tally:
         if self.ctx.id_bytes in REFUSING:
             raise shardbus.Refusal(REFUSING[self.ctx.id_bytes])
         return self.total
+
+    def record(self):
+        return {"total": self.get()} if self.get() else None
 
     def known(self, reply: shardbus.ReplyPort):
         if self.ctx.id_bytes in SILENT:
@@ -194,6 +198,16 @@ def test_a_read_passes_over_copies_with_transient_errors_only(entity):
     with pytest.raises(shardbus.NotAuthorised):
         for _ in ids:
             key.read("who")
+
+
+def test_an_empty_copy_is_skipped_whatever_the_reply_type(entity):
+    @dataclasses.dataclass
+    class Total:
+        total: int
+
+    key = shardbus.ReplicatedKey(entity, 3, skip_empty=True)
+    entity.ask("add", 4)
+    assert [key.read("record", reply_type=Total) for _ in range(3)] == [Total(4)] * 3
 
 
 def test_a_read_can_skip_new_and_silent_copies(entity):
