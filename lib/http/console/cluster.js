@@ -49,11 +49,12 @@ export class Cluster {
     return { ...traffic, truncated: traffic.shards.length >= shards };
   }
 
+  // Only the coordinator knows the moves in progress. Another node may also lack the cause of a
+  // past one, if it had to fetch the whole table.
   async #readMoves() {
-    const node = this.status?.coordinator;
-    const recent = await get("history", { limit: RECENT_MOVES });
-    // Only the coordinator knows the moves in progress.
-    const known = node && !this.unreachable.includes(node);
-    return { recent, current: known ? await get("moves", { node }) : undefined };
+    const coordinator = this.status?.coordinator;
+    const node = coordinator && !this.unreachable.includes(coordinator) ? coordinator : "";
+    const recent = await get("history", { node, limit: RECENT_MOVES });
+    return { recent, current: node ? await get("moves", { node }) : undefined };
   }
 }

@@ -61,7 +61,7 @@ export class MovesPanel {
     const longest = [...(current?.open ?? [])].sort((a, b) => b.for_ms - a.for_ms);
     const unknown = `Unknown: ${error || "no coordinator has answered"}.`;
     this.#open.show(longest.slice(0, OPEN_ROWS_MAX), current ? "No shard is moving." : unknown);
-    this.#recent.show([...(value?.recent ?? [])].reverse(), "This node has seen no move.");
+    this.#recent.show([...(value?.recent ?? [])].reverse(), "No move is known.");
     setText(find("#moves header p"), current ? describe(current) : "");
   }
 }
