@@ -13,6 +13,7 @@ import tempfile
 import pytest
 
 from daemons import BIN, SOURCE, ctl, environment
+from http_cluster import fetch
 
 QUICKSTART = SOURCE / "bin/quickstart"
 
@@ -39,6 +40,12 @@ def cluster_name(done):
     found = re.search(r"starting the cluster (\S+)", done.stdout)
     assert found, done.stdout + done.stderr
     return found.group(1)
+
+
+def from_console(done, path):
+    """Requests a path below the URL that --keep printed."""
+    url = re.search(r"^Web console: (http://127\.0\.0\.1:\d+/)$", done.stdout, re.MULTILINE)[1]
+    return fetch(url + path).decode()
 
 
 @pytest.mark.alone
@@ -97,6 +104,7 @@ def test_keep_leaves_a_cluster_that_works():
             answers[tuple(shlex.split(command)[2:5])] = answer.stdout
         assert answers[("ask", "account", "account-42")] == "5\n"
         assert answers[("ask", "cart", "cart-42")] == "1\n"
+        assert "<title>shardbus</title>" in from_console(done, "")
         # Whoever looks at the logs finds files that end.
         logs = pathlib.Path(re.search(r"logs are in (\S+)\)", done.stdout).group(1))
         assert all(stat.S_ISREG(entry.stat().st_mode) for entry in logs.iterdir())
@@ -115,6 +123,7 @@ def test_a_killed_broker_can_be_brought_back_by_the_command_shown():
         members = re.search(r"shardbusctl (--node \S+) members", done.stdout).group(1).split()
         stop = re.search(r"^  kill (.*)$", done.stdout, re.MULTILINE).group(1).split()
         assert len(stop) == 4 and all(os.path.exists(f"/proc/{pid}") for pid in stop)
+        assert json.loads(from_console(done, "api/status"))["node"] == "b"
         back = re.search(r"Bring broker a back:\n(.*?) &\n", done.stdout, re.DOTALL).group(1)
         with subprocess.Popen(shlex.split(back.replace("\\\n", " ")), stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL, env=environment()) as broker:
