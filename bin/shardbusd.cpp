@@ -92,7 +92,7 @@ std::string ready_line(const Node& node, const DaemonOptions& options, const std
   const auto addresses =
       node.entity("$node", "").ask<Addresses>("status", msgpack::type::nil_t(), milliseconds(1000));
   if (addresses) line += " peer=" + addresses->peer + " gossip=" + addresses->gossip;
-  line += " cluster=" + options.node.cluster + " pid=" + std::to_string(::getpid());
+  line += " cluster=" + one_line(options.node.cluster) + " pid=" + std::to_string(::getpid());
   return line + (http.empty() ? "" : " http=" + http) + "\n";
 }
 

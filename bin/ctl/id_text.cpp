@@ -4,6 +4,8 @@
 #include <cctype>
 #include <nlohmann/json.hpp>
 
+#include "common/controls.hpp"
+
 namespace shardbusctl {
 
 std::string hex_of(std::string_view bytes) {
@@ -17,18 +19,11 @@ std::string hex_of(std::string_view bytes) {
 }
 
 std::string printable(std::string_view text) {
-  const auto byte = [text](std::size_t at) {
-    return at < text.size() ? static_cast<unsigned char>(text[at]) : 0;
-  };
-  // U+0080 to U+009F are control characters too.
-  const auto starts_c1 = [&](std::size_t at) {
-    return byte(at) == 0xc2 && (byte(at + 1) & 0xe0) == 0x80;
-  };
   std::string out;
+  std::size_t escaped_until = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    const bool control =
-        byte(i) < 0x20 || byte(i) == 0x7f || starts_c1(i) || (i > 0 && starts_c1(i - 1));
-    out += control ? "\\x" + hex_of(text.substr(i, 1)) : std::string(1, text[i]);
+    escaped_until = std::max(escaped_until, i + shardbus_tools::control_size(text.substr(i)));
+    out += i < escaped_until ? "\\x" + hex_of(text.substr(i, 1)) : std::string(1, text[i]);
   }
   return out;
 }

@@ -16,6 +16,8 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
+#include "common/controls.hpp"
+
 namespace shardbusd {
 namespace {
 
@@ -35,18 +37,6 @@ std::string utc(std::int64_t time_ms) {
   std::snprintf(all.data(), all.size(), "%.20s.%03dZ", date.data(),
                 static_cast<int>(time_ms % 1000));
   return all.data();
-}
-
-// A line break in a value would make two events of one, and an id may have any bytes.
-std::string one_line(std::string_view text) {
-  const auto replace = nlohmann::json::error_handler_t::replace;  // what is not UTF-8
-  const std::string quoted = nlohmann::json(text).dump(-1, ' ', false, replace);
-  std::string line = nlohmann::json::parse(quoted).get<std::string>();
-  for (char& c : line) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f) c = ' ';
-  }
-  return line;
 }
 
 // Of a pipe, whether PIPE_BUF bytes go in at once. Whoever reads the log and has stopped must not
@@ -98,6 +88,19 @@ class Lines {
 };
 
 }  // namespace
+
+std::string one_line(std::string_view text) {
+  const auto replace = nlohmann::json::error_handler_t::replace;  // what is not UTF-8
+  const std::string quoted = nlohmann::json(text).dump(-1, ' ', false, replace);
+  const std::string valid = nlohmann::json::parse(quoted).get<std::string>();
+  std::string line;
+  for (std::string_view rest = valid; !rest.empty();) {
+    const std::size_t control = shardbus_tools::control_size(rest);
+    line += control > 0 ? ' ' : rest.front();
+    rest.remove_prefix(std::max<std::size_t>(control, 1));
+  }
+  return line;
+}
 
 std::string format_log_line(LogFormat format, std::int64_t time_ms, LogLevel level,
                             std::string_view event, std::string_view text) {

@@ -9,6 +9,9 @@
 
 namespace shardbusd {
 
+// Replaces control characters by spaces: a line break in a value would make two lines of one.
+std::string one_line(std::string_view text);
+
 // One line without its newline. `time_ms` is milliseconds since 1970.
 std::string format_log_line(LogFormat format, std::int64_t time_ms, shardbus::LogLevel level,
                             std::string_view event, std::string_view text);

@@ -1,5 +1,6 @@
 #include "observe/log.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -11,13 +12,24 @@ namespace {
 
 constexpr std::uint32_t kLinesPerSecond = 20;
 
+// Of the control character or bidirectional override that `text` begins with; 0: none.
+std::size_t control_size(std::string_view text) {
+  if (text < "\x20" || text.starts_with('\x7f')) return 1;
+  if (text >= "\xc2\x80" && text < "\xc2\xa0") return 2;
+  const bool overrides = text >= "\xe2\x80\xa8" && text < "\xe2\x80\xaf";
+  return overrides || (text >= "\xe2\x81\xa6" && text < "\xe2\x81\xaa") ? 3 : 0;
+}
+
 // Texts contain entity ids and exception messages, which must not forge lines or drive a terminal.
 std::string without_controls(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   std::string out;
-  for (const char c : text) {
+  std::size_t escaped_until = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
     const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f) {
+    escaped_until = std::max(escaped_until, i + control_size(text.substr(i)));
+    if (i < escaped_until) {
       out += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
     } else {
       out += c;

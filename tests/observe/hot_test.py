@@ -86,7 +86,7 @@ def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
 
 def test_ids_stay_text_in_the_terminal():
     with cluster(1) as (node,), shardbus.connect(node.address) as bus:
-        for key in ("\x1b[2J\nx", b"\xff\x9b", "\u009b"):
+        for key in ("\x1b[2J\nx", b"\xff\x9b", "\u009b", "a\u202eb"):
             bus.entity("echo", key).ask("get")
         for command in (["hot"], ["top", "--count", "1"]):
             text = ctl(*command, node=node.address).stdout
@@ -94,6 +94,13 @@ def test_ids_stay_text_in_the_terminal():
             assert text.replace("\n", "").isprintable()
         ids = [key["id"] for key in ctl_json("hot", node=node.address)["keys"]]
         assert {"$bin": "ff9b"} in ids
+
+
+def test_ids_stay_text_in_the_log():
+    with cluster(1) as (node,), worker(node, "a"), shardbus.connect(node.address) as bus:
+        bus.entity("a", "x\n\x1b\u009b\u202e\u2028y").tell("fail")
+        node.wait_for_log("entity.handler_failed")
+        assert all(line.isprintable() for line in node.lines())
 
 
 def test_top_redraws_a_terminal_within_its_height(nodes):
