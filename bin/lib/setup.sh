@@ -32,12 +32,22 @@ tests   python3-pytest      python:pytest
 observe python3-prometheus-client python:prometheus_client
 observe python3-venv        python:ensurepip
 observe ca-certificates     optional
+console chromium            program:chromium
+console chromium-driver     program:chromedriver
+console python3-selenium    python:selenium
+monitoring prometheus       program:prometheus
+monitoring python3-yaml     python:yaml
+monitoring python3-prometheus-client python:prometheus_client
+bindings python3-venv       python:ensurepip
+bindings ca-certificates    optional
 postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
 chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
 tidy    clang-tidy          program:clang-tidy
+tidy    nodejs              command:node
+tidy    npm                 command:npm
 tidy    python3-venv        python:ensurepip
 tidy    ca-certificates     optional
 full    clang               program:clang++
@@ -72,6 +82,11 @@ shardbus_has_header() {
 
 # shardbus_is_present <package> <probe>
 shardbus_is_present() {
+  # Often installed from elsewhere, and Debian's package would conflict with that.
+  if [[ $2 == command:* ]]; then
+    command -v "${2#*:}"
+    return
+  fi
   if shardbus_has_dpkg; then
     [[ $(dpkg-query -W -f '${db:Status-Status}' "$1") == installed* ]]
     return
@@ -103,6 +118,7 @@ shardbus_install_packages() {
   local group package probe missing=() list=''
   while read -r group package probe; do
     [[ -n $group && " $* " == *" $group "* ]] || continue
+    [[ " ${missing[*]} " != *" $package "* ]] || continue
     shardbus_is_present "$package" "$probe" && continue
     missing+=("$package")
     list+=$'\n'"  ${probe/:/ } (Debian package: $package)"
