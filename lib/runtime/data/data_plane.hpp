@@ -114,7 +114,7 @@ class DataPlane {
     return activity_of(entities_.table, type, id);
   }
   [[nodiscard]] RecentTraffic recent_traffic(std::size_t keys) {
-    return entities_.traffic.recent(keys, uptime());
+    return entities_.traffic.recent(keys);
   }
   [[nodiscard]] NodeMeters& meters() { return context_.meters; }
   // Until then, activations and deactivations are logged at debug level.

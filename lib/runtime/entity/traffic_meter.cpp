@@ -85,7 +85,7 @@ void TrafficMeter::time(EntityShard& shard, std::uint32_t weight, Time queued, T
   load.wait_seconds += std::chrono::duration<double>(waited).count() * weight;
 }
 
-RecentTraffic TrafficMeter::recent(std::size_t keys, Duration uptime) {
+RecentTraffic TrafficMeter::recent(std::size_t keys) {
   advance();
   std::map<std::uint64_t, RecentTraffic::Shard> shards;
   const auto entry = [&](const EntityShard* shard) -> RecentTraffic::Shard& {
@@ -102,7 +102,8 @@ RecentTraffic TrafficMeter::recent(std::size_t keys, Duration uptime) {
       entry(work->shard).queued += work->mailbox.size();
   }
   RecentTraffic out;
-  out.window = std::clamp(uptime, kSamplingSlice, context_.now - second_ + kPastSeconds);
+  // Also on a node that is younger, or its messages would weigh more than those of the others.
+  out.window = context_.now - second_ + kPastSeconds;
   for (const auto& one : shards) out.shards.push_back(one.second);
   std::ranges::stable_sort(out.shards, std::greater{}, &RecentTraffic::Shard::messages);
   for (core::KeyCount& count : core::merge_counts(counts, keys))

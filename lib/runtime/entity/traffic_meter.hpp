@@ -42,7 +42,7 @@ class TrafficMeter {
   // For a sample of EntityKind::timings. The handler has just ended.
   void time(EntityShard& shard, std::uint32_t weight, Time queued, Time started);
 
-  [[nodiscard]] RecentTraffic recent(std::size_t keys, Duration uptime);
+  [[nodiscard]] RecentTraffic recent(std::size_t keys);
 
  private:
   struct Second {
