@@ -101,9 +101,9 @@ Json traffic_json(const ClusterTraffic& traffic) {
 
 std::string render_hot(const ClusterTraffic& traffic) {
   std::string advice;
-  std::set<std::string> explained{"none"};
+  std::set<std::string> explained;
   for (const shardbus::HotKey& key : traffic.keys) {
-    if (explained.insert(key.remedy).second) advice += key.remedy + ": " + key.advice + "\n";
+    if (explained.insert(key.advice).second) advice += key.remedy + ": " + key.advice + "\n";
   }
   return traffic_summary(traffic) + key_table(traffic, traffic.keys.size()) +
          (advice.empty() ? "" : "\n" + advice);

@@ -49,7 +49,7 @@ class SHARDBUS_EXPORT OtlpExporter {
 
 struct HttpOptions {
   // "HOST:PORT", with an IPv6 host in brackets; port 0 takes a free one.
-  std::string listen = "127.0.0.1:7480";
+  std::string listen = "127.0.0.1:9400";
   std::optional<OtlpExporter> exporter{};  // its counters join the metrics
 };
 

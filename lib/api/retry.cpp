@@ -5,6 +5,7 @@
 
 #include "api/hotkeys/caching_messenger.hpp"
 #include "api/operation.hpp"
+#include "api/reply_source.hpp"
 #include "api/retried_ask.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "shardbus/entity_ref.hpp"
@@ -30,7 +31,7 @@ void run_step(const std::shared_ptr<RetryCall>& call) {
   });
 }
 
-class RetryMessenger final : public Messenger {
+class RetryMessenger final : public Messenger, public ReplySource {
  public:
   RetryMessenger(std::shared_ptr<Messenger> inner, const AskRetryPolicy& policy)
       : inner_(std::move(inner)), policy_(policy), valid_(check_retry_policy(policy)) {}
@@ -68,6 +69,7 @@ class RetryMessenger final : public Messenger {
   }
 
   [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+  [[nodiscard]] std::string reply_source() const override { return reply_source_of(*inner_); }
   [[nodiscard]] const AskRetryPolicy& policy() const { return policy_; }
 
  private:

@@ -3,13 +3,14 @@
 
 #include "api/hotkeys/caching_messenger.hpp"
 #include "api/operation.hpp"
+#include "api/reply_source.hpp"
 #include "shardbus/entity_ref.hpp"
 #include "wire/trace_context.hpp"
 
 namespace shardbus::detail {
 namespace {
 
-class TraceMessenger final : public Messenger {
+class TraceMessenger final : public Messenger, public ReplySource {
  public:
   TraceMessenger(std::shared_ptr<Messenger> inner, std::string parent, std::string state)
       : inner_(std::move(inner)), parent_(std::move(parent)), state_(std::move(state)) {}
@@ -31,6 +32,7 @@ class TraceMessenger final : public Messenger {
   }
 
   [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+  [[nodiscard]] std::string reply_source() const override { return reply_source_of(*inner_); }
 
  private:
   Outgoing traced(Outgoing message, std::string& headers) const {

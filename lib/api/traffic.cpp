@@ -1,9 +1,10 @@
 // ClusterControl::traffic: asks every member at once, and merges the answers.
 #include <algorithm>
 #include <map>
-#include <tuple>
+#include <set>
 
 #include "api/admin_client.hpp"
+#include "api/hotkeys/copies.hpp"
 #include "core/traffic/remedy.hpp"
 #include "shardbus/control.hpp"
 
@@ -34,11 +35,17 @@ class TrafficMerge {
   ClusterTraffic finish(const TrafficQuery& query) {
     out_.mean_node_rate = out_.rate / std::max(owners_, 1.0);
     for (auto& [name, shard] : shards_) out_.shards.push_back(std::move(shard));
+    std::set<std::pair<std::string_view, std::string_view>> split;
+    for (const auto& [name, one] : keys_) {
+      const std::string_view original = detail::original_of_copy(name.second);
+      if (original != name.second) split.emplace(name.first, original);
+    }
     for (auto& [name, one] : keys_) {
+      const bool is_split = split.contains({name.first, detail::original_of_copy(name.second)});
       HotKey& key = out_.keys.emplace_back(std::move(one.key));
       key.reads = key.rate > 0 ? std::min(one.read_rate / key.rate, 1.0) : 0;
-      const core::Remedy remedy =
-          core::remedy_for({key.rate, out_.mean_node_rate, key.reads, one.handler_seconds});
+      const core::Remedy remedy = core::remedy_for(
+          {key.rate, out_.mean_node_rate, key.reads, one.handler_seconds, is_split});
       key.remedy = remedy.name;
       key.advice = remedy.advice;
     }

@@ -2,12 +2,17 @@
 
 namespace shardbus::http {
 
+bool has_coordinator(const Json& status) {
+  const Json& name = status.at("coordinator");
+  return name.is_string() && !name.get<std::string>().ends_with(" (gone)");
+}
+
 std::string why_unready(const Json& status) {
   const std::string state = status.at("state");
   const std::string why = status.at("why");
   const std::string detail = why.empty() ? "" : ": " + why;
   if (state != "up") return "the node is " + state + detail;
-  if (status.at("authority") == "none") return "the cluster has no coordinator" + detail;
+  if (!has_coordinator(status)) return "the cluster has no coordinator" + detail;
   return status.at("held_back");
 }
 

@@ -9,6 +9,8 @@
 
 namespace shardbus::http {
 
+bool has_coordinator(const Json& status);
+
 // Why a node with this `status` should get no traffic; empty: it should. Unlike `status.ready`,
 // moves do not count, because they would take all nodes out of service at once.
 std::string why_unready(const Json& status);

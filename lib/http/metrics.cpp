@@ -27,8 +27,8 @@ void add_status(MetricsPage& page, const Json& status) {
              status.at("unreachable"));
   page.gauge("coordinator", "Whether this node is the coordinator.",
              flag(status.at("coordinator") == status.at("node")));
-  page.gauge("has_coordinator", "Whether this node knows a coordinator that may decide.",
-             flag(status.at("authority") != "none"));
+  page.gauge("has_coordinator", "Whether this node knows a coordinator.",
+             flag(has_coordinator(status)));
   page.gauge("handoffs_open", "Moves in progress; known on the coordinator.",
              status.at("moves_open"));
   page.gauge("shards_owned", "Shards that this node owns.", status.at("shards_owned"));

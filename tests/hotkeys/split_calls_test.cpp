@@ -106,6 +106,16 @@ TEST_F(Split, AWaitingTellReachesEveryCopyOnce) {
   EXPECT_EQ(key.replicated({"get"}).tell_wait("set", 1, 2ms).code(), Errc::unknown_outcome);
 }
 
+TEST_F(Split, ACacheKeepsAMergedReadApartFromThePlainEntity) {
+  const ReadCache cache({.ttl = 1h, .shared_timeout = 0ms});
+  const Outcome merged = call(cache.wrap(sum(), {"get"}));
+  for (const int part : {1, 20, 300}) via->reply(part);
+  const Outcome plain = call(cache.wrap({via, "t", "a"}, {"get"}));
+  via->reply(1);
+  EXPECT_EQ(*merged + " " + *plain, "321 1");
+  EXPECT_EQ(*call(cache.wrap(sum().with_retry(), {"get"})), "321");
+}
+
 TEST_F(Split, AMergedReadIsWholeOrAnError) {
   const Outcome whole = call(sum());
   for (const int part : {1, 20, 300}) via->reply(part);

@@ -160,6 +160,8 @@ TEST_P(Tracing, FollowsTellsAndLeavesOtherMessagesOut) {
 TEST_P(Tracing, RecordsWhatAHandlerThrew) {
   EXPECT_EQ(traced.ask<void>("throw", Throw{}).error().code(), Errc::handler_failed);
   EXPECT_THAT(spans.of("a").error, HasSubstr("out of stock"));
+  EXPECT_FALSE(node.entity("hop", "b").with_trace(kParent).ask<void>("absent"));
+  EXPECT_THAT(spans.of("b").error, StartsWith("no_such_method"));
 }
 
 TEST_P(Tracing, PassesAnUnsampledContextOnWithoutSpans) {

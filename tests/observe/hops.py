@@ -21,6 +21,12 @@ class Hop:
     def get_slowly(self):
         time.sleep(0.03)
 
+    def get_quickly(self):
+        pass
+
+    def hang(self):
+        threading.Event().wait()
+
     def fail(self):
         raise ValueError("out of stock")
 

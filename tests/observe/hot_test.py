@@ -67,6 +67,19 @@ def test_each_kind_of_key_gets_its_remedy(nodes):
         "cold": "none"}
 
 
+def test_copies_and_neighbours_of_a_slow_key_get_their_own_advice():
+    with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
+        split = shardbus.CommutativeKey(bus.entity("counter", "likes"), 2)
+        for _ in range(10):
+            bus.entity("slow", "{same}slow").ask("get_slowly")
+            for _ in range(30):
+                split.write("add")
+                bus.entity("slow", "{same}fast").ask("get_quickly")
+        keys = ctl_json("hot", node=node.address)["keys"]
+    assert [key["advice"][:13] for key in keys if key["type"] == "counter"] == ["Already split"] * 2
+    assert [key["remedy"] for key in keys if key["id"] == "{same}fast"] == ["cache"]
+
+
 def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
     address = nodes[0].address
     where = ctl_json("where", "kv", "hot", node=address)

@@ -97,12 +97,33 @@ def test_a_workers_queue_and_latencies_are_measured():
         assert metric("wait_seconds_sum", type="slow") > 0
 
 
+def test_a_backlog_inside_a_worker_counts_as_queued():
+    with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
+        for _ in range(5):
+            bus.entity("slow", "a").tell("hang")
+        eventually(lambda: api(node, "entity?type=slow&id=a")
+                   == {"active": True, "queued": 4, "running": 1})
+        assert scrape(node)("type_queued", type="slow") == 4
+        assert api(node, "traffic")["shards"][0]["queued"] == 4
+
+
 def test_handoffs_are_counted_on_both_sides():
     with cluster(2) as nodes:
         first, second = (scrape(one) for one in nodes)
         assert first("type_handoffs_total", type="kv", direction="out") == 128
         assert second("type_handoffs_total", type="kv", direction="in") == 128
         assert second("type_shards", type="kv") == 128
+
+
+def test_every_member_is_ready_until_it_loses_the_majority():
+    with cluster(3) as nodes:
+        for one in nodes:
+            assert fetch(one, "/readyz") == (200, "ok\n")
+            assert scrape(one)("ready") == scrape(one)("has_coordinator") == 1
+        for one in nodes[:2]:
+            one.send(signal.SIGSTOP)
+        eventually(lambda: fetch(nodes[2], "/readyz")[0] == 503)
+        assert fetch(nodes[2], "/healthz")[0] == 200
 
 
 def test_a_node_outside_a_cluster_is_alive_but_not_ready():

@@ -7,10 +7,11 @@
 
 #include "api/hotkeys/relay.hpp"
 #include "api/hotkeys/shared_reads.hpp"
+#include "api/reply_source.hpp"
 
 namespace shardbus::detail {
 
-class CachingMessenger final : public Messenger {
+class CachingMessenger final : public Messenger, public ReplySource {
  public:
   CachingMessenger(std::shared_ptr<Messenger> inner, std::shared_ptr<SharedReads> cache,
                    ReadMethods reads)
@@ -24,6 +25,7 @@ class CachingMessenger final : public Messenger {
   }
 
   [[nodiscard]] const std::shared_ptr<Messenger>& inner() const { return inner_; }
+  [[nodiscard]] std::string reply_source() const override { return reply_source_of(*inner_); }
   // The same cache and methods over another messenger.
   [[nodiscard]] std::shared_ptr<Messenger> over(std::shared_ptr<Messenger> inner) const {
     return std::make_shared<CachingMessenger>(std::move(inner), cache_, reads_);

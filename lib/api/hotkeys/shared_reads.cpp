@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "api/reply_source.hpp"
 #include "base/delay.hpp"
 #include "transport/now.hpp"
 #include "wire/headers.hpp"
@@ -78,7 +79,8 @@ bool needs_own_ask(std::string_view type, std::string_view headers) {
 
 void SharedReads::read(const std::shared_ptr<Messenger>& via, const Outgoing& message,
                        milliseconds timeout, ReplyCallback done) {
-  join(key_of({message.type, message.id, message.method, message.payload}), message,
+  join(key_of({message.type, message.id, reply_source_of(*via), message.method, message.payload}),
+       message,
        {via, std::string(message.headers), message.from_entity, transport::now() + timeout,
         std::move(done)});
 }

@@ -5,6 +5,7 @@
 #include "api/hotkeys/relay.hpp"
 #include "api/hotkeys/spread.hpp"
 #include "api/operation.hpp"
+#include "api/reply_source.hpp"
 #include "base/hash.hpp"
 #include "core/placement/score.hpp"
 #include "shardbus/control.hpp"
@@ -20,7 +21,7 @@ using detail::Failover;
 
 // Sends what is addressed to the key to one copy or to all. With `merge` the copies are parts,
 // without it replicas.
-class SplitMessenger final : public Messenger {
+class SplitMessenger final : public Messenger, public detail::ReplySource {
  public:
   SplitMessenger(CopiesPtr copies, std::vector<std::string> reads, const ReplicaOptions& options,
                  std::shared_ptr<const detail::MergeReplies> merge)
@@ -47,6 +48,10 @@ class SplitMessenger final : public Messenger {
   }
   Status answer(const ReplyAddress& to, const ReplyView& reply) override {
     return copies_->via->answer(to, reply);
+  }
+  [[nodiscard]] std::string reply_source() const override {
+    return std::to_string(copies_->ids.size()) + (options_.skip_empty ? " skipping " : " ") +
+           (merge_ == nullptr ? "replicas" : merge_->target_type().name());
   }
 
  private:

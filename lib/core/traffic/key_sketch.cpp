@@ -57,9 +57,17 @@ KeyCount* KeySketch::compete(std::uint64_t hash, std::uint64_t shard, std::strin
   key.shard = shard;
   key.id = id;
   key.messages = weight - key.messages;
-  key.inspected = key.reads = key.method_lead = 0;
+  key.inspected = key.reads = key.method_lead = key.timed = 0;
+  key.timed_seconds = 0;
   key.method.clear();
   return contested ? nullptr : &key;
+}
+
+void KeySketch::add_handler_time(std::uint64_t shard, std::string_view id, double seconds) {
+  KeyCount* const key = find(hash_of(shard, id));
+  if (key == nullptr) return;
+  ++key->timed;
+  key->timed_seconds += seconds;
 }
 
 std::vector<KeyCount> KeySketch::top(std::size_t limit) const {
@@ -90,6 +98,8 @@ std::vector<KeyCount> merge_counts(std::span<const KeyCount> counts, std::size_t
     sum.messages += one.messages;
     sum.inspected += one.inspected;
     sum.reads += one.reads;
+    sum.timed += one.timed;
+    sum.timed_seconds += one.timed_seconds;
     vote(sum, one.method, one.method_lead);
   }
   std::vector<const KeyCount*> all;

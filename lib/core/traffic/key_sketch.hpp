@@ -23,6 +23,8 @@ struct KeyCount {
   std::uint64_t reads = 0;  // of the inspected ones
   std::string method;       // the majority of the inspected ones, if there is one
   std::uint64_t method_lead = 0;
+  std::uint64_t timed = 0;
+  double timed_seconds = 0;  // of those handlers together
 };
 
 // A set-associative table of counters. A key that is not in its set wears down the smallest counter
@@ -35,18 +37,14 @@ class KeySketch {
 
   // Returns the key's counter; null if it had none and had to compete for one.
   KeyCount* add(std::uint64_t shard, std::string_view id, std::uint32_t weight) {
-    const std::uint64_t hash = quick_hash(id, secret_ + (shard << 8)) | std::uint64_t{1} << 63;
-    if (used_) {
-      Set& set = sets_[hash % kSets];
-#pragma GCC unroll 4
-      for (std::size_t way = 0; way < kWays; ++way) {
-        if (set.hashes[way] != hash) continue;
-        set.keys[way].messages += weight;
-        return &set.keys[way];
-      }
-    }
-    return compete(hash, shard, id, weight);
+    const std::uint64_t hash = hash_of(shard, id);
+    KeyCount* const key = find(hash);
+    if (key == nullptr) return compete(hash, shard, id, weight);
+    key->messages += weight;
+    return key;
   }
+  // Does nothing for a key without a counter.
+  void add_handler_time(std::uint64_t shard, std::string_view id, double seconds);
   // Heaviest first.
   [[nodiscard]] std::vector<KeyCount> top(std::size_t limit) const;
   void clear();
@@ -59,6 +57,19 @@ class KeySketch {
     std::array<KeyCount, kWays> keys;
   };
 
+  // Never 0, which marks a free place.
+  [[nodiscard]] std::uint64_t hash_of(std::uint64_t shard, std::string_view id) const {
+    return quick_hash(id, secret_ + (shard << 8)) | std::uint64_t{1} << 63;
+  }
+  KeyCount* find(std::uint64_t hash) {
+    if (!used_) return nullptr;
+    Set& set = sets_[hash % kSets];
+#pragma GCC unroll 4
+    for (std::size_t way = 0; way < kWays; ++way) {
+      if (set.hashes[way] == hash) return &set.keys[way];
+    }
+    return nullptr;
+  }
   KeyCount* compete(std::uint64_t hash, std::uint64_t shard, std::string_view id,
                     std::uint32_t weight);
 

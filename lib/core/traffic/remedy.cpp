@@ -9,6 +9,10 @@ Remedy remedy_for(const KeyLoad& key) {
   const bool saturated = key.rate * key.handler_seconds >= 0.5;
   const bool dominant = key.rate >= 10 && key.rate >= 0.1 * key.mean_node_rate;
   if (!saturated && !dominant) return {"none", "This key is a small part of the load."};
+  if (key.is_split) {
+    return {"none",
+            "Already split; more copies spread replicated reads and commutative writes further."};
+  }
   if (key.reads < 0.5) {
     return {"split",
             "Mostly writes: if they commute, split the key and merge on read; otherwise batch "

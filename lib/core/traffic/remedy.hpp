@@ -9,7 +9,8 @@ struct KeyLoad {
   double rate = 0;  // per second
   double mean_node_rate = 0;
   double reads = 0;            // 0..1
-  double handler_seconds = 0;  // typical for its shard
+  double handler_seconds = 0;  // their mean
+  bool is_split = false;
 };
 
 // Both point to static storage.

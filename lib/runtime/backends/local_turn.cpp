@@ -77,6 +77,7 @@ void LocalTurn::step(std::coroutine_handle<> task) {
     environment_.durable = durable.get();
     const Letter* const traced = letters.find([](const Letter& one) { return one.traits.traced; });
     environment_.trace = traced == nullptr ? nullptr : traced->trace.get();
+    if (traced != nullptr) traced->trace->caller = traced->reply_address(type_->node);
     if (durable) durable->entity = cell->entity.get();
     task_ = kind == Kind::invoke ? invoke() : kind == Kind::activate ? activate() : deactivate();
     task_->start(*this);

@@ -112,6 +112,7 @@ Result<std::string> DurableGate::ask_and_wait(const Outgoing& message, milliseco
 }
 
 Status DurableGate::answer(const ReplyAddress& to, const ReplyView& reply) {
+  if (MessageTrace* const trace = HandlerScope::trace_for(this)) trace->note_reply(to, reply);
   OwnedReply owned = OwnedReply::of(reply);
   // The rollback makes this one true.
   const bool postpones = owned.code == Errc::overloaded && turn() != nullptr &&

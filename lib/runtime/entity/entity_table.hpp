@@ -55,6 +55,13 @@ struct Work {
   };
 
   [[nodiscard]] QueueSize queued() const { return {mailbox.size(), mailbox.bytes()}; }
+  // Turns that wait in a worker, behind the one that it runs.
+  [[nodiscard]] std::size_t pipelined() const {
+    const auto follows = [this](const auto& turn) {
+      return turn != turns.front() && !turn->concurrent;
+    };
+    return static_cast<std::size_t>(std::ranges::count_if(turns, follows));
+  }
 
   Work* next = nullptr;
   EntityShard* shard = nullptr;

@@ -61,7 +61,7 @@ struct HandlerEnvironment {
   std::vector<Effect> effects{};  // applied when the entity's code returns or suspends
   WaitingCaller* caller = nullptr;
   DurableTurn* durable = nullptr;
-  const MessageTrace* trace = nullptr;
+  MessageTrace* trace = nullptr;
 };
 
 class HandlerScope {
@@ -77,7 +77,7 @@ class HandlerScope {
     return slot() == nullptr ? nullptr : slot()->durable;
   }
   // Of the running handler, if it sends through `gate`.
-  [[nodiscard]] static const MessageTrace* trace_for(const Messenger* gate) {
+  [[nodiscard]] static MessageTrace* trace_for(const Messenger* gate) {
     const HandlerEnvironment* const running = slot();
     const bool traced = running != nullptr && running->trace != nullptr;
     return traced && running->context.messenger().get() == gate ? running->trace : nullptr;
@@ -94,7 +94,7 @@ class HandlerScope {
     TracePause& operator=(const TracePause&) = delete;
 
    private:
-    const MessageTrace* trace_;
+    MessageTrace* trace_;
   };
 
  private:

@@ -44,7 +44,9 @@ std::vector<TypeStats> stats_by_type(EntityTable& table) {
   }
   for (const std::unique_ptr<Work>& one : table.works()) {
     const Work& work = *one;
-    if (work.cell != nullptr) all[work.shard->kind.info->index].queued += work.mailbox.size();
+    if (work.cell == nullptr) continue;
+    all[work.shard->kind.info->index].queued += work.mailbox.size();
+    all[work.shard->kind.info->index].pipelined += work.pipelined();
   }
   std::erase_if(all, [](const TypeStats& stats) { return stats.type.empty(); });
   return all;
@@ -58,8 +60,9 @@ EntityActivity activity_of(EntityTable& table, const TypeInfo& type, std::string
   const Cell* const cell = used ? shards[shard]->cells.find(id) : nullptr;
   if (cell == nullptr) return {};
   const Work* const work = cell->work;
-  return {cell->phase != core::Phase::inactive, work == nullptr ? 0 : work->mailbox.size(),
-          work == nullptr ? 0 : work->turns.size()};
+  const bool active = cell->phase != core::Phase::inactive;
+  if (work == nullptr) return {active};
+  return {active, work->mailbox.size() + work->pipelined(), work->turns.size() - work->pipelined()};
 }
 
 std::vector<std::string> active_ids(EntityTable& table, std::string_view type,

@@ -18,11 +18,19 @@ struct MessageTrace {
     return message;
   }
 
+  // For a reply that its handler sends.
+  void note_reply(const ReplyAddress& to, const ReplyView& reply) {
+    if (!reply.ok() && to == caller) error = Status(reply.error, std::string(reply.text)).message();
+  }
+
   // For the messages that its handler sends. Handler threads read these two.
   std::string traceparent;
   std::string tracestate;
   std::optional<TraceSpan> span;  // none: the context is only passed on
   Time arrived{};
+  // These belong to the handler while it runs.
+  ReplyAddress caller{};
+  std::string error{};
 };
 
 }  // namespace shardbus::runtime

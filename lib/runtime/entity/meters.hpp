@@ -17,6 +17,7 @@ struct TypeStats {
   std::uint64_t activations = 0;
   std::uint64_t passivations = 0;
   std::uint64_t restarts = 0;
+  std::uint64_t pipelined = 0;  // of `running`
   std::uint64_t messages = 0;
   std::uint64_t handoffs_in = 0;
   std::uint64_t handoffs_out = 0;

@@ -43,13 +43,15 @@ Result<std::string> OutputGate::ask_and_wait(const Outgoing& message, millisecon
 }
 
 Status OutputGate::answer(const ReplyAddress& to, const ReplyView& reply) {
-  return lease_ == nullptr && is_open() ? node_->answer(to, reply) : answer_checked(to, reply);
+  const bool plain = lease_ == nullptr && is_open() && reply.ok();
+  return plain ? node_->answer(to, reply) : answer_checked(to, reply);
 }
 
 [[gnu::noinline]] Status OutputGate::answer_checked(const ReplyAddress& to,
                                                     const ReplyView& reply) {
+  if (MessageTrace* const trace = HandlerScope::trace_for(this)) trace->note_reply(to, reply);
   if (!is_open()) return node_->answer(to, {Errc::unknown_outcome, kFenced, {}});
-  return node_->answer_by_right(to, reply);
+  return lease_ == nullptr ? node_->answer(to, reply) : node_->answer_by_right(to, reply);
 }
 
 void HeldReplies::hold(const ReplyAddress& to, const ReplyView& reply) {

@@ -18,7 +18,7 @@ DurablePort* durable_port_for(const Work& work, const Letter& letter) {
   const std::uint32_t weight = shard.kind.timings.take();
   const Time started = context_.exact_time();
   run_handler(shard, cell, sender, message);
-  traffic_.time(shard, weight, queued, started);
+  traffic_.time(shard, message.id, weight, queued, started);
 }
 
 void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,

@@ -76,7 +76,7 @@ void Tracer::record(MessageTrace& trace, Time started, std::string_view error) {
   const Time now = std::max(context_.exact_time(), trace.arrived);
   span->duration = now - trace.arrived;
   span->wait = std::clamp(started, trace.arrived, now) - trace.arrived;
-  span->error = error.substr(0, wire::kTextBytesMax);
+  span->error = (error.empty() ? trace.error : error).substr(0, wire::kTextBytesMax);
   const std::string failure = failure_of([&] { context_.config.tracing.sink(std::move(*span)); });
   if (!failure.empty())
     context_.listener->log(LogLevel::error, "api.callback_threw", "span sink: error=" + failure);

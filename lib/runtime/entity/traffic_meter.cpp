@@ -72,12 +72,15 @@ void TrafficMeter::close_second() {
     inspect(*key, shard.kind, message);
 }
 
-void TrafficMeter::time(EntityShard& shard, std::uint32_t weight, Time queued, Time started) {
+void TrafficMeter::time(EntityShard& shard, std::string_view id, std::uint32_t weight, Time queued,
+                        Time started) {
   const Duration waited = std::max(started - queued, Duration{});
   const Duration ran = std::max(context_.exact_time() - started, Duration{});
   shard.kind.totals.wait.add(waited, weight);
   shard.kind.totals.handler.add(ran, weight);
   const double seconds = std::chrono::duration<double>(ran).count();
+  // A faster handler makes no difference to a remedy.
+  if (seconds > 1e-4) sketch_.add_handler_time(shard.key(), id, seconds);
   ShardMeters& load = shard.load;
   load.typical_handler_seconds +=
       (seconds - load.typical_handler_seconds) / (load.handler_seconds > 0 ? 8 : 1);
@@ -98,8 +101,8 @@ RecentTraffic TrafficMeter::recent(std::size_t keys) {
     counts.insert(counts.end(), second.keys.begin(), second.keys.end());
   }
   for (const std::unique_ptr<Work>& work : table_.works()) {
-    if (work->cell != nullptr && !work->mailbox.empty())
-      entry(work->shard).queued += work->mailbox.size();
+    const std::size_t queued = work->cell == nullptr ? 0 : work->mailbox.size() + work->pipelined();
+    if (queued > 0) entry(work->shard).queued += queued;
   }
   RecentTraffic out;
   // Also on a node that is younger, or its messages would weigh more than those of the others.

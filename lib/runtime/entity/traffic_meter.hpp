@@ -40,7 +40,8 @@ class TrafficMeter {
       sample(shard, message);
   }
   // For a sample of EntityKind::timings. The handler has just ended.
-  void time(EntityShard& shard, std::uint32_t weight, Time queued, Time started);
+  void time(EntityShard& shard, std::string_view id, std::uint32_t weight, Time queued,
+            Time started);
 
   [[nodiscard]] RecentTraffic recent(std::size_t keys);
 

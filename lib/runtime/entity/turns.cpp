@@ -106,7 +106,7 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
     if (!failed && !work.details.stop) cell.failures = 0;
     if (turn.weight > 0)
-      traffic_.time(shard, turn.weight, turn.letters.front()->queued, turn.began);
+      traffic_.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();

@@ -70,7 +70,8 @@ void write_key_traffic(AdminWriter& out, const RecentTraffic::Key& one) {
   out.entry("reads", static_cast<double>(count.reads) /
                          static_cast<double>(std::max<std::uint64_t>(count.inspected, 1)));
   out.entry("method", count.method);
-  out.entry("handler_seconds", one.shard->load.typical_handler_seconds);
+  out.entry("handler_seconds",
+            count.timed_seconds / static_cast<double>(std::max<std::uint64_t>(count.timed, 1)));
 }
 
 void write_histogram(AdminWriter& out, std::string_view name, const LatencyHistogram& histogram) {
@@ -85,8 +86,8 @@ void write_type_metrics(AdminWriter& out, const TypeStats& type) {
   out.entry("type", type.type);
   out.entry("messages", type.messages);
   out.entry("active", type.active);
-  out.entry("queued", type.queued);
-  out.entry("running", type.running);
+  out.entry("queued", type.queued + type.pipelined);
+  out.entry("running", type.running - type.pipelined);
   out.entry("activations", type.activations);
   out.entry("passivations", type.passivations);
   out.entry("restarts", type.restarts);
