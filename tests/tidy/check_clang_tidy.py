@@ -37,6 +37,7 @@ def resolve(header, folder):
     return None
 
 
+@functools.cache
 def with_headers(path):
     """Gives the file and all project headers behind it, in a fixed order."""
     found, todo = set(), [path]
@@ -49,7 +50,7 @@ def with_headers(path):
             target = resolve(header.decode(), current.parent)
             if target:
                 todo.append(target)
-    return sorted(found)
+    return tuple(sorted(found))
 
 
 @functools.cache
