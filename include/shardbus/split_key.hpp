@@ -84,8 +84,8 @@ class SHARDBUS_EXPORT SplitKey {
   // turn, or the one that its operation id selects.
   // Errors of a read: that of a copy that failed; handler_failed if `merge` throws.
   template <class R, class Merge>
-  [[nodiscard]] EntityRef commutative(std::vector<std::string> reads, Merge merge) const {
-    return merged(std::move(reads), [merge](const std::vector<std::string>& replies) {
+  [[nodiscard]] EntityRef commutative(const std::vector<std::string>& reads, Merge merge) const {
+    return merged(reads, [merge](const std::vector<std::string>& replies) {
       return fold<R>(replies, merge);
     });
   }

@@ -56,7 +56,8 @@ Result<Listener> listen_at(const std::string& address) {
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(list, &::freeaddrinfo);
   std::vector<const addrinfo*> candidates;
   for (const addrinfo* one = list; one != nullptr; one = one->ai_next) candidates.push_back(one);
-  std::ranges::stable_partition(candidates, [](auto* one) { return one->ai_family == AF_INET; });
+  std::stable_partition(candidates.begin(), candidates.end(),
+                        [](auto* one) { return one->ai_family == AF_INET; });
   int error = EADDRNOTAVAIL;
   for (const addrinfo* const one : candidates) {
     Descriptor socket;

@@ -129,8 +129,7 @@ struct Hosting {
   Persistence persistence;
 };
 
-class Tracing : public testing::TestWithParam<Hosting> {
- protected:
+struct Tracing : testing::TestWithParam<Hosting> {
   Spans spans;
   Node node = start_hops(
       {.workers = GetParam().workers, .store = {.url = "memory"}, .tracing = {spans.sink()}},
