@@ -1,6 +1,9 @@
 #include "transport/socket.hpp"
 
 #include <cerrno>
+#ifdef __SANITIZE_THREAD__
+#include <sanitizer/tsan_interface.h>
+#endif
 
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
@@ -120,13 +123,20 @@ Sent try_send_counted(Socket& socket, std::string_view bytes, const QueuedBytes&
     QueuedBytes queued;
   };
   const auto release = [](void* /*data*/, void* hint) {  // on any thread
+#ifdef __SANITIZE_THREAD__  // it cannot see the fences of libzmq's queue
+    __tsan_acquire(hint);
+#endif
     const std::unique_ptr<Counted> counted(static_cast<Counted*>(hint));
     *counted->queued -= counted->bytes.size();
   };
   auto counted = std::make_unique<Counted>(Counted{std::string(bytes), queued});
   bool taken = false;
   Frame frame(counted->bytes.data(), bytes.size(), release, counted.get());
-  *counted.release()->queued += bytes.size();
+  Counted* const handed = counted.release();
+  *handed->queued += bytes.size();
+#ifdef __SANITIZE_THREAD__
+  __tsan_release(handed);
+#endif
   const int error =
       error_of([&] { taken = socket.send(frame, zmq::send_flags::dontwait).has_value(); });
   if (error != 0) return Sent::gone;
