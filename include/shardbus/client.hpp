@@ -20,7 +20,8 @@ namespace shardbus {
 class SHARDBUS_EXPORT Client {
  public:
   // Connects to the first node that answers. Errors: unreachable (names the addresses and the
-  // reason of each), cluster_mismatch, version_mismatch, bad_address.
+  // reason of each), not_authorised (a key is missing, wrong or not admitted), cluster_mismatch,
+  // version_mismatch, bad_address, invalid_argument (names a certificate and its fault).
   static Result<Client> connect(const ClientOptions& options);
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
@@ -34,7 +35,8 @@ class SHARDBUS_EXPORT Client {
   }
   // Waits until nodes have confirmed the tells sent before the call. Their handlers may not have
   // run yet. Errors: timeout (the tells stay queued), unknown_outcome (tells were given up since
-  // the last flush), both with the count; stopped; would_deadlock inside a callback.
+  // the last flush), not_authorised (the access rules refused tells since then), all with the
+  // count; stopped; would_deadlock inside a callback.
   Status flush(milliseconds timeout = kDefaultAskTimeout) const;
   // Flushes, and logs how many tells are left unconfirmed, as `exit` does for a running client. It
   // gives up after 3 s without progress, or 30 s if a node withholds credit. Asks end in

@@ -24,7 +24,7 @@ class SHARDBUS_EXPORT Node {
   // Binds the addresses, starts the threads, and begins to join; returns without waiting for that.
   // It waits up to 10 s for a host name in a listen address.
   // Errors: bad_address, address_in_use, invalid_argument (names the option), exhausted, and
-  // those of open_store.
+  // those of open_store and check_security.
   static Result<Node> start(NodeOptions options);
   Node(Node&&) noexcept;
   Node& operator=(Node&&) noexcept;
@@ -62,6 +62,10 @@ class SHARDBUS_EXPORT Node {
   // Waits until the entities that have started or passivated here so far are recorded in the store
   // of remembered ids. Errors: store_unavailable, timeout, stopped, would_deadlock.
   Status flush(milliseconds timeout = kDefaultAskTimeout) const;
+  // Reads the access file again, applies it to open sessions, and closes the connections of keys
+  // that are no longer in it. After an error the old rules stay. The node's own key changes only
+  // with a restart. Errors: those of check_security, stopped, would_deadlock.
+  Status reload_access();
   // Real addresses, after port 0 was resolved.
   [[nodiscard]] std::string listen_address() const;
   [[nodiscard]] std::string name() const;

@@ -13,6 +13,7 @@
 #include "shardbus/message.hpp"
 #include "shardbus/placement.hpp"
 #include "shardbus/retry.hpp"
+#include "shardbus/security.hpp"
 #include "shardbus/tracing.hpp"
 
 namespace shardbus {
@@ -108,6 +109,8 @@ struct NodeOptions {
   // one keeps its shard here.
   std::uint64_t max_state_bytes = std::uint64_t{256} << 20;
   TracingOptions tracing{};
+  NodeSecurity security{};
+  NodeLimits limits{};
 };
 
 struct ClientOptions {
@@ -121,6 +124,7 @@ struct ClientOptions {
   LogSink log{};
   // Applies EntityRef::with_retry to every ask of this client.
   std::optional<AskRetryPolicy> retry{};
+  ClientSecurity security{};
 };
 
 }  // namespace shardbus
