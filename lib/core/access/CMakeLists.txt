@@ -1,0 +1,1 @@
+shardbus_module(core_access SOURCES policy.cpp)

@@ -1,0 +1,68 @@
+#include "core/access/policy.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace shardbus::access {
+namespace {
+
+// Retries and split keys need these, and they tell no more than the routing table does.
+constexpr std::array kForEveryClient{"where", "deduplicates"};
+// A method that is in neither list needs `admin`, so a new one is closed by default.
+constexpr std::array kMonitoring{"status", "members", "shards",       "owners",
+                                 "load",   "plan",    "moves",        "history",
+                                 "stats",  "metrics", "store_status", "store_types"};
+constexpr std::array kAudited{"down",
+                              "order",
+                              "store_state",
+                              "store_events",
+                              "store_dead_letters",
+                              "store_remove_dead_letters"};
+
+template <class List>
+bool is_in(const List& list, std::string_view method) {
+  return std::find(list.begin(), list.end(), method) != list.end();
+}
+
+bool covers(const Names& names, std::string_view name) {
+  return names.contains(kAny) || names.contains(name);
+}
+
+std::shared_ptr<const Rights> rights_of_nodes() {
+  const Names all{std::string(kAny)};
+  return std::make_shared<const Rights>(
+      Rights{"(node)", {{std::string(kAny), all}}, all, true, true, 0});
+}
+
+}  // namespace
+
+bool is_monitoring(std::string_view method) {
+  return is_in(kForEveryClient, method) || is_in(kMonitoring, method);
+}
+
+bool is_audited(std::string_view method) {
+  return is_in(kAudited, method);
+}
+
+bool Rights::may_call(std::string_view type, std::string_view method) const {
+  const auto allowed_by = [&](std::string_view entry) {
+    const auto found = call.find(entry);
+    return found != call.end() && covers(found->second, method);
+  };
+  return allowed_by(type) || allowed_by(kAny);
+}
+
+bool Rights::may_host(std::string_view type) const {
+  return covers(host, type);
+}
+
+bool Rights::may_administer(std::string_view method) const {
+  return admin || is_in(kForEveryClient, method) || (monitor && is_monitoring(method));
+}
+
+std::shared_ptr<const Rights> Policy::find(std::string_view key) const {
+  if (const auto client = clients.find(key); client != clients.end()) return client->second;
+  return is_in(node_keys, key) ? rights_of_nodes() : nullptr;
+}
+
+}  // namespace shardbus::access

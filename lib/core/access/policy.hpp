@@ -1,0 +1,48 @@
+// Who may do what: the contents of an access file.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace shardbus::access {
+
+// Stands for every type, or every method.
+inline constexpr std::string_view kAny = "*";
+
+using Names = std::set<std::string, std::less<>>;
+
+struct Rights {
+  [[nodiscard]] bool may_call(std::string_view type, std::string_view method) const;
+  [[nodiscard]] bool may_host(std::string_view type) const;
+  // For a method of `$node`.
+  [[nodiscard]] bool may_administer(std::string_view method) const;
+
+  std::string name{};
+  std::map<std::string, Names, std::less<>> call{};  // methods by type
+  Names host{};
+  bool monitor = false;
+  bool admin = false;
+  std::optional<std::uint32_t> rate{};  // messages per second; 0: no limit; unset: the node's
+};
+
+struct Policy {
+  // Null: the key is not admitted. A node key has every right.
+  [[nodiscard]] std::shared_ptr<const Rights> find(std::string_view key) const;
+
+  std::vector<std::string> node_keys{};
+  std::map<std::string, std::shared_ptr<const Rights>, std::less<>> clients{};  // by public key
+};
+
+// Whether a method of `$node` changes neither the cluster nor shows an entity's id or data.
+[[nodiscard]] bool is_monitoring(std::string_view method);
+// Whether it goes to the audit log.
+[[nodiscard]] bool is_audited(std::string_view method);
+
+}  // namespace shardbus::access
