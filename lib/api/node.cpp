@@ -50,6 +50,10 @@ Status Node::flush(milliseconds timeout) const {
   return impl_->core->flush(timeout);
 }
 
+Status Node::reload_access() {
+  return impl_->core->reload_access();
+}
+
 std::string Node::listen_address() const {
   return impl_->core->info().front;
 }

@@ -8,8 +8,9 @@
 
 #include "base/model/behaviour.hpp"
 #include "client/exit_flush.hpp"
-#include "core/delivery/refusals.hpp"
+#include "security/credentials.hpp"
 #include "transport/blocking_ask.hpp"
+#include "transport/descriptors.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
 #include "transport/now.hpp"
@@ -20,6 +21,7 @@ namespace shardbus::client {
 namespace {
 
 constexpr std::size_t kReadBudget = 256;
+constexpr std::size_t kDescriptorsToConnect = 16;
 constexpr const char* kInboxFull = "the client's inbox is full";
 // Without progress, for a client that stops: normally, and while a node withholds its credit.
 constexpr Duration kLastWords = std::chrono::seconds(3);
@@ -56,6 +58,14 @@ std::string why_unusable(const std::string& address, const Status& trouble,
   return address + " did not answer";
 }
 
+// Raises `reported` to `total`, and returns by how much.
+std::uint64_t unreported(std::atomic<std::uint64_t>& reported, std::uint64_t total) {
+  std::uint64_t before = reported.load();
+  while (before < total && !reported.compare_exchange_weak(before, total)) {
+  }
+  return total - std::min(before, total);
+}
+
 }  // namespace
 
 // The results are written in a pass, before `ended`.
@@ -67,6 +77,8 @@ struct ClientCore::Flush {
   std::uint64_t confirmed = 0;  // tells, by then
   bool complete = false;
   std::uint64_t pending = 0, given_up = 0;  // tells
+  ClientPlane::Denials denials;
+  std::string lockout;
   std::promise<void> ended;
   std::future<void> end = ended.get_future();
 };
@@ -78,19 +90,30 @@ Result<std::shared_ptr<ClientCore>> ClientCore::connect(const ClientOptions& opt
   if (!addresses) return addresses.error();
   ClientOptions normal = options;
   normal.nodes = *addresses;
-  auto core = std::make_shared<ClientCore>(normal);
+  std::optional<transport::Keyring::Keys> keys;
+  if (!options.security.client_key.empty() || !options.security.server_key.empty()) {
+    Result<transport::Keyring::Keys> loaded = security::load_keys(options.security);
+    if (!loaded) return loaded.error();
+    keys = std::move(*loaded);
+  }
+  if (Status free = transport::require_descriptors(kDescriptorsToConnect); !free) return free;
+  auto core = std::make_shared<ClientCore>(normal, std::move(keys));
   Status usable = core->wait_usable(options.connect_timeout);
   if (!usable) return usable;
   flush_at_exit(core);
   return core;
 }
 
-ClientCore::ClientCore(const ClientOptions& options)
+ClientCore::ClientCore(const ClientOptions& options, std::optional<transport::Keyring::Keys> keys)
     : addresses_(options.nodes),
       log_(options.log, "client"),
       plane_(settings_of(options), *this),
       reactor_(*this, "sb-client", 0),  // following saved a client nothing
       dealers_(context_, reactor_, wire::kFrameBytesMax) {
+  if (keys) {
+    context_.keyring().enable(std::move(*keys),
+                              [files = options.security] { return security::load_keys(files); });
+  }
   reactor_.start();
   reactor_.run([this] {
     for (const std::string& address : addresses_) plane_.sessions().open(address);
@@ -127,15 +150,18 @@ Status ClientCore::tell(const Outgoing& message) {
   if (fault != transport::Fault::none) return transport::explain(fault, message);
   if (stopped_.load()) return Status(Errc::stopped);
   if (!told_.load(std::memory_order_relaxed)) told_ = true;
-  Errc outcome = Errc::ok;
-  const auto tell = [&] { outcome = plane_.tell(message); };
+  Status refusal;
+  const auto tell = [&] {
+    const Errc outcome = plane_.tell(message);
+    if (outcome != Errc::ok)
+      refusal = {outcome, std::string(plane_.reason_of(outcome, message.type))};
+  };
   if (!reactor_.try_run(tell)) {
     ReplyCallback nobody;
     if (reactor_.leave_message(message, {}, nobody)) return {};
     if (!reactor_.insist(tell)) return {Errc::overloaded, kInboxFull};
   }
-  if (outcome == Errc::ok) return {};
-  return {outcome, std::string(core::reason_of(outcome, message.type))};
+  return refusal;
 }
 
 void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
@@ -214,9 +240,12 @@ void ClientCore::check_flushes() {
   std::erase_if(flushes_, [this](const std::shared_ptr<Flush>& flush) {
     if (flush->extends) extend(*flush, transport::now());
     flush->complete = plane_.flushed(flush->point);
-    if (!flush->complete && !halted_ && transport::now() < flush->until.load()) return false;
+    flush->lockout = plane_.sessions().lockout();
+    const bool hopeless = halted_ || !flush->lockout.empty();
+    if (!flush->complete && !hopeless && transport::now() < flush->until.load()) return false;
     if (!flush->complete) flush->pending = plane_.pending_tells();
     flush->given_up = plane_.tells_dropped();
+    flush->denials = plane_.denials();
     flush->ended.set_value();
     return true;
   });
@@ -230,17 +259,23 @@ Status ClientCore::flush(Patience timeout, Losses losses) {
     return {Errc::timeout,
             "the client's thread did not respond; make sure that no callback blocks"};
   }
+  if (flush->pending > 0 && !flush->lockout.empty()) {
+    return {Errc::not_authorised, "tells that wait for a connection: " +
+                                      std::to_string(flush->pending) + "; " + flush->lockout};
+  }
   if (flush->pending > 0) {
     return {Errc::timeout,
             "tells that no node has confirmed yet: " + std::to_string(flush->pending) +
                 "; flush for longer to deliver them"};
   }
-  std::uint64_t reported = reported_.load();
-  while (losses == Losses::report && reported < flush->given_up) {
-    if (!reported_.compare_exchange_weak(reported, flush->given_up)) continue;
+  if (losses == Losses::ignore) return {};
+  if (const std::uint64_t tells = unreported(reported_, flush->given_up); tells > 0) {
     return {Errc::unknown_outcome, "tells that were given up since the last flush: " +
-                                       std::to_string(flush->given_up - reported) +
-                                       "; repeat them with operation ids"};
+                                       std::to_string(tells) + "; repeat them with operation ids"};
+  }
+  if (const std::uint64_t tells = unreported(reported_denials_, flush->denials.tells); tells > 0) {
+    return {Errc::not_authorised, "tells that were refused since the last flush: " +
+                                      std::to_string(tells) + "; " + flush->denials.why};
   }
   return {};
 }
@@ -269,6 +304,9 @@ void ClientCore::on_dealer_connected(std::uint64_t peer) {
 }
 void ClientCore::on_dealer_disconnected(std::uint64_t peer) {
   plane_.sessions().on_disconnected(peer);
+}
+void ClientCore::on_dealer_refused(std::uint64_t peer, const std::string& why) {
+  plane_.sessions().on_refused(peer, why);
 }
 
 void ClientCore::begin_pass(Time now) {

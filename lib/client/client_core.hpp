@@ -25,7 +25,7 @@ class ClientCore final : public Messenger,
  public:
   // Errors: as Client::connect.
   static Result<std::shared_ptr<ClientCore>> connect(const ClientOptions& options);
-  explicit ClientCore(const ClientOptions& options);
+  ClientCore(const ClientOptions& options, std::optional<transport::Keyring::Keys> keys);
   ~ClientCore() override;
 
   Status tell(const Outgoing& message) override;
@@ -60,6 +60,7 @@ class ClientCore final : public Messenger,
   void on_dealer_frame(std::uint64_t peer, std::string_view frame) override;
   void on_dealer_connected(std::uint64_t peer) override;
   void on_dealer_disconnected(std::uint64_t peer) override;
+  void on_dealer_refused(std::uint64_t peer, const std::string& why) override;
   void begin_pass(Time now) override;
   bool take(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   bool full() override;
@@ -82,6 +83,7 @@ class ClientCore final : public Messenger,
   std::vector<std::shared_ptr<Flush>> flushes_;  // touched within passes only
   bool halted_ = false;                          // likewise
   std::atomic<std::uint64_t> reported_{0};       // of the tells that were given up
+  std::atomic<std::uint64_t> reported_denials_{0};
   std::atomic<bool> told_{false};
   std::mutex halting_;
   std::atomic<bool> stopped_{false};

@@ -112,7 +112,7 @@ Errc ClientPlane::tell(const Outgoing& out) {
 bool ClientPlane::take_tell(const Outgoing& message) {
   Errc outcome = tell(message);
   const bool room = outcome != Errc::overloaded;
-  if (!room) outcome = accept([&] { return tell(message); });
+  if (!room || outcome == Errc::not_authorised) outcome = accept([&] { return tell(message); });
   report_tell(outcome, message.type);
   return room;
 }
@@ -174,8 +174,28 @@ void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&&
 void ClientPlane::refuse(std::uint64_t slot, Errc code, std::string_view type) {
   if (slot == 0) return report_tell(code, type);
   if (auto refused = asks_.close(slot)) {
-    call_back(std::move(refused->origin.callback), {code, core::reason_of(code, type), {}});
+    call_back(std::move(refused->origin.callback), {code, reason_of(code, type), {}});
   }
+}
+
+std::string_view ClientPlane::reason_of(Errc code, std::string_view type) const {
+  return code == Errc::not_authorised ? sessions_.lockout() : core::reason_of(code, type);
+}
+
+// Tells that were accepted keep waiting, as the key may be admitted in time.
+void ClientPlane::on_locked_out() {
+  std::vector<std::uint64_t> slots;
+  const auto collect = [&slots](const HeldMessages& queue) {
+    for (const Held& held : queue) {
+      if (held.slot != 0) slots.push_back(held.slot);
+    }
+  };
+  if (held_total_ == 0) return;
+  collect(lobby_);
+  for (const Type& type : types_) {
+    for (const Shard& shard : type.shards) collect(shard.held);
+  }
+  for (const std::uint64_t slot : slots) refuse(slot, Errc::not_authorised, {});
 }
 
 void ClientPlane::report_tell(Errc outcome, std::string_view type, std::uint64_t tells) {
@@ -246,6 +266,7 @@ Errc ClientPlane::hold(HeldMessages& queue, const wire::Message& message, std::u
                        Time deadline) {
   const bool full = held_total_ >= kHeldMax || held_bytes_ >= kHeldBytesMax;
   if (full && !sessions_.accepted()) return Errc::overloaded;
+  if (!sessions_.accepted() && !sessions_.lockout().empty()) return Errc::not_authorised;
   if (slot != 0) asks_.wait_until(slot, deadline);
   Held held{{}, slot, deadline};
   wire::encode(held.envelope, message);
@@ -508,7 +529,12 @@ void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
 void ClientPlane::on_reply(const wire::Reply& reply) {
   const std::uint64_t slot = slot_of(reply.correlation.opaque);
   Asks::Ask* const ask = asks_.find(slot);
-  if (ask == nullptr) return;
+  if (ask == nullptr) {
+    if (!reply.correlation.none() || Errc{reply.code} != Errc::not_authorised) return;
+    denials_ = {denials_.tells + 1, std::string(reply.text)};
+    return port_.log(LogLevel::warn, "delivery.tell_dropped",
+                     "reason=not_authorised text=" + denials_.why);
+  }
   ReplyCallback callback = std::move(ask->origin.callback);
   asks_.drop(slot);
   call_back(std::move(callback), {static_cast<Errc>(reply.code), reply.text, reply.payload});

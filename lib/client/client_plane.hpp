@@ -64,6 +64,14 @@ class ClientPlane final : private SessionEvents {
   // Usable: some session is ready and, if smart, the table has been learned.
   [[nodiscard]] bool usable() const;
   [[nodiscard]] std::uint64_t tells_dropped() const { return tells_dropped_; }
+  // Tells that nodes have refused by their access rules, and the last reason.
+  struct Denials {
+    std::uint64_t tells = 0;
+    std::string why{};
+  };
+  [[nodiscard]] const Denials& denials() const { return denials_; }
+  // The text beside the code of a message that was refused here.
+  [[nodiscard]] std::string_view reason_of(Errc code, std::string_view type) const;
   [[nodiscard]] ClientSessions& sessions() { return sessions_; }
 
  private:
@@ -100,6 +108,7 @@ class ClientPlane final : private SessionEvents {
   void on_session_ready(NodeKey node) override;
   void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) override;
   void on_session_leaving() override;
+  void on_locked_out() override;
   void on_tells_unconfirmed(std::uint64_t tells) override;
   void on_envelope(NodeKey node, const wire::Envelope& envelope) override;
 
@@ -160,6 +169,7 @@ class ClientPlane final : private SessionEvents {
   std::vector<std::pair<Type*, std::uint32_t>> fenced_;    // shards with an open fence
   Time next_fence_check_ = kNever;
   std::uint64_t tells_dropped_ = 0;
+  Denials denials_;
   bool stopped_ = false;
   std::deque<Deferred> deferred_;
   std::uint32_t callback_depth_ = 0;

@@ -277,6 +277,7 @@ void ClientSessions::on_connected(std::uint64_t peer) {
   Session* session = find(peer);
   if (session == nullptr) return;
   break_session(*session);
+  if (session->trouble.code() == Errc::not_authorised) session->trouble = {};
   session->refused = false;
   session->heard = now_;
   greet(*session);
@@ -289,6 +290,25 @@ void ClientSessions::on_disconnected(std::uint64_t peer) {
     session->trouble = Status(Errc::unreachable, "connection refused or lost");
   }
   break_session(*session);
+  if (!lockout().empty()) events_.on_locked_out();
+}
+
+void ClientSessions::on_refused(std::uint64_t peer, const std::string& why) {
+  Session* session = find(peer);
+  if (session == nullptr) return;
+  session->trouble = Status(Errc::not_authorised, why);
+  port_.log(LogLevel::warn, "client.rejected",
+            "address=" + session->address + " reason=" + session->trouble.message());
+  if (!lockout().empty()) events_.on_locked_out();
+}
+
+std::string_view ClientSessions::lockout() const {
+  std::string_view why;
+  for (const auto& [peer, session] : sessions_) {
+    if (session.state != State::down || session.trouble.ok()) return {};
+    if (session.trouble.code() == Errc::not_authorised) why = session.trouble.text();
+  }
+  return why;
 }
 
 void ClientSessions::on_frame(std::uint64_t peer, std::string_view frame) {
@@ -431,6 +451,7 @@ Time ClientSessions::next_deadline() const {
 }
 
 bool ClientSessions::refused_by_all() const {
+  if (!lockout().empty()) return true;
   return !sessions_.empty() && std::all_of(sessions_.begin(), sessions_.end(),
                                            [](const auto& entry) { return entry.second.refused; });
 }

@@ -45,6 +45,8 @@ class SessionEvents {
   // for credit or for room, in order; they may go another way.
   virtual void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) = 0;
   virtual void on_session_leaving() = 0;
+  // See ClientSessions::lockout.
+  virtual void on_locked_out() = 0;
   // Tells that went out on a session which ended before its node confirmed them.
   virtual void on_tells_unconfirmed(std::uint64_t tells) = 0;
   virtual void on_envelope(NodeKey node, const wire::Envelope& envelope) = 0;
@@ -129,6 +131,7 @@ class ClientSessions {
   // --- events of the transport ---
   void on_connected(std::uint64_t peer);
   void on_disconnected(std::uint64_t peer);
+  void on_refused(std::uint64_t peer, const std::string& why);
   void on_frame(std::uint64_t peer, std::string_view frame);
 
   void tick();
@@ -137,6 +140,8 @@ class ClientSessions {
   [[nodiscard]] std::map<std::string, Status> troubles() const;
   // True: every node has refused us for good.
   [[nodiscard]] bool refused_by_all() const;
+  // Why a node has refused our keys, if no other one can be reached; otherwise empty.
+  [[nodiscard]] std::string_view lockout() const;
 
  private:
   enum class State : std::uint8_t { down, greeting, ready };

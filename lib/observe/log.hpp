@@ -22,6 +22,10 @@ class Log {
   void rename(std::string who) { who_ = std::move(who); }
   // At most 20 lines per second of one event; the rest is counted and told with the next one.
   void write(LogLevel level, std::string_view event, std::string_view text);
+  // For lines of which none may be dropped.
+  void write_always(LogLevel level, std::string_view event, std::string_view text) {
+    sink_(level, event, who_ + " " + std::string(text));
+  }
 
  private:
   struct Rate {

@@ -1,4 +1,4 @@
-shardbus_module(security SOURCES certificate.cpp files.cpp key_text.cpp)
+shardbus_module(security SOURCES certificate.cpp credentials.cpp files.cpp key_text.cpp)
 # Apart from the rest, as toml++ is compiled in and takes long.
 shardbus_module(access_file SOURCES access_file.cpp)
 target_compile_options(shardbus_access_file PRIVATE $<$<CONFIG:Release>:-O1>)

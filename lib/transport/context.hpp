@@ -4,6 +4,7 @@
 #include <optional>
 #include <zmq.hpp>
 
+#include "transport/keyring.hpp"
 #include "transport/resolver.hpp"
 
 namespace shardbus::transport {
@@ -21,10 +22,12 @@ class ZmqContext {
   // For all sockets of this context. ZeroMQ would resolve names on its I/O threads, where one slow
   // lookup stalls every connection.
   [[nodiscard]] Resolver& resolver() { return resolver_; }
+  [[nodiscard]] Keyring& keyring() { return keyring_; }
 
  private:
   std::optional<zmq::context_t> context_;
   Resolver resolver_;
+  Keyring keyring_;
   int number_ = 0;  // in the names of its threads
 };
 

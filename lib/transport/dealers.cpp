@@ -1,7 +1,6 @@
 #include "transport/dealers.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "transport/unix_socket.hpp"
@@ -9,17 +8,13 @@
 namespace shardbus::transport {
 namespace {
 
-constexpr int kEvents = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED |
-                        ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
-                        ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
+constexpr int kEvents =
+    SocketEvent::kHandshakes | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED;
 constexpr Duration kBackoffMax = std::chrono::seconds(5);
 // ZeroMQ tries again after most losses and says so at once. After a breach of its protocol, such as
 // a frame over the limit, it never does and says nothing.
 constexpr Duration kSilentLoss = std::chrono::seconds(3);
-
-void stop_monitor(Socket& socket) {
-  zmq_socket_monitor(socket.handle(), nullptr, 0);
-}
+constexpr Duration kRedial = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -36,23 +31,14 @@ Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
   close(peer);
   const Result<Endpoint> parsed = parse_endpoint(endpoint);
   if (!parsed) return parsed.error();
-  Result<Socket> socket = open_socket(context_, SocketKind::dealer, IoThread::data, frame_limit_);
-  if (!socket) return socket.error();
-  Result<Socket> events = open_socket(context_, SocketKind::pair, IoThread::data, frame_limit_);
-  if (!events) return events.error();
-  Dealer dealer{peer, AddressPicker(context_.resolver(), *parsed), std::move(*socket),
-                std::move(*events)};
-  const std::string monitor = "inproc://monitor-" + std::to_string(++monitors_);
-  // zmq::monitor_t keeps its socket private, so it cannot be polled with the others.
-  zmq_socket_monitor(dealer.socket.handle(), monitor.c_str(), kEvents);
-  (void)try_connect(dealer.events, monitor);
-  Status connected = connect(dealer);
-  if (!connected) {
-    stop_monitor(dealer.socket);
-    return connected;
-  }
-  dealer.descriptor = descriptor_of(dealer.socket);
-  dealer.events_descriptor = descriptor_of(dealer.events);
+  Result<MonitoredSocket> sockets =
+      MonitoredSocket::open(context_, SocketKind::dealer, IoThread::data, frame_limit_, kEvents);
+  if (!sockets) return sockets.error();
+  Dealer dealer{peer, AddressPicker(context_.resolver(), *parsed), KeySearch(context_.keyring()),
+                std::move(*sockets)};
+  if (Status connected = connect(dealer); !connected) return connected;
+  dealer.descriptor = descriptor_of(dealer.sockets.socket());
+  dealer.events_descriptor = descriptor_of(dealer.sockets.events());
   descriptors_.watch(dealer.descriptor);
   descriptors_.watch(dealer.events_descriptor);
   any_touched_ = true;  // both may have something already: descriptors speak only on a change
@@ -63,9 +49,7 @@ Status Dealers::open(std::uint64_t peer, const std::string& endpoint) {
 void Dealers::release(Dealer& dealer) {
   descriptors_.unwatch(dealer.descriptor);
   descriptors_.unwatch(dealer.events_descriptor);
-  stop_monitor(dealer.socket);  // before the pair is closed, or the I/O thread blocks
-  dealer.events.close();
-  dealer.socket.close();
+  dealer.sockets.close();
 }
 
 void Dealers::close(std::uint64_t peer) {
@@ -80,7 +64,7 @@ bool Dealers::send(std::uint64_t peer, std::string_view frame) {
   if (found == dealers_.end()) return false;
   found->second.touched = true;
   any_touched_ = true;
-  return try_send(found->second.socket, frame) == Sent::yes;
+  return try_send(found->second.sockets.socket(), frame) == Sent::yes;
 }
 
 ReadOutcome Dealers::drain(DealerHandler& handler, const Ready& ready, std::size_t budget) {
@@ -113,12 +97,12 @@ ReadOutcome Dealers::drain_frames(Dealer& dealer, DealerHandler& handler, std::s
   const std::uint64_t peer = dealer.peer;
   for (std::size_t i = 0; i < budget; ++i) {
     Frame frame;
-    if (!try_receive(dealer.socket, frame)) {
+    if (!try_receive(dealer.sockets.socket(), frame)) {
       dealer.touched = false;
       return {.any = i > 0};
     }
     if (frame.more()) {
-      drop_rest(dealer.socket);
+      drop_rest(dealer.sockets.socket());
       continue;
     }
     handler.on_dealer_frame(peer, frame.to_string_view());
@@ -131,15 +115,20 @@ ReadOutcome Dealers::drain_frames(Dealer& dealer, DealerHandler& handler, std::s
 // True: there was any.
 bool Dealers::drain_events(Dealer& dealer, DealerHandler& handler) {
   const std::uint64_t peer = dealer.peer;
+  bool failed = false;
   for (bool any = false;; any = true) {
-    Frame event;
-    dealer.events_touched = try_receive(dealer.events, event);
-    if (!dealer.events_touched) return any;
-    std::uint16_t kind = 0;
-    if (event.size() >= sizeof kind) std::memcpy(&kind, event.data(), sizeof kind);
-    if (event.more()) drop_rest(dealer.events);
-    const bool by_tcp = dealer.way == dealer.picker.address();
-    if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+    SocketEvent event;
+    dealer.events_touched = dealer.sockets.read(event);
+    if (!dealer.events_touched) {
+      if (!std::exchange(dealer.refusal_due, false) || dealer.keys.refusal().empty()) return any;
+      handler.on_dealer_refused(peer, std::string(dealer.keys.refusal()));
+      return true;
+    }
+    if (event.kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+      // ZeroMQ's own retry, on a connection that has been given up since.
+      if (dealer.way.empty()) continue;
+      dealer.keys.on_success();
+      const bool by_tcp = dealer.way == dealer.picker.address();
       if (by_tcp && nearest(dealer.way) != dealer.way) {  // a new process at a known address
         connect_again(dealer);
         continue;
@@ -149,28 +138,56 @@ bool Dealers::drain_events(Dealer& dealer, DealerHandler& handler) {
       dealer.picker.on_connected();
       handler.on_dealer_connected(peer);
     } else {
-      if (!by_tcp) {  // the next process there may have no Unix socket: look again soon
-        dealer.reconnect = std::min(dealer.reconnect, now_ + dealer.backoff);
-      } else if (kind == ZMQ_EVENT_CONNECT_RETRIED) {
-        dealer.reconnect = kNever;
-      } else if (kind == ZMQ_EVENT_DISCONNECTED) {
-        dealer.reconnect = std::min(dealer.reconnect, now_ + kSilentLoss);
-      } else {
-        // A failed handshake leaves the endpoint dead for good; only a new connect revives it.
-        dealer.reconnect = now_ + dealer.backoff;
-      }
-      dealer.picker.on_lost();
+      // Failures that have queued up are all of the same key.
+      if (event.is_failed_handshake() && std::exchange(failed, true)) continue;
+      on_lost(dealer, event);
       handler.on_dealer_disconnected(peer);
     }
     if (!dealers_.contains(peer)) return true;
   }
 }
 
+void Dealers::on_lost(Dealer& dealer, const SocketEvent& event) {
+  dealer.picker.on_lost();
+  if (dealer.way.empty()) return;
+  if (event.is_failed_handshake()) {
+    if (dealer.keys.on_failure(event, now_)) return connect_again(dealer);
+    const bool refused = !dealer.keys.refusal().empty();
+    if (refused || context_.keyring().enabled()) {  // ZeroMQ would retry at once, with one key
+      try_disconnect(dealer.sockets.socket(), std::exchange(dealer.way, {}));
+      dealer.touched = any_touched_ = true;
+      dealer.reconnect = now_ + (refused ? dealer.backoff : kRedial);
+      return;
+    }
+  }
+  if (dealer.way != dealer.picker.address()) {
+    // The next process there may have no Unix socket: look again soon.
+    dealer.reconnect = std::min(dealer.reconnect, now_ + dealer.backoff);
+  } else if (event.kind == ZMQ_EVENT_CONNECT_RETRIED) {
+    dealer.reconnect = kNever;
+  } else if (event.kind == ZMQ_EVENT_DISCONNECTED) {
+    dealer.reconnect = std::min(dealer.reconnect, now_ + kSilentLoss);
+  } else {
+    // A failed handshake leaves the endpoint dead for good; only a new connect revives it.
+    dealer.reconnect = now_ + dealer.backoff;
+  }
+}
+
+void Dealers::close_revoked(DealerHandler& handler) {
+  std::vector<std::uint64_t> closed;
+  for (auto& [peer, dealer] : dealers_) {
+    if (!dealer.keys.revoked()) continue;
+    connect_again(dealer);
+    closed.push_back(peer);
+  }
+  for (const std::uint64_t peer : closed) handler.on_dealer_disconnected(peer);
+}
+
 bool Dealers::input_left() {
   if (!any_touched_) return false;
   any_touched_ = false;
   for (auto& [peer, dealer] : dealers_) {
-    dealer.touched = dealer.touched && has_input(dealer.socket);
+    dealer.touched = dealer.touched && has_input(dealer.sockets.socket());
     any_touched_ = any_touched_ || dealer.touched || dealer.events_touched;
   }
   return any_touched_;
@@ -179,6 +196,7 @@ bool Dealers::input_left() {
 void Dealers::tick(Time now) {
   now_ = now;
   for (auto& [peer, dealer] : dealers_) {
+    if (dealer.keys.poll(now)) dealer.refusal_due = dealer.events_touched = any_touched_ = true;
     if (!dealer.picker.poll(now) && dealer.reconnect > now) continue;
     dealer.reconnect = kNever;
     dealer.backoff = std::min(2 * dealer.backoff, kBackoffMax);
@@ -188,7 +206,7 @@ void Dealers::tick(Time now) {
 
 void Dealers::connect_again(Dealer& dealer) {
   dealer.touched = any_touched_ = true;
-  if (!dealer.way.empty()) try_disconnect(dealer.socket, dealer.way);
+  if (!dealer.way.empty()) try_disconnect(dealer.sockets.socket(), dealer.way);
   (void)connect(dealer);
 }
 
@@ -197,14 +215,17 @@ Status Dealers::connect(Dealer& dealer) {
   const std::string& address = dealer.picker.address();
   if (address.empty()) return {};
   dealer.way = nearest(address);
-  set_redial(dealer.socket, dealer.way == address);
-  return try_connect(dealer.socket, dealer.way);
+  dealer.keys.prepare(dealer.sockets.socket(), address);
+  set_redial(dealer.sockets.socket(), dealer.way == address);
+  return try_connect(dealer.sockets.socket(), dealer.way);
 }
 
 Time Dealers::next_deadline() const {
   Time next = kNever;
-  for (const auto& [peer, dealer] : dealers_)
-    next = std::min({next, dealer.reconnect, dealer.picker.next_deadline()});
+  for (const auto& [peer, dealer] : dealers_) {
+    next = std::min(
+        {next, dealer.reconnect, dealer.picker.next_deadline(), dealer.keys.next_deadline()});
+  }
   return next;
 }
 

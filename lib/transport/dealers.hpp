@@ -11,6 +11,7 @@
 
 #include "base/time.hpp"
 #include "transport/address_picker.hpp"
+#include "transport/key_search.hpp"
 #include "transport/poll_set.hpp"
 #include "transport/socket.hpp"
 
@@ -23,6 +24,8 @@ class DealerHandler {
   virtual void on_dealer_connected(std::uint64_t peer) = 0;
   // The connection broke, was refused, or its handshake failed; it is tried again by itself.
   virtual void on_dealer_disconnected(std::uint64_t peer) = 0;
+  // After that, if the cause is a key; once for each new reason.
+  virtual void on_dealer_refused(std::uint64_t /*peer*/, const std::string& /*why*/) {}
 };
 
 // Called when a descriptor is to be watched, or not any more.
@@ -54,23 +57,27 @@ class Dealers {
   bool input_left();
   // Connects again what ZeroMQ has given up, and what has a new address.
   void tick(Time now);
+  // After the keyring has changed: ends the connections to nodes whose key is no longer in it.
+  void close_revoked(DealerHandler& handler);
   [[nodiscard]] Time next_deadline() const;
 
  private:
   struct Dealer {
     std::uint64_t peer = 0;
     AddressPicker picker;
-    Socket socket;
-    Socket events;
-    std::string way{};  // the picker's address, or the Unix socket beside it; empty: none yet
+    KeySearch keys;
+    MonitoredSocket sockets;
+    std::string way{};  // the picker's address, or the Unix socket beside it; empty: none now
     int descriptor = -1;
     int events_descriptor = -1;
     bool touched = true;  // its descriptor cannot be relied on
     bool events_touched = true;
+    bool refusal_due = false;  // to be told to the handler
     Time reconnect = kNever;
     Duration backoff = std::chrono::milliseconds(200);
   };
   bool drain_events(Dealer& dealer, DealerHandler& handler);
+  void on_lost(Dealer& dealer, const SocketEvent& event);
   ReadOutcome drain_frames(Dealer& dealer, DealerHandler& handler, std::size_t budget);
   static Status connect(Dealer& dealer);
   void connect_again(Dealer& dealer);
@@ -81,7 +88,6 @@ class Dealers {
   std::size_t frame_limit_;
   std::map<std::uint64_t, Dealer> dealers_;
   std::vector<std::uint64_t> wanted_;  // of one drain
-  std::uint64_t monitors_ = 0;
   bool any_touched_ = false;
   Time now_{};
 };

@@ -1,6 +1,7 @@
 #include "transport/gossip_sockets.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace shardbus::transport {
@@ -10,27 +11,60 @@ constexpr std::size_t kGossipFrameMax = 1U << 20;
 
 }  // namespace
 
-Result<GossipSockets> GossipSockets::bind(ZmqContext& context, const std::string& endpoint) {
-  Result<Socket> pub = open_socket(context, SocketKind::pub, IoThread::control, kGossipFrameMax);
-  if (!pub) return pub.error();
-  Result<Socket> sub = open_socket(context, SocketKind::sub, IoThread::control, kGossipFrameMax);
+Result<GossipSockets> GossipSockets::bind(ZmqContext& context, const std::string& endpoint,
+                                          Guard* guard) {
+  Result<MonitoredSocket> sub = MonitoredSocket::open(context, SocketKind::sub, IoThread::control,
+                                                      kGossipFrameMax, SocketEvent::kHandshakes);
   if (!sub) return sub.error();
-  const Status bound = try_bind(*pub, endpoint);
-  if (!bound) return bound;
-  GossipSockets sockets;
-  sockets.resolver_ = &context.resolver();
-  sockets.pub_ = std::move(*pub);
-  sockets.sub_ = std::move(*sub);
-  sockets.sub_.set(zmq::sockopt::subscribe, "");
-  sockets.endpoint_ = sockets.pub_.get(zmq::sockopt::last_endpoint);
-  return sockets;
+  Result<Publisher> pub = Publisher::bind(context, endpoint, guard);
+  if (!pub) return pub.error();
+  sub->socket().set(zmq::sockopt::subscribe, "");
+  return GossipSockets(context, std::move(*pub), std::move(*sub));
+}
+
+// A SUB socket ignores a second connect to the same address.
+void GossipSockets::dial(const std::string& address) {
+  const auto [entry, fresh] = dialled_.try_emplace(address, context_->keyring());
+  if (fresh) redial(entry->first);
+}
+
+void GossipSockets::redial(const std::string& address) {
+  try_disconnect(sub_.socket(), address);
+  dialled_.at(address).prepare(sub_.socket(), address);
+  (void)try_connect(sub_.socket(), address);
+}
+
+void GossipSockets::service(Time now) {
+  pub_.service();
+  std::set<std::string> failed;  // failures that have queued up are all of the same key
+  SocketEvent event;
+  while (sub_.read(event)) {
+    const Result<Endpoint> from = parse_endpoint(event.endpoint);
+    const auto found = dialled_.find(from ? from->text() : event.endpoint);
+    if (found == dialled_.end() || !context_->keyring().enabled()) continue;
+    auto& [address, keys] = *found;
+    if (!event.is_failed_handshake()) {
+      keys.on_success();
+    } else if (failed.insert(address).second) {
+      // After the last key, `revive` starts over.
+      keys.on_failure(event, now) ? redial(address) : (void)try_disconnect(sub_.socket(), address);
+    }
+  }
+  for (auto& [address, keys] : dialled_) (void)keys.poll(now);  // the data link reports refusals
+}
+
+void GossipSockets::close_revoked() {
+  pub_.close_revoked();
+  for (const auto& [address, keys] : dialled_) {
+    if (keys.revoked()) redial(address);
+  }
 }
 
 void GossipSockets::connect(NodeKey node, const std::string& endpoint) {
   const Result<Endpoint> parsed = parse_endpoint(endpoint);
   if (!parsed || connected_.contains(node)) return;
-  Connected peer{AddressPicker(*resolver_, *parsed)};
-  if (!peer.picker.address().empty()) (void)try_connect(sub_, peer.picker.address());
+  Connected peer{AddressPicker(context_->resolver(), *parsed)};
+  if (!peer.picker.address().empty()) dial(peer.picker.address());
   connected_.emplace(node, std::move(peer));
 }
 
@@ -46,7 +80,7 @@ void GossipSockets::disconnect(NodeKey node) {
 void GossipSockets::release(const std::string& address) {
   const bool used = std::ranges::any_of(
       connected_, [&](const auto& entry) { return entry.second.picker.address() == address; });
-  if (!used && !address.empty()) try_disconnect(sub_, address);
+  if (!used && dialled_.erase(address) > 0) try_disconnect(sub_.socket(), address);
 }
 
 void GossipSockets::heard(NodeKey node, Time now) {
@@ -69,9 +103,7 @@ void GossipSockets::revive(Time now, Duration silence) {
       return other.first != node && other.second.picker.address() == address &&
              now - other.second.alive < silence;
     });
-    if (lives) continue;
-    try_disconnect(sub_, address);
-    (void)try_connect(sub_, address);
+    if (!lives) redial(address);
   }
 }
 
@@ -84,7 +116,7 @@ std::vector<std::string> GossipSockets::follow_names(Time now, Duration silence)
     const std::string trouble = peer.picker.trouble();
     if (peer.picker.poll(now)) {
       release(address);
-      (void)try_connect(sub_, peer.picker.address());
+      dial(peer.picker.address());
       peer.alive = now;
     }
     if (!peer.picker.trouble().empty() && peer.picker.trouble() != trouble)
@@ -101,9 +133,9 @@ Time GossipSockets::next_deadline() const {
 
 bool GossipSockets::receive(Frame& frame) {
   for (;;) {
-    if (!try_receive(sub_, frame)) return false;
+    if (!try_receive(sub_.socket(), frame)) return false;
     if (!frame.more()) return true;
-    drop_rest(sub_);
+    drop_rest(sub_.socket());
   }
 }
 

@@ -9,14 +9,16 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "transport/address_picker.hpp"
-#include "transport/socket.hpp"
+#include "transport/key_search.hpp"
+#include "transport/publisher.hpp"
 
 namespace shardbus::transport {
 
 class GossipSockets {
  public:
-  // Errors: address_in_use, bad_address, exhausted.
-  static Result<GossipSockets> bind(ZmqContext& context, const std::string& endpoint);
+  // `guard`: null admits everybody. Errors: address_in_use, bad_address, exhausted.
+  static Result<GossipSockets> bind(ZmqContext& context, const std::string& endpoint,
+                                    Guard* guard = nullptr);
 
   void connect(NodeKey node, const std::string& endpoint);
   void disconnect(NodeKey node);
@@ -29,26 +31,35 @@ class GossipSockets {
   std::vector<std::string> follow_names(Time now, Duration silence);
   // When `follow_names` is due.
   [[nodiscard]] Time next_deadline() const;
-  void publish(std::string_view frame) { (void)try_send(pub_, frame); }
+  void publish(std::string_view frame) { pub_.publish(frame); }
   // False: nothing there. Messages of several frames are dropped.
   bool receive(Frame& frame);
-  // Lets the PUB take in new subscribers; they are seen only inside calls of its owner.
-  void service() { (void)has_input(pub_); }
+  // Takes in new subscribers, and tries the next key where a handshake has failed.
+  void service(Time now);
+  // After the keyring has changed: ends the connections from and to keys that are no longer in it.
+  void close_revoked();
   void close() {
     pub_.close();
     sub_.close();
   }
-  [[nodiscard]] std::string endpoint() const { return endpoint_; }
-  [[nodiscard]] int descriptor() const { return descriptor_of(sub_); }
-  [[nodiscard]] bool readable() const { return has_input(sub_); }
+  [[nodiscard]] std::string endpoint() const { return pub_.endpoint(); }
+  [[nodiscard]] int descriptor() const { return descriptor_of(sub_.socket()); }
+  [[nodiscard]] int events_descriptor() const { return descriptor_of(sub_.events()); }
+  [[nodiscard]] bool readable() const {
+    return has_input(sub_.socket()) || has_input(sub_.events());
+  }
 
  private:
+  GossipSockets(ZmqContext& context, Publisher pub, MonitoredSocket sub)
+      : context_(&context), pub_(std::move(pub)), sub_(std::move(sub)) {}
+  void dial(const std::string& address);
+  void redial(const std::string& address);
   void release(const std::string& address);
 
-  Resolver* resolver_ = nullptr;
-  Socket pub_;
-  Socket sub_;
-  std::string endpoint_;
+  ZmqContext* context_;
+  Publisher pub_;
+  MonitoredSocket sub_;
+  std::map<std::string, KeySearch> dialled_;  // by address
   struct Connected {
     AddressPicker picker;
     Time alive{};  // last connect or digest

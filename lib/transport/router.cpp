@@ -1,15 +1,12 @@
 #include "transport/router.hpp"
 
-#include <netinet/in.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 #include <array>
-#include <cstddef>
 #include <cstring>
 #include <utility>
 
+#include "transport/curve.hpp"
 #include "transport/unix_socket.hpp"
 
 namespace shardbus::transport {
@@ -27,38 +24,26 @@ std::array<char, kRoutingIdBytes> routing_id(std::uint32_t connection) {
   return id;
 }
 
-std::uint64_t inode_of(int descriptor) {
-  struct stat status {};
-  return fstat(descriptor, &status) == 0 ? status.st_ino : 0;
-}
-
-// Whether the descriptor is a socket at the port of `endpoint`, or at the Unix socket beside it.
-bool is_at(int descriptor, const std::string& endpoint) {
-  sockaddr_storage address{};
-  socklen_t size = sizeof address;
-  if (getsockname(descriptor, reinterpret_cast<sockaddr*>(&address), &size) != 0) return false;
-  if (address.ss_family == AF_UNIX) {
-    constexpr std::size_t kName = offsetof(sockaddr_un, sun_path) + 1;  // after the leading 0
-    if (size <= kName) return false;
-    const std::string name(reinterpret_cast<const char*>(&address) + kName, size - kName);
-    return "ipc://@" + name == unix_socket_of(endpoint);
-  }
-  sockaddr_in internet{};  // IPv6 has its port at the same offset
-  std::memcpy(&internet, &address, sizeof internet);
-  return endpoint.ends_with(":" + std::to_string(ntohs(internet.sin_port)));
-}
-
 }  // namespace
 
 Result<Router> Router::bind(ZmqContext& context, const std::string& endpoint,
-                            std::size_t frame_limit, std::string identity_refusal) {
+                            std::size_t frame_limit, std::string identity_refusal, Guard* guard,
+                            Port port) {
   Result<Socket> socket = open_socket(context, SocketKind::router, IoThread::data, frame_limit);
   if (!socket) return socket.error();
-  Status bound = try_bind(*socket, endpoint);
-  if (!bound) return bound;
   Router router;
   router.socket_ = std::move(*socket);
+  if (guard != nullptr) {
+    Result<Monitor> monitor = guard->protect(router.socket_, port);
+    if (!monitor) return monitor.error();
+    router.monitor_ = std::move(*monitor);
+  }
+  Status bound = try_bind(router.socket_, endpoint);
+  if (!bound) return bound;
   router.endpoint_ = router.socket_.get(zmq::sockopt::last_endpoint);
+  if (guard != nullptr) guard->listening(port, router.endpoint_);
+  router.guard_ = guard;
+  router.port_ = port;
   router.descriptor_ = descriptor_of(router.socket_);
   router.identity_refusal_ = std::move(identity_refusal);
   return router;
@@ -131,7 +116,9 @@ bool Router::receive_message(RouterHandler& handler) {
   }
   std::uint32_t connection = 0;
   std::memcpy(&connection, peer.data() + 1, sizeof connection);
-  if (connection != last_noted_) note_source(connection, message.first);
+  if ((connection != last_noted_ || connection == 0) &&
+      !note_source(connection, message.first, handler))
+    return true;
   arrived_ = message.arrived;
   if (message.frames == 1) {
     handler.on_frame(connection, false, message.first.to_string_view());
@@ -149,7 +136,8 @@ Sent Router::begin_message(std::uint32_t connection) {
   touched_ = true;
   const Sent sent = try_send(socket_, {id.data(), id.size()}, true);
   if (sent == Sent::gone) {
-    if (const auto found = sources_.find(connection); found != sources_.end()) found->second = {};
+    const auto found = sources_.find(connection);
+    if (found != sources_.end()) found->second = {{}, std::move(found->second.key)};
   }
   return sent;
 }
@@ -172,33 +160,53 @@ bool Router::send(std::uint32_t connection, bool delimited, std::string_view fra
   return true;
 }
 
-void Router::note_source(std::uint32_t connection, const Frame& frame) {
-  last_noted_ = connection;
-  const auto [place, fresh] = sources_.try_emplace(connection);
-  if (!fresh) return;
-  const int descriptor = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
-  const std::uint64_t inode = inode_of(descriptor);
-  if (is_at(descriptor, endpoint_)) place->second = {descriptor, inode};
-  if (sources_.size() > kSourcesMax) prune_sources();
+// False: the frame is to be dropped. A peer can choose the routing id of one that has left, so the
+// id alone does not prove who speaks.
+bool Router::note_source(std::uint32_t connection, const Frame& frame, RouterHandler& handler) {
+  const bool keyed = guard_ != nullptr && guard_->keyed();
+  if (!keyed) last_noted_ = connection;
+  const std::string_view key = keyed ? sender_key(frame) : std::string_view();
+  if (const auto found = sources_.find(connection); found != sources_.end())
+    return found->second.key == key;
+  if (sources_.size() >= kSourcesMax) prune_sources();
+  const Accepted accepted = Accepted::at(zmq_msg_get(frame.handle(), ZMQ_SRCFD), endpoint_);
+  sources_[connection] = {accepted, std::string(key)};
+  if (guard_ == nullptr) return true;
+  guard_->on_first_message(accepted, key);
+  if (keyed) handler.on_new_connection(connection);
+  if (guard_->admits(port_, key)) return true;
+  kick(connection);
+  return false;
 }
 
 void Router::prune_sources() {
-  std::erase_if(sources_, [](const auto& entry) {
-    return entry.second.inode == 0 || inode_of(entry.second.descriptor) != entry.second.inode;
-  });
+  std::erase_if(sources_, [](const auto& entry) { return entry.second.accepted.ended(); });
+}
+
+std::string Router::key_of(std::uint32_t connection) const {
+  const auto found = sources_.find(connection);
+  return found == sources_.end() ? std::string() : found->second.key;
+}
+
+std::vector<std::uint32_t> Router::revoked() const {
+  std::vector<std::uint32_t> connections;
+  for (const auto& [connection, source] : sources_) {
+    if (guard_ != nullptr && !guard_->admits(port_, source.key)) connections.push_back(connection);
+  }
+  return connections;
 }
 
 void Router::kick(std::uint32_t connection) {
   const auto found = sources_.find(connection);
   if (found == sources_.end()) return;
-  const Source source = found->second;
+  const Accepted source = found->second.accepted;
   sources_.erase(found);
   last_noted_ = 0;
   if (source.descriptor < 0) return;
   // Pinned by the duplicate, so that the check and the cut mean the same connection.
   const int pinned = dup(source.descriptor);
   if (pinned < 0) return;
-  if (inode_of(pinned) == source.inode) {
+  if (source.is_behind(pinned)) {
     // A peer that is still routable was connected when its descriptor was noted, so that is its
     // own.
     const std::lock_guard lock(ahead_->mutex);
@@ -212,9 +220,7 @@ void Router::kick(std::uint32_t connection) {
 
 bool Router::is_gone(std::uint32_t connection) const {
   const auto found = sources_.find(connection);
-  if (found == sources_.end()) return true;
-  // ZeroMQ closes the descriptor of a connection that has ended.
-  return found->second.inode == 0 || inode_of(found->second.descriptor) != found->second.inode;
+  return found == sources_.end() || found->second.accepted.ended();
 }
 
 }  // namespace shardbus::transport

@@ -12,8 +12,10 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "base/time.hpp"
+#include "transport/guard.hpp"
 #include "transport/poll_set.hpp"
 #include "transport/socket.hpp"
 
@@ -25,13 +27,17 @@ class RouterHandler {
   virtual void on_frame(std::uint32_t connection, bool delimited, std::string_view frame) = 0;
   // A message of another shape; all of it has been read.
   virtual void on_bad_frame(std::uint32_t connection, std::size_t frames) = 0;
+  // With keys, before the first frame. An earlier connection may have had the same number.
+  virtual void on_new_connection(std::uint32_t /*connection*/) {}
 };
 
 class Router {
  public:
-  // `identity_refusal`: the frame that answers peers with a set identity.
+  // `identity_refusal`: the frame that answers peers with a set identity. `guard`: null admits
+  // everybody.
   static Result<Router> bind(ZmqContext& context, const std::string& endpoint,
-                             std::size_t frame_limit, std::string identity_refusal);
+                             std::size_t frame_limit, std::string identity_refusal,
+                             Guard* guard = nullptr, Port port = Port::front);
 
   // Lets who runs on this machine come by the Unix socket beside its port, too; where the name is
   // taken, or there are no such names, all come by TCP. See NodeOptions::unix_sockets for the
@@ -48,7 +54,14 @@ class Router {
   void kick(std::uint32_t connection);
   // Whether the connection of a peer that has sent something is at its end.
   [[nodiscard]] bool is_gone(std::uint32_t connection) const;
-  void close() { socket_.close(); }
+  // The public key that such a peer has proved; empty without keys.
+  [[nodiscard]] std::string key_of(std::uint32_t connection) const;
+  // The connections whose key the guard no longer admits.
+  [[nodiscard]] std::vector<std::uint32_t> revoked() const;
+  void close() {
+    monitor_.reset();
+    socket_.close();
+  }
 
   // The only call for another thread, and not during `close`. While the reader is stuck, it moves
   // input to a buffer to record when it arrived. The reader must be woken afterwards.
@@ -60,15 +73,15 @@ class Router {
 
  private:
   // Noted when a peer's first frame is read. By then the peer may have left and another one may
-  // have its descriptor, so a Source alone never justifies a cut. Inode 0: the peer has left.
-  struct Source {  // descriptors are reused: the inode tells whether it is still the same
-    int descriptor = -1;
-    std::uint64_t inode = 0;
+  // have its descriptor, so a Source alone never justifies a cut.
+  struct Source {
+    Accepted accepted{};
+    std::string key{};
     QueuedBytes queued{};  // from its first large frame on
   };
   QueuedBytes queued_for(std::uint32_t connection);
   Sent begin_message(std::uint32_t connection);
-  void note_source(std::uint32_t connection, const Frame& frame);
+  bool note_source(std::uint32_t connection, const Frame& frame, RouterHandler& handler);
   void prune_sources();
   bool receive_message(RouterHandler& handler);
 
@@ -87,6 +100,9 @@ class Router {
   bool next(Message& message);
 
   Socket socket_;
+  Monitor monitor_;
+  Guard* guard_ = nullptr;
+  Port port_ = Port::front;
   std::unique_ptr<ReadAhead> ahead_ = std::make_unique<ReadAhead>();
   Time arrived_ = kNever;
   int descriptor_ = -1;
@@ -94,7 +110,7 @@ class Router {
   std::string endpoint_;
   std::string identity_refusal_;
   std::unordered_map<std::uint32_t, Source> sources_;
-  std::uint32_t last_noted_ = 0;
+  std::uint32_t last_noted_ = 0;  // stays 0 with keys, which are checked for every frame
 };
 
 }  // namespace shardbus::transport

@@ -50,6 +50,8 @@ void set_network_options(Socket& socket, SocketKind kind) {
     socket.set(option::immediate, true);
     socket.set(option::rcvhwm, 0);
     socket.set(option::sndhwm, 256);
+  } else if (kind == SocketKind::pub || kind == SocketKind::xpub) {
+    socket.set(option::rcvhwm, 0);  // as for a ROUTER
   }
 }
 

@@ -31,20 +31,27 @@ bool covers(const Names& names, std::string_view name) {
 std::shared_ptr<const Rights> rights_of_nodes() {
   const Names all{std::string(kAny)};
   return std::make_shared<const Rights>(
-      Rights{"(node)", {{std::string(kAny), all}}, all, true, true, 0});
+      Rights{std::string(kNodeName), {{std::string(kAny), all}}, all, true, true, 0});
 }
 
 }  // namespace
 
-bool is_monitoring(std::string_view method) {
-  return is_in(kForEveryClient, method) || is_in(kMonitoring, method);
+std::string why_denied(std::string_view type, std::string_view method) {
+  const std::string called = "may not call " + std::string(type) + "." + std::string(method);
+  if (!type.starts_with('$')) return called + "; add it to `call` in the access file";
+  const bool monitors = type == kNodeType && is_in(kMonitoring, method);
+  return called + "; set `" + (monitors ? "monitor" : "admin") + " = true` in the access file";
 }
 
 bool is_audited(std::string_view method) {
   return is_in(kAudited, method);
 }
 
-bool Rights::may_call(std::string_view type, std::string_view method) const {
+bool Rights::may_send(std::string_view type, std::string_view method) const {
+  if (type.starts_with('$')) {
+    const bool open = is_in(kForEveryClient, method) || (monitor && is_in(kMonitoring, method));
+    return admin || (type == kNodeType && open);
+  }
   const auto allowed_by = [&](std::string_view entry) {
     const auto found = call.find(entry);
     return found != call.end() && covers(found->second, method);
@@ -54,10 +61,6 @@ bool Rights::may_call(std::string_view type, std::string_view method) const {
 
 bool Rights::may_host(std::string_view type) const {
   return covers(host, type);
-}
-
-bool Rights::may_administer(std::string_view method) const {
-  return admin || is_in(kForEveryClient, method) || (monitor && is_monitoring(method));
 }
 
 std::shared_ptr<const Rights> Policy::find(std::string_view key) const {

@@ -15,14 +15,16 @@ namespace shardbus::access {
 
 // Stands for every type, or every method.
 inline constexpr std::string_view kAny = "*";
+inline constexpr std::string_view kNodeType = "$node";
+// In place of a client's name, for a node key.
+inline constexpr std::string_view kNodeName = "(node)";
 
 using Names = std::set<std::string, std::less<>>;
 
 struct Rights {
-  [[nodiscard]] bool may_call(std::string_view type, std::string_view method) const;
+  // A tell or an ask, also to a reserved type.
+  [[nodiscard]] bool may_send(std::string_view type, std::string_view method) const;
   [[nodiscard]] bool may_host(std::string_view type) const;
-  // For a method of `$node`.
-  [[nodiscard]] bool may_administer(std::string_view method) const;
 
   std::string name{};
   std::map<std::string, Names, std::less<>> call{};  // methods by type
@@ -40,9 +42,9 @@ struct Policy {
   std::map<std::string, std::shared_ptr<const Rights>, std::less<>> clients{};  // by public key
 };
 
-// Whether a method of `$node` changes neither the cluster nor shows an entity's id or data.
-[[nodiscard]] bool is_monitoring(std::string_view method);
-// Whether it goes to the audit log.
+// "may not ...; REMEDY", for a message that `may_send` refuses.
+[[nodiscard]] std::string why_denied(std::string_view type, std::string_view method);
+// Whether a method of `$node` goes to the audit log.
 [[nodiscard]] bool is_audited(std::string_view method);
 
 }  // namespace shardbus::access

@@ -3,11 +3,16 @@
 // Invariant: a slot number names one ask for ever (its index is reused under a new number), so a
 // late or repeated answer finds nothing and is counted. `Origin` is what the caller needs to
 // answer.
+//
+// Whoever knows a number can answer its ask. With a source of secret numbers, each is 53 random
+// bits; otherwise it counts up, which is cheaper.
 #pragma once
 
+#include <tsl/robin_map.h>
 #include <algorithm>
 #include <cassert>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -27,7 +32,8 @@ class PendingAsks {
     Time deadline{};
   };
 
-  explicit PendingAsks(std::uint32_t limit) : limit_(limit < kIndexMask ? limit : kIndexMask) {}
+  explicit PendingAsks(std::uint32_t limit, std::function<std::uint64_t()> secret_numbers = {})
+      : limit_(limit < kIndexMask ? limit : kIndexMask), draw_(std::move(secret_numbers)) {}
 
   [[nodiscard]] bool full() const { return open_ >= limit_; }
   // Opens a slot. Not when full: refuse the ask with `overloaded` then.
@@ -52,9 +58,11 @@ class PendingAsks {
       index = static_cast<std::uint32_t>(slots_.size());
       // A burst skips the small doublings, each of which would copy into fresh pages.
       if (index == 256) slots_.reserve(std::min(limit_, 16384U));
-      slots_.emplace_back();
+      slots_.emplace_back().number = kFirstLife | index;
     }
     Slot& slot = slots_[index];
+    if (draw_) [[unlikely]]
+      slot.number = draw_number(index);
     slot.open = true;
     deadlines_.arm(index, std::max(deadline, until));
     slot.ask.target = target;
@@ -65,7 +73,7 @@ class PendingAsks {
 
   // The ask of an open slot, or null.
   Ask* find(std::uint64_t slot) {
-    const auto index = static_cast<std::uint32_t>(slot & kIndexMask);
+    const std::uint32_t index = index_of(slot);
     if (index >= slots_.size() || !slots_[index].open || number(index) != slot) return nullptr;
     return &slots_[index].ask;
   }
@@ -73,13 +81,13 @@ class PendingAsks {
   // The ask of a slot that is open for certain.
   Ask& at(std::uint64_t slot) {
     assert(find(slot) != nullptr);
-    return slots_[slot & kIndexMask].ask;
+    return slots_[index_of(slot)].ask;
   }
 
   // Moves the instant at which `expire` takes an open slot; `Ask::deadline` stays.
   void wait_until(std::uint64_t slot, Time until) {
     if (find(slot) == nullptr) return;
-    const auto index = static_cast<std::uint32_t>(slot & kIndexMask);
+    const std::uint32_t index = index_of(slot);
     deadlines_.cancel(index);
     deadlines_.arm(index, until);
   }
@@ -87,10 +95,10 @@ class PendingAsks {
   // Takes the ask out of its slot; nothing if it was completed before.
   std::optional<Ask> close(std::uint64_t slot) {
     if (find(slot) == nullptr) return std::nullopt;
-    return take(static_cast<std::uint32_t>(slot & kIndexMask));
+    return take(index_of(slot));
   }
   // As close, for an open slot whose ask has been read where it stands.
-  void drop(std::uint64_t slot) { release(static_cast<std::uint32_t>(slot & kIndexMask)); }
+  void drop(std::uint64_t slot) { release(index_of(slot)); }
 
   // Takes every ask whose deadline has passed. `done` may open and close slots: an ask that it
   // closes is not taken again, and one that it opens is not taken now.
@@ -130,20 +138,34 @@ class PendingAsks {
  private:
   static constexpr std::uint32_t kIndexBits = 24;
   static constexpr std::uint32_t kIndexMask = (1U << kIndexBits) - 1;
-  static constexpr std::uint32_t kLifeMask = (1U << 29) - 1;  // 24 + 29 = 53 bits on the wire
+  static constexpr std::uint64_t kFirstLife = std::uint64_t{1} << kIndexBits;
   struct Slot {
-    std::uint32_t life = 1;
+    std::uint64_t number = 0;
     bool open = false;
     Ask ask;
   };
 
-  [[nodiscard]] std::uint64_t number(std::uint32_t index) const {
-    return (std::uint64_t{slots_[index].life} << kIndexBits) | index;
+  [[nodiscard]] std::uint64_t number(std::uint32_t index) const { return slots_[index].number; }
+  [[nodiscard]] std::uint32_t index_of(std::uint64_t slot) const {
+    if (draw_) [[unlikely]]
+      return look_up(slot);
+    return static_cast<std::uint32_t>(slot & kIndexMask);
+  }
+  [[nodiscard, gnu::noinline]] std::uint32_t look_up(std::uint64_t slot) const {
+    const auto found = indexes_.find(slot);
+    return found == indexes_.end() ? kIndexMask : found->second;
+  }
+  [[gnu::noinline]] std::uint64_t draw_number(std::uint32_t index) {
+    indexes_.erase(number(index));
+    for (;;) {
+      const std::uint64_t drawn = draw_() & kMaxWireInteger;
+      if (drawn >= kFirstLife && indexes_.emplace(drawn, index).second) return drawn;
+    }
   }
   template <class Done>
   void take_all(const std::vector<std::uint64_t>& numbers, Done& done) {
     for (const std::uint64_t slot : numbers) {
-      if (find(slot) != nullptr) done(*take(static_cast<std::uint32_t>(slot & kIndexMask)));
+      if (find(slot) != nullptr) done(*take(index_of(slot)));
     }
   }
   std::optional<Ask> take(std::uint32_t index) {
@@ -154,12 +176,17 @@ class PendingAsks {
     Slot& slot = slots_[index];
     deadlines_.cancel(index);
     slot.open = false;
-    slot.life = slot.life == kLifeMask ? 1 : slot.life + 1;
+    if (!draw_) [[likely]] {
+      slot.number += kFirstLife;
+      if (slot.number > kMaxWireInteger) slot.number = kFirstLife | index;
+    }
     free_.push_back(index);
     --open_;
   }
 
   std::uint32_t limit_;
+  std::function<std::uint64_t()> draw_;
+  tsl::robin_map<std::uint64_t, std::uint32_t> indexes_;  // of each slot's last drawn number
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_;
   std::vector<std::uint32_t> expired_;

@@ -20,7 +20,10 @@ using Asks = core::PendingAsks<AskOrigin>;
 class AskTable {
  public:
   AskTable(DataContext& context, Links& links, Sessions& sessions)
-      : context_(context), links_(links), sessions_(sessions), asks_(context.config.pending_asks) {}
+      : context_(context),
+        links_(links),
+        sessions_(sessions),
+        asks_(context.config.pending_asks, context.config.secret_numbers) {}
 
   // --- these return a slot, or 0 at the limit; the first two have then told the caller ---
   std::uint64_t open_for(ReplyCallback&& done, Time deadline, bool admin);

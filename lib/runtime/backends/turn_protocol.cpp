@@ -200,9 +200,28 @@ void TurnProtocol::read_changes(Sent& sent, wire::Completed::Entry& report) {
   report.data = "the worker's changes are malformed or larger than 256 MiB, and were discarded";
 }
 
+// The outbox sends in the node's name, so its messages are checked here.
+void TurnProtocol::check_outbox(Sent& sent, wire::Completed::Entry& report) {
+  const access::Rights* const rights = sessions_.find(sent.session)->rights.get();
+  if (rights == nullptr) return;
+  for (const store::OutboxMessage& tell : sent.turn->durable->changes.tells) {
+    if (rights->may_send(tell.type, tell.method)) continue;
+    const std::string why = rights->name + " " + access::why_denied(tell.type, tell.method);
+    context_.count(Count::denied);
+    context_.listener->log(LogLevel::warn, "security.denied", "client=" + why);
+    sent.turn->durable->changes = {};
+    report.outcome = TurnOutcome::failed;
+    report.data = sent.parts = "the changes were discarded: client " + why;
+    return;
+  }
+}
+
 void TurnProtocol::complete(Sent& sent, wire::Completed::Entry report) {
   Turn& turn = *sent.turn;
-  if (turn.durable && report.outcome == TurnOutcome::done) read_changes(sent, report);
+  if (turn.durable && report.outcome == TurnOutcome::done) {
+    read_changes(sent, report);
+    check_outbox(sent, report);
+  }
   if (turn.kind == Turn::Kind::deactivate && !turn.durable && report.outcome == TurnOutcome::done)
     read_state(sent, report);
   TurnOutcome outcome = report.outcome;

@@ -56,6 +56,7 @@ class TurnProtocol {
   void invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent);
   void activate(const Worker& worker, const wire::TurnHead& head, Turn& turn);
   static void read_changes(Sent& sent, wire::Completed::Entry& report);
+  void check_outbox(Sent& sent, wire::Completed::Entry& report);
   void read_state(Sent& sent, wire::Completed::Entry& report) const;
   void complete(Sent& sent, wire::Completed::Entry report);
   void unfence(std::uint64_t activation);

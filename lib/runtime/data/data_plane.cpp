@@ -332,6 +332,7 @@ DataStatus DataPlane::status() {
   }
   shards_.add_counters(status.counters);
   const DataConfig& config = context_.config;
+  config.add_counters(status.counters);
   const QueueSize most = context_.tell_limit();
   Gauges gauges{status.counters};
   gauges.add("held_messages", held_.size(), config.buffered_messages, most.messages);

@@ -42,6 +42,7 @@ class DataPlane {
     context_.now = now;
     context_.slice_end = kNever;
     context_.held = !context_.listener->awake(now);
+    context_.memory_full = context_.config.memory_full->load(std::memory_order_relaxed);
     if (born_ == Time{}) born_ = now;
   }
   // Before each frame of a pass, and before what has waited is run: the process may have stood

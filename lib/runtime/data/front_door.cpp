@@ -26,7 +26,11 @@ bool only_workers_send(wire::Kind kind) {
 
 void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_view frame) {
   FrontSession* session = sessions_.on_connection(connection);
-  if (session != nullptr) session->heard = context_.now;
+  if (session != nullptr) {
+    session->heard = context_.now;
+  } else if (!access_.admits(connection)) {
+    return;
+  }
   wire::Envelope envelope;
   std::uint32_t count = 0;
   while (!frame.empty()) {
@@ -119,6 +123,7 @@ void FrontDoor::on_stranger(std::uint32_t connection, bool delimited, FrontSessi
   }
   session = &sessions_.open(connection, delimited);
   session->implicit = true;
+  access_.identify(*session);
   session->credit = core::CreditGrant(UINT64_MAX / 4, UINT64_MAX / 4);
   on_session_envelope(session, envelope);
 }
@@ -224,7 +229,7 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
   if (leaving_) last_message_ = context_.now;
   if (over_credit(session, envelope)) return;
   (void)sessions_.begin(*session);  // for its credit
-  dispatch_.on_message(*session, envelope);
+  if (access_.permits(*session, envelope.message)) dispatch_.on_message(*session, envelope);
 }
 
 // --- sessions ---
@@ -242,7 +247,8 @@ void FrontDoor::close(FrontSession& session, bool kick) {
 }
 
 // Code 0: nothing stands against it. A time of 0 to retry after: the settings have to change.
-wire::Reject FrontDoor::objection(const wire::Hello& hello, const FrontSession* session) {
+wire::Reject FrontDoor::objection(std::uint32_t connection, const wire::Hello& hello,
+                                  const FrontSession* session) {
   const auto reject = [](Errc code, std::string text, std::uint32_t retry_ms = 0) {
     return wire::Reject{static_cast<std::uint16_t>(code), std::move(text), retry_ms};
   };
@@ -255,6 +261,7 @@ wire::Reject FrontDoor::objection(const wire::Hello& hello, const FrontSession* 
     return reject(Errc::cluster_mismatch, "this node is of cluster \"" + context_.config.cluster +
                                               "\", HELLO says \"" + hello.cluster + "\"");
   }
+  if (wire::Reject denied = access_.objection(connection, hello); denied.code != 0) return denied;
   // A sender is known by its number; a client with a node's would speak in that node's name.
   if (hello.sender == context_.self().value || links_.knows(NodeKey{hello.sender})) {
     return reject(Errc::invalid_argument, "this sender number is a node's; pick another one");
@@ -282,7 +289,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   wire::Hello hello;
   wire::Reject rejection{static_cast<std::uint16_t>(Errc::malformed), "HELLO cannot be read", 0};
   if (wire::decode(envelope, hello) == Errc::ok) {
-    rejection = objection(hello, session);
+    rejection = objection(connection, hello, session);
   } else {
     context_.count(Count::malformed_frames);
   }
@@ -299,6 +306,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   if (session != nullptr) close(*session, false);  // another one begins
   session = &sessions_.open(connection, delimited);
   session->role = hello.role;
+  access_.identify(*session);
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
   session->transfer = hello.transfer;
@@ -311,7 +319,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
   session->wants_table = hello.wants_table;
   session->max_batch = std::clamp<std::uint32_t>(hello.max_batch, 1, wire::kBatchMax);
-  session->credit = first_credit(hello.role);
+  session->credit = first_credit(*session);
   session->first_grant = hello.credit;
   session->grant.grant(hello.credit.envelopes, hello.credit.bytes);
   welcome(*session);
@@ -323,9 +331,12 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
 }
 
 // Short-lived clients would otherwise each add a whole window to a full queue.
-core::CreditGrant FrontDoor::first_credit(wire::Role role) const {
-  const QueueSize window = FrontSession::window(context_.config);
-  const bool scarce = role == wire::Role::client && gauge_.any_full();
+core::CreditGrant FrontDoor::first_credit(const FrontSession& session) const {
+  QueueSize window = FrontSession::window(context_.config);
+  if (session.rate != nullptr) {  // tells are slowed by credit, so it bounds their bursts
+    window.messages = std::min<std::size_t>(window.messages, std::max(session.rate->rate(), 2U));
+  }
+  const bool scarce = session.role == wire::Role::client && gauge_.any_full();
   const QueueSize first = scarce ? FrontSession::kTrickle : window;
   return {window.messages, window.bytes, first.messages, first.bytes};
 }
@@ -464,14 +475,45 @@ void FrontDoor::end_sessions(std::string_view why) {
   }
 }
 
-void FrontDoor::dismiss(std::uint64_t number, std::string_view why) {
+void FrontDoor::dismiss(std::uint64_t number, std::string_view why, Errc code) {
   const auto found = sessions_.all().find(number);
   if (found == sessions_.all().end()) return;
   FrontSession& session = *found->second;
   std::string frame;
-  wire::encode_no_session(frame, static_cast<std::uint16_t>(Errc::no_session), why);
+  wire::encode_no_session(frame, static_cast<std::uint16_t>(code), why);
   send_now(session.connection, session.delimited, frame);
   close(session, false);
+}
+
+void FrontDoor::on_new_connection(std::uint32_t connection) {
+  if (FrontSession* const stale = sessions_.on_connection(connection)) close(*stale, false);
+}
+
+void FrontDoor::on_revoked(std::uint32_t connection) {
+  kicks_.emplace_back(context_.now + kLastWords, connection);
+}
+
+void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
+  context_.config.policy = std::move(policy);
+  std::map<std::uint64_t, std::string> ended;
+  for (const auto& [number, session] : sessions_.all()) {
+    std::string why;
+    if (!access_.identify(*session)) {
+      why = "authentication failed: the key " + session->key + " has been revoked";
+    } else if (const Worker* const worker = remote_.workers().find(number)) {
+      if (session->rights->host.empty()) why = access_.objection(*session, "any type");
+      for (const std::uint32_t type : worker->types) {
+        if (why.empty()) why = access_.objection(*session, catalog_.at(type).name);
+      }
+    }
+    if (why.empty()) continue;
+    context_.count(Count::revoked);
+    context_.listener->log(LogLevel::warn, "security.revoked",
+                           "client=" + session->rights->name + " key=" + session->key);
+    ended[number] = std::move(why);
+  }
+  for (const auto& [number, why] : ended) dismiss(number, why, Errc::not_authorised);
+  access_.forget_removed_clients();
 }
 
 bool FrontDoor::parted() const {
@@ -490,14 +532,16 @@ void FrontDoor::offer(const FrontSession& session, const std::vector<HostedType>
   WorkerDirectory& workers = remote_.workers();
   Worker& worker = *workers.find(session.number);
   for (const HostedType& offered : types) {
-    std::string why = workers.objection(offered, worker.lifecycle ? &worker.behaviours : nullptr);
+    std::string why = access_.objection(session, offered.name);
+    const Errc code = why.empty() ? Errc::config_mismatch : Errc::not_authorised;
+    if (why.empty())
+      why = workers.objection(offered, worker.lifecycle ? &worker.behaviours : nullptr);
     if (why.empty()) {
       workers.host(worker, *router_.add_type(offered.name, offered.shard_count)->info, offered);
       continue;
     }
     std::string envelope;
-    wire::encode(envelope, wire::Reject{static_cast<std::uint16_t>(Errc::config_mismatch),
-                                        std::move(why), 0});
+    wire::encode(envelope, wire::Reject{static_cast<std::uint16_t>(code), std::move(why), 0});
     sessions_.send_raw(session.number, envelope);
   }
   catalog_.announce();

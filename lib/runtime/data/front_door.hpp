@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "runtime/data/front_access.hpp"
 #include "runtime/data/front_dispatch.hpp"
 #include "wire/codec.hpp"
 
@@ -30,13 +31,20 @@ class FrontDoor {
         gauge_(parts.gauge),
         router_(router),
         remote_(remote),
+        access_(context, parts.sessions),
         dispatch_(context, parts, router, remote) {}
 
   // --- events of the transport ---
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame);
   // A message of a shape that the protocol does not know: `frames` says how many frames it had.
   void on_bad_frame(std::uint32_t connection, std::size_t frames);
+  // Before the first frame of a connection with a key: it must not inherit a session.
+  void on_new_connection(std::uint32_t connection);
+  // The connection's key is no longer admitted.
+  void on_revoked(std::uint32_t connection);
 
+  // Applies new rules to the open sessions too.
+  void set_policy(std::shared_ptr<const access::Policy> policy);
   // No worker is taken any more.
   void refuse_workers() { refuses_workers_ = true; }
   // The node is about to stop: clients go elsewhere, and what they have asked is still answered.
@@ -44,7 +52,7 @@ class FrontDoor {
   // Tells all who greeted that they have to again: workers begin nothing more.
   void end_sessions(std::string_view why);
   // Ends one session, of which its owner hears; nothing for a number that is none.
-  void dismiss(std::uint64_t number, std::string_view why);
+  void dismiss(std::uint64_t number, std::string_view why, Errc code = Errc::no_session);
   // Nothing is open for them any more, and for a moment nothing new has come.
   [[nodiscard]] bool parted() const;
 
@@ -63,11 +71,12 @@ class FrontDoor {
                    wire::Envelope& envelope);
   void on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,
                 const wire::Envelope& envelope);
-  wire::Reject objection(const wire::Hello& hello, const FrontSession* session);
+  wire::Reject objection(std::uint32_t connection, const wire::Hello& hello,
+                         const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
   void close(FrontSession& session, bool kick);
-  [[nodiscard]] core::CreditGrant first_credit(wire::Role role) const;
+  [[nodiscard]] core::CreditGrant first_credit(const FrontSession& session) const;
   [[nodiscard]] bool is_deaf(const FrontSession& session) const;
   void offer(const FrontSession& session, const std::vector<HostedType>& types);
   void welcome(FrontSession& session);
@@ -84,6 +93,7 @@ class FrontDoor {
   PressureGauge& gauge_;
   Router& router_;
   RemoteBackend& remote_;
+  FrontAccess access_;
   FrontDispatch dispatch_;
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut

@@ -172,6 +172,7 @@ bool Sessions::renew_credit(FrontSession& session) {
   if (session.implicit || !session.credit.due(session.in_flight)) return true;
   // A client that does not read gets nothing more to ask.
   if (!session.unsent.empty() || !session.deferred.empty()) return false;
+  if (session.rate != nullptr && session.rate->debt(context_.now) > Duration::zero()) return false;
   Pressure level = session.takes_reports ? Pressure::none : session.pressed.level();
   // A worker's replies need the same credit, and may be what relieves the pressure.
   if (session.role == wire::Role::worker) level = std::min(level, Pressure::high);

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/access/rate_limit.hpp"
 #include "core/delivery/credit.hpp"
 #include "core/delivery/pressed_targets.hpp"
 #include "core/delivery/reply_window.hpp"
@@ -36,6 +37,10 @@ struct FrontSession {
   wire::Role role = wire::Role::client;
   std::uint64_t sender = 0;  // client's own number; 0 for implicit sessions
   std::string label;
+  std::string key;                               // empty on a node without a key
+  std::shared_ptr<const access::Rights> rights;  // likewise null
+  std::shared_ptr<access::RateLimit> rate;       // null: none; shared by a client's sessions
+  bool restricted = false;                       // by either
   bool implicit = false;
   bool delimited = false;  // speaks with an empty frame first (REQ)
   bool wants_table = false;
@@ -86,6 +91,10 @@ class Sessions {
   [[nodiscard]] FrontSession* find(std::uint64_t number);
   [[nodiscard]] FrontSession* on_connection(std::uint32_t connection);
   [[nodiscard]] bool has_sender(std::uint64_t sender) const { return by_sender_.contains(sender); }
+  [[nodiscard]] const FrontSession* of_sender(std::uint64_t sender) const {
+    const auto found = by_sender_.find(sender);
+    return found == by_sender_.end() ? nullptr : found->second;
+  }
   [[nodiscard]] const std::map<std::uint64_t, FrontSession*>& all() const { return by_number_; }
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
 

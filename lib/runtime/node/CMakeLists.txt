@@ -1,6 +1,6 @@
 shardbus_module(runtime_node SOURCES
   admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp
-  blocking_pool.cpp lane.cpp readiness.cpp
+  blocking_pool.cpp lane.cpp memory_watch.cpp node_access.cpp readiness.cpp
   repeats.cpp seed_lookup.cpp seeds.cpp
   admin_changes.cpp admin_entities.cpp admin_history.cpp
   admin_parts.cpp admin_store.cpp admin_store_query.cpp admin_traffic.cpp

@@ -140,8 +140,8 @@ Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
 
 std::string admin_metrics(DataPlane& plane) {
   std::vector<std::string_view> totals(kCountNames.begin(), kCountNames.end());
-  totals.insert(totals.end(),
-                {"stale_commands", "stream_repeats", "stream_gaps", "poll_net_catches"});
+  totals.insert(totals.end(), {"stale_commands", "stream_repeats", "stream_gaps",
+                               "poll_net_catches", "auth_failures", "handshakes_closed"});
   const NodeMeters& meters = plane.meters();
   AdminWriter out;
   out.map(7);

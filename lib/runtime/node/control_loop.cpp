@@ -149,6 +149,7 @@ void ControlLoop::loop() {
     // It may have stood still since, and that is for the next round to judge.
     link_.watch(now);
     if (caught_up(now)) judged_ = now;
+    options_.each_round(now);
   }
   former_members_.close();
   seeds_.close();
@@ -169,7 +170,7 @@ void ControlLoop::service_gossip() {
   const Time now = transport::now();
   const Duration patience =
       std::max<Duration>(kGossipPatience, 10 * options_.control.digest_interval);
-  gossip_.service();
+  gossip_.service(now);
   // Sooner than the reconnect, so that a changed address is found before the node is unreachable.
   for (const std::string& trouble : gossip_.follow_names(now, patience / 3))
     tell(LogLevel::warn, "link.unresolved", trouble + "; check `advertise` on that node");
@@ -178,11 +179,13 @@ void ControlLoop::service_gossip() {
 
 void ControlLoop::wait() {
   service_gossip();
-  std::vector<pollfd> items{{wakeup_.descriptor(), POLLIN, 0}, {gossip_.descriptor(), POLLIN, 0}};
+  std::vector<pollfd> items{{wakeup_.descriptor(), POLLIN, 0},
+                            {gossip_.descriptor(), POLLIN, 0},
+                            {gossip_.events_descriptor(), POLLIN, 0}};
   for (const int descriptor : seeds_.descriptors()) items.push_back({descriptor, POLLIN, 0});
   death_probe_.add_waits(items);
   Time wake = std::min(transport::now() + kNet, death_probe_.next_deadline());
-  wake = std::min({wake, driver_.next_deadline(), gossip_.next_deadline()});
+  wake = std::min({wake, driver_.next_deadline(), gossip_.next_deadline(), seeds_.next_deadline()});
   // Their descriptors speak only on a change: look at the sockets themselves before sleeping.
   const bool ready = gossip_.readable() || seeds_.readable();
   const auto left = std::max<Duration>(wake - transport::now(), Duration::zero());

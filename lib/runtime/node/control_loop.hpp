@@ -37,6 +37,7 @@ struct ControlOptions {
   std::vector<std::string> seeds;  // without this node's own address
   bool may_bootstrap = false;
   bool death_proof = true;
+  std::function<void(Time)> each_round = [](Time) {};
   std::shared_ptr<Store> store;  // for lease-majority; may be null
 };
 
@@ -55,6 +56,8 @@ class ControlLoop final : public DataListener, private DriverPort {
   void leave();
   // Waits until that is done; false if `until` came first.
   bool wait_left(Time until);
+  // After the keyring has changed: ends the gossip connections of removed keys.
+  void close_revoked() { (void)post(Revoked{}); }
   // Whether this node was ever a member of a cluster.
   [[nodiscard]] bool was_member() const { return was_member_; }
 
@@ -82,7 +85,8 @@ class ControlLoop final : public DataListener, private DriverPort {
     std::vector<HostedType> types;
   };
   struct Leave {};
-  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave>;
+  struct Revoked {};
+  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Revoked>;
 
   // --- DriverPort ---
   void run(Work work) override { link_.run(std::move(work)); }
@@ -105,6 +109,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(Hosted& input);
   void take(AdminCall& input);
   void take(Leave& input);
+  void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();
   void probe_former_members();

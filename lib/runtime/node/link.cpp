@@ -34,6 +34,9 @@ class Link::FrontHandler final : public transport::RouterHandler {
   void on_bad_frame(std::uint32_t connection, std::size_t frames) override {
     link_.plane_->front().on_bad_frame(connection, frames);
   }
+  void on_new_connection(std::uint32_t connection) override {
+    link_.plane_->front().on_new_connection(connection);
+  }
 
  private:
   Link& link_;
@@ -57,10 +60,11 @@ class Link::PeerHandler final : public transport::RouterHandler {
 
 Result<std::unique_ptr<Link>> Link::open(transport::ZmqContext& context,
                                          const LinkOptions& options) {
-  auto front = transport::Router::bind(context, options.front, kFrameLimit, identity_refusal());
+  auto front = transport::Router::bind(context, options.front, kFrameLimit, identity_refusal(),
+                                       options.guard, transport::Port::front);
   if (!front) return front.error();
-  auto peer =
-      transport::Router::bind(context, options.peer, wire::kPeerFrameBytesMax, identity_refusal());
+  auto peer = transport::Router::bind(context, options.peer, wire::kPeerFrameBytesMax,
+                                      identity_refusal(), options.guard, transport::Port::peer);
   if (!peer) return peer.error();
   if (options.unix_sockets) {
     front->open_unix_socket();
@@ -71,7 +75,8 @@ Result<std::unique_ptr<Link>> Link::open(transport::ZmqContext& context,
 
 Link::Link(transport::ZmqContext& context, const LinkOptions& options, transport::Router front,
            transport::Router peer)
-    : front_(std::move(front)),
+    : log_(options.log),
+      front_(std::move(front)),
       peer_(std::move(peer)),
       reactor_(*this, "sb-link",
                options.placement == ThreadPlacement::follow ? context.data_thread() : 0),
@@ -110,6 +115,12 @@ void Link::run(Work work) {
 
 void Link::run_and_wait(Work work) {
   reactor_.run_and_wait([this, &work] { work(*plane_); });
+}
+
+void Link::close_revoked() {
+  for (const std::uint32_t connection : front_.revoked()) plane_->front().on_revoked(connection);
+  for (const std::uint32_t connection : peer_.revoked()) peer_.kick(connection);
+  dealers_.close_revoked(*this);
 }
 
 void Link::watch(Time now) {
@@ -190,6 +201,9 @@ void Link::kick_front(std::uint32_t connection) {
 bool Link::front_is_gone(std::uint32_t connection) const {
   return front_.is_gone(connection);
 }
+std::string Link::front_key(std::uint32_t connection) const {
+  return front_.key_of(connection);
+}
 
 void Link::on_dealer_frame(std::uint64_t peer, std::string_view frame) {
   plane_->links().on_frame(NodeKey{peer}, frame);
@@ -199,6 +213,11 @@ void Link::on_dealer_connected(std::uint64_t peer) {
 }
 void Link::on_dealer_disconnected(std::uint64_t peer) {
   plane_->links().on_disconnected(NodeKey{peer});
+}
+void Link::on_dealer_refused(std::uint64_t peer, const std::string& why) {
+  const NodeInfo* const node = plane_->links().info(NodeKey{peer});
+  if (node != nullptr && log_)
+    log_(LogLevel::error, "link.not_authorised", node->name + ": " + why);
 }
 
 }  // namespace shardbus::runtime

@@ -19,6 +19,8 @@ struct LinkOptions {
   std::string peer;
   ThreadPlacement placement = ThreadPlacement::follow;
   bool unix_sockets = false;
+  transport::Guard* guard = nullptr;  // must outlive the link
+  LogSink log{};
 };
 
 class Link final : public WirePort, private transport::DealerHandler, private transport::PassHooks {
@@ -42,6 +44,8 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
 
   // Within a pass.
   [[nodiscard]] DataPlane& plane() { return *plane_; }
+  // Within a pass, after the keyring has changed: ends the connections of removed keys.
+  void close_revoked();
   // Runs `work` within a pass right now; false: there is none, see Reactor::try_pass.
   template <class Call>
   bool try_run(Call work) {
@@ -87,6 +91,7 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void close_link(NodeKey node) override;
   void kick_front(std::uint32_t connection) override;
   [[nodiscard]] bool front_is_gone(std::uint32_t connection) const override;
+  [[nodiscard]] std::string front_key(std::uint32_t connection) const override;
 
  private:
   class FrontHandler;
@@ -104,7 +109,9 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void on_dealer_frame(std::uint64_t peer, std::string_view frame) override;
   void on_dealer_connected(std::uint64_t peer) override;
   void on_dealer_disconnected(std::uint64_t peer) override;
+  void on_dealer_refused(std::uint64_t peer, const std::string& why) override;
 
+  LogSink log_;
   std::atomic<Time> pulse_{};
   std::atomic<Time> pass_began_{kNever};
 

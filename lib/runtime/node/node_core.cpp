@@ -16,6 +16,7 @@
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
+#include "transport/descriptors.hpp"
 #include "transport/node_addresses.hpp"
 #include "transport/now.hpp"
 #include "transport/seeds.hpp"
@@ -25,6 +26,7 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr const char* kInboxFull = "the node's inbox is full";
+constexpr std::size_t kDescriptorsToStart = 40;
 
 // Says where a port came from that nobody wrote down.
 Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
@@ -57,6 +59,7 @@ Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
     return Status(Errc::invalid_argument,
                   "tracing.sample_ratio is " + std::to_string(ratio) + "; allowed: 0 to 1");
   }
+  if (Status free = transport::require_descriptors(kDescriptorsToStart); !free) return free;
   auto core = std::make_shared<NodeCore>(std::move(options));
   Status opened = core->open();
   if (!opened) return opened;
@@ -78,7 +81,8 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   front = local->front;
   peer = local->peer;
   gossip = local->gossip;
-  auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets});
+  auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets,
+                                    access_.guard(), log_sink()});
   if (!link && link.error().text() == front) {  // taken
     return Status{link.error().code(), front + "; `listen` sets another address"};
   }
@@ -86,7 +90,7 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
     return with_origin(link.error(), peer, 1, "peer_listen");
   }
   if (!link) return link.error();
-  auto bound = transport::GossipSockets::bind(context_, gossip);
+  auto bound = transport::GossipSockets::bind(context_, gossip, access_.guard());
   if (!bound && options_.gossip_listen.empty()) {
     return with_origin(bound.error(), gossip, 2, "gossip_listen");
   }
@@ -102,10 +106,14 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   return {};
 }
 
-Status NodeCore::open_stores() {
-  const LogSink log = [this](LogLevel level, std::string_view event, std::string_view text) {
+LogSink NodeCore::log_sink() {
+  return [this](LogLevel level, std::string_view event, std::string_view text) {
     log_.write(level, event, text);
   };
+}
+
+Status NodeCore::open_stores() {
+  const LogSink log = log_sink();
   store_ = std::move(options_.store.custom);
   if (store_ != nullptr) options_.store.url.clear();
   if (!options_.store.url.empty()) {
@@ -140,6 +148,7 @@ void NodeCore::close_stores() {
 }
 
 Status NodeCore::open() {
+  if (Status loaded = access_.load(); !loaded) return loaded;
   std::optional<transport::GossipSockets> gossip;
   Status bound = bind(info_.front, info_.peer, info_.gossip, gossip);
   if (!bound) return bound;
@@ -147,6 +156,7 @@ Status NodeCore::open() {
   info_.incarnation = start_time();
   info_.key = node_key(info_.name, info_.incarnation);
   log_.rename("node=" + info_.name);
+  access_.start({link_->front_endpoint(), link_->peer_endpoint(), gossip->endpoint()});
   if (Status stores = open_stores(); !stores) return stores;
   if (options_.workers > 0)
     pool_ = std::make_unique<Pool>(*link_, options_.workers,
@@ -167,6 +177,9 @@ Status NodeCore::open() {
   control.control.failure = failure::config_for(options_.failure_timeout, options_.stable_after);
   control.store = options_.store.custom;
   control.death_proof = options_.death_proof;
+  control.each_round = [this](Time now) {
+    if (memory_.poll(now)) link_->post([] {});  // a pass, to withhold or renew credit
+  };
   control.may_bootstrap =
       options_.bootstrap || options_.seeds.empty() || options_.seeds.front() == info_.front;
   for (const std::string& seed : options_.seeds) {
@@ -227,6 +240,8 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
     return pools;
   };
   config.pulse = &link_->pulse();
+  config.memory_full = &memory_.full();
+  access_.configure(config);
   return std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                      pool_.get());
 }
@@ -239,6 +254,7 @@ void NodeCore::renew(const NodeInfo& self) {
     hosted = hosted_;
   }
   link_->replace(make_plane(self), [&](std::unique_ptr<DataPlane> old) {
+    link_->plane().front().set_policy(access_.policy());  // it may have been reloaded meanwhile
     for (EntityType& type : hosted) (void)link_->plane().host(std::move(type));
     old->retire("the node lost its place in the cluster");
     link_->plane().count_on(*old);
@@ -392,6 +408,12 @@ Status NodeCore::flush(milliseconds timeout) {
   if (flushed.wait_for(std::min(timeout, kLongestDelay)) == std::future_status::ready)
     return flushed.get();
   return {Errc::timeout, "the remembered ids were not stored in time"};
+}
+
+Status NodeCore::reload_access() {
+  if (!may_block()) return {Errc::would_deadlock, "reload_access() inside a callback or handler"};
+  if (stopped()) return Status(Errc::stopped);
+  return access_.reload(*link_, [this] { control_->close_revoked(); });
 }
 
 Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {

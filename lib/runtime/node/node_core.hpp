@@ -12,6 +12,8 @@
 #include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
 #include "runtime/node/link.hpp"
+#include "runtime/node/memory_watch.hpp"
+#include "runtime/node/node_access.hpp"
 #include "runtime/node/pool.hpp"
 #include "runtime/node/readiness.hpp"
 #include "shardbus/entity.hpp"
@@ -44,6 +46,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   [[nodiscard]] Status validate(const Outgoing& message) const override;
 
   Status flush(milliseconds timeout);
+  Status reload_access();
   Status wait_ready(milliseconds timeout, std::uint32_t members) const;
   [[nodiscard]] const NodeInfo& info() const { return info_; }
   Status leave(milliseconds deadline);
@@ -62,6 +65,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   Status try_host(EntityType type);
   void halt();
   [[nodiscard]] bool refuses_calls() const;
+  [[nodiscard]] LogSink log_sink();
   Status open();
   Status open_stores();
   void close_stores();
@@ -81,6 +85,8 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   std::shared_ptr<RememberStore> remembered_;
   Readiness readiness_;
   transport::ZmqContext context_;
+  NodeAccess access_{options_, context_, log_};
+  MemoryWatch memory_{options_.limits.max_memory_bytes, log_};
   std::unique_ptr<Link> link_;
   std::unique_ptr<ControlLoop> control_;
   std::unique_ptr<Pool> pool_;

@@ -50,12 +50,41 @@ void Seeds::open_seed(const std::string& address, const std::string& source, Tim
   const bool known = std::any_of(seeds_.begin(), seeds_.end(),
                                  [&](const Seed& seed) { return seed.address == address; });
   if (known) return;
-  auto socket = transport::open_socket(context_, transport::SocketKind::dealer,
-                                       transport::IoThread::control, wire::kFrameBytesMax);
-  if (!socket) return tell_(LogLevel::error, "join.no_socket", socket.error().message());
-  const Status connected = transport::try_connect(*socket, address);
+  auto sockets = transport::MonitoredSocket::open(
+      context_, transport::SocketKind::dealer, transport::IoThread::control, wire::kFrameBytesMax,
+      transport::SocketEvent::kHandshakes);
+  if (!sockets) return tell_(LogLevel::error, "join.no_socket", sockets.error().message());
+  Seed seed{address, source, std::move(*sockets), transport::KeySearch(context_.keyring()),
+            now,     now};
+  const Status connected = connect(seed);
   if (!connected) return tell_(LogLevel::error, "join.bad_seed", connected.message());
-  seeds_.push_back({address, source, std::move(*socket), {}, false, now, now, {}, {}, {}});
+  seeds_.push_back(std::move(seed));
+}
+
+Status Seeds::connect(Seed& seed) {
+  transport::try_disconnect(seed.sockets.socket(), seed.address);
+  seed.keys.prepare(seed.sockets.socket(), seed.address);
+  return transport::try_connect(seed.sockets.socket(), seed.address);
+}
+
+void Seeds::read_events(Seed& seed, Time now) {
+  bool failed = false;  // failures that have queued up are all of the same key
+  transport::SocketEvent event;
+  while (seed.sockets.read(event)) {
+    if (!event.is_failed_handshake()) {
+      seed.keys.on_success();
+    } else if (std::exchange(failed, true)) {
+      continue;
+    } else if (seed.keys.on_failure(event, now)) {
+      (void)connect(seed);
+    } else if (context_.keyring().enabled() || seed.refuses_key()) {
+      transport::try_disconnect(seed.sockets.socket(), seed.address);  // until `ask` starts over
+    }
+  }
+  if (seed.keys.revoked()) (void)connect(seed);
+  if (seed.keys.poll(now))
+    tell_(LogLevel::error, "join.not_authorised",
+          "seed=" + seed.address + " " + seed.keys.refusal());
 }
 
 // --- looking up ---
@@ -108,6 +137,7 @@ bool Seeds::heard_out(Time now) const {
   using Outcome = transport::Prober::Outcome;
   if (known_at_ == kNever || now - known_at_ < kUsualPatience) return false;
   return std::all_of(seeds_.begin(), seeds_.end(), [now](const Seed& seed) {
+    if (seed.refuses_key()) return false;
     const bool listens = seed.port == Outcome::connected;
     return seed.answered || seed.port == Outcome::refused ||
            now - seed.since >= (listens ? kListensPatience : kSilentPatience);
@@ -138,10 +168,9 @@ void Seeds::ask_one(Seed& seed, std::string_view who, Time now) {
     seed.answered = false;
     seed.trouble.clear();  // and looked at again
     seed.port.reset();
-    transport::try_disconnect(seed.socket, seed.address);
-    (void)transport::try_connect(seed.socket, seed.address);
+    (void)connect(seed);
   }
-  (void)transport::try_send(seed.socket, who);
+  (void)transport::try_send(seed.sockets.socket(), who);
 }
 
 // Only to tell a closed port from a machine that does not answer.
@@ -162,8 +191,9 @@ void Seeds::read_probes(Time now) {
 std::vector<Seeds::Answer> Seeds::read(Time now) {
   std::vector<Answer> answers;
   for (Seed& seed : seeds_) {
+    read_events(seed, now);
     transport::Frame frame;
-    while (transport::try_receive(seed.socket, frame)) {
+    while (transport::try_receive(seed.sockets.socket(), frame)) {
       std::string_view rest = frame.to_string_view();
       wire::Envelope envelope;
       wire::Here here;
@@ -210,8 +240,8 @@ std::string Seeds::unanswered() const {
   for (const Seed& seed : seeds_) {
     if (seed.answered) continue;
     const bool named = seed.source != seed.address;
-    add(named ? seed.source + " = " + seed.address : seed.address,
-        seed.trouble.empty() ? "no answer" : seed.trouble);
+    const std::string& why = seed.refuses_key() ? seed.keys.refusal() : seed.trouble;
+    add(named ? seed.source + " = " + seed.address : seed.address, why.empty() ? "no answer" : why);
   }
   return text;
 }
@@ -242,14 +272,25 @@ bool Seeds::list_is_plain() const {
 }
 
 bool Seeds::readable() const {
-  return std::any_of(seeds_.begin(), seeds_.end(),
-                     [](const Seed& seed) { return transport::has_input(seed.socket); });
+  return std::any_of(seeds_.begin(), seeds_.end(), [](const Seed& seed) {
+    return transport::has_input(seed.sockets.socket()) ||
+           transport::has_input(seed.sockets.events());
+  });
 }
 
 std::vector<int> Seeds::descriptors() const {
   std::vector<int> all;
-  for (const Seed& seed : seeds_) all.push_back(transport::descriptor_of(seed.socket));
+  for (const Seed& seed : seeds_) {
+    all.push_back(transport::descriptor_of(seed.sockets.socket()));
+    all.push_back(transport::descriptor_of(seed.sockets.events()));
+  }
   return all;
+}
+
+Time Seeds::next_deadline() const {
+  Time next = kNever;
+  for (const Seed& seed : seeds_) next = std::min(next, seed.keys.next_deadline());
+  return next;
 }
 
 }  // namespace shardbus::runtime

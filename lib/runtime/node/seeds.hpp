@@ -11,8 +11,8 @@
 #include "base/time.hpp"
 #include "runtime/node/seed_lookup.hpp"
 #include "shardbus/options.hpp"
+#include "transport/key_search.hpp"
 #include "transport/probe.hpp"
-#include "transport/socket.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -41,6 +41,7 @@ class Seeds {
   [[nodiscard]] bool none() const { return sources_.empty() && seeds_.empty() && lookups_.empty(); }
   // Whether all sources have been looked up, and each seed has said who it is, refuses connections,
   // or had its time: longer where something listens, as a node may be slow or stand still.
+  // Never while one refuses our key: it is probably in the cluster that this node should join.
   [[nodiscard]] bool heard_out(Time now) const;
   [[nodiscard]] bool all_answered() const;
   // "tcp://10.0.0.1:7400 (connection refused), dns://x:7400 (x: Name or service not known)"
@@ -51,19 +52,26 @@ class Seeds {
   [[nodiscard]] bool list_is_plain() const;
   [[nodiscard]] bool readable() const;
   [[nodiscard]] std::vector<int> descriptors() const;
+  // When `read` is due.
+  [[nodiscard]] Time next_deadline() const;
 
  private:
   struct Seed {
     std::string address;
     std::string source;  // as configured
-    transport::Socket socket;
+    transport::MonitoredSocket sockets;
+    transport::KeySearch keys;
+    Time alive{};  // last connect or answer
+    Time since{};  // asked for the first time
     Time next_who{};
     bool answered = false;
-    Time alive{};                                    // last connect or answer
-    Time since{};                                    // asked for the first time
-    std::optional<transport::Prober::Outcome> port;  // as seen last
-    std::string trouble;                             // why it has not answered
-    std::string unfit;
+    std::optional<transport::Prober::Outcome> port{};  // as seen last
+    std::string trouble{};                             // why it has not answered
+    std::string unfit{};
+
+    [[nodiscard]] bool refuses_key() const {
+      return !keys.refusal().empty() && port != transport::Prober::Outcome::refused;
+    }
   };
 
   void add(const transport::SeedSource& source, Time now);
@@ -73,6 +81,8 @@ class Seeds {
   [[nodiscard]] const SeedLookup* lookup_of(const std::string& source) const;
   void open_seed(const std::string& address, const std::string& source, Time now);
   void ask_one(Seed& seed, std::string_view who, Time now);
+  static Status connect(Seed& seed);
+  void read_events(Seed& seed, Time now);
   void read_probes(Time now);
   [[nodiscard]] bool is_first(const Seed& seed) const;
 

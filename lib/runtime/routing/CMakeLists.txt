@@ -1,4 +1,4 @@
 shardbus_module(runtime_routing
   HOT regions.cpp router.cpp
-  SOURCES arrivals.cpp ask_trails.cpp departures.cpp held_queues.cpp pressure_gauge.cpp
-  shard_table.cpp state_sender.cpp stream_items.cpp topology.cpp)
+  SOURCES arrivals.cpp ask_trails.cpp audit_trail.cpp departures.cpp held_queues.cpp
+  pressure_gauge.cpp shard_table.cpp state_sender.cpp stream_items.cpp topology.cpp)

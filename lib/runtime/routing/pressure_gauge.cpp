@@ -6,7 +6,7 @@ namespace shardbus::runtime {
 
 bool PressureGauge::any_full() const {
   const QueueSize limit = context_.buffer_limit();
-  return links_.any_full() || held_.amount().reaches(limit) ||
+  return context_.memory_full || links_.any_full() || held_.amount().reaches(limit) ||
          context_.parked_bytes >= limit.bytes || entities_.table.any_reaches(limit);
 }
 
@@ -21,6 +21,7 @@ Pressure PressureGauge::read(std::string_view type, std::string_view id, Source 
                              Pressure before) {
   const Shard* const shard = find(type, id);
   Pressure level = source == Source::here ? of_route(shard, type, id) : Pressure::none;
+  if (context_.memory_full) level = std::max(level, Pressure::full);
   if (shard == nullptr) return level;
   const core::Region& region = shard->region;
   level = std::max(level, of_region(*shard, type, id, source));

@@ -22,7 +22,7 @@ class PressureGauge {
 
   // False: no entity is under more than `slow` pressure. Cheap enough for every tell.
   [[nodiscard]] bool any() const {
-    return links_.pressed() || context_.parked_bytes > 0 ||
+    return links_.pressed() || context_.memory_full || context_.parked_bytes > 0 ||
            held_.amount().reaches_half_of(context_.buffer_limit()) || entities_.table.half_full();
   }
   // The same after a tell, and then also for `slow`.

@@ -5,12 +5,12 @@
 #include "base/delay.hpp"
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
+#include "runtime/routing/audit_trail.hpp"
 
 namespace shardbus::runtime {
 
 namespace {
 
-constexpr std::string_view kAdminType = "$node";
 constexpr Duration kSweep = std::chrono::milliseconds(100);
 constexpr Duration kFenceRetry = std::chrono::milliseconds(100);
 
@@ -104,6 +104,11 @@ bool Router::open(const Shard& shard) const {
 void Router::on_node_message(NodeKey from, const wire::Message& message) {
   const wire::Correlation& port = message.correlation;
   if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
+  // Calls between entities go on, because they finish work that holds memory.
+  if (context_.memory_full && port.is_port() && (message.flags & wire::kFlagFromEntity) == 0) {
+    context_.count(Count::memory_refusals);
+    return asks_.refuse(port.node, port.slot, Errc::overloaded, kMemoryFull);
+  }
   Type* type = shards_.find_type(message.type);
   if (type == nullptr) {
     return asks_.refuse(port.node, port.slot, Errc::stale_owner,
@@ -298,7 +303,9 @@ void Router::on_moved(const wire::Moved& moved) {
 
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
   if (message.type == kDelayType) return Errc::ok;
-  if (message.type != kAdminType) return Errc::no_such_type;
+  if (message.type != access::kNodeType) return Errc::no_such_type;
+  if (access::is_audited(message.method))
+    audit_request(context_, sessions_, message, asks_.slots().at(slot).origin);
   if (message.id.empty() || message.id == context_.config.self.name) {
     if (Asks::Ask* ask = asks_.slots().find(slot)) ask->target = context_.self();
     on_admin(message, context_.self(), slot);

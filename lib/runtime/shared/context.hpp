@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "base/model/cluster_side.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "core/access/policy.hpp"
 #include "runtime/shared/backlog.hpp"
 #include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
@@ -26,6 +28,9 @@
 namespace shardbus::runtime {
 
 inline const std::atomic<Time> kNoPulse{};
+inline const std::atomic<bool> kNoMemoryLimit{false};
+inline constexpr std::string_view kMemoryFull =
+    "a node is at its memory limit; retry later, or raise max_memory_bytes";
 
 struct DataConfig {
   NodeInfo self;
@@ -64,6 +69,14 @@ struct DataConfig {
     return std::chrono::system_clock::time_point{};
   };
   std::function<std::vector<PoolUse>()> pools = [] { return std::vector<PoolUse>{}; };
+  std::shared_ptr<const access::Policy> policy = {};  // null: everybody may do everything
+  std::uint32_t client_rate = 0;                      // per second; 0: no limit
+  const std::atomic<bool>* memory_full = &kNoMemoryLimit;
+  std::function<std::uint64_t()> secret_numbers = {};  // see PendingAsks
+  // Returns the record's serial number.
+  std::function<std::uint64_t(const AuditRecord&)> audit = [](const AuditRecord&) { return 0U; };
+  // Those of the listeners, for `status`.
+  std::function<void(std::map<std::string, std::uint64_t>&)> add_counters = [](auto&) {};
 };
 
 // What the node measures besides its counters.
@@ -117,6 +130,10 @@ enum class Count : std::uint8_t {
   remember_failures,
   remember_restarts,
   moves_refused,
+  denied,
+  revoked,
+  rate_limited,
+  memory_refusals,
   count_of_counts,
 };
 inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::count_of_counts)>
@@ -163,6 +180,10 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "remember_failures",
         "remember_restarts",
         "moves_refused",
+        "denied",
+        "revoked",
+        "rate_limited",
+        "memory_refusals",
     };
 
 struct DataContext {
@@ -174,6 +195,7 @@ struct DataContext {
   Time now{};
   milliseconds frame_age{};  // how long the frame being read has waited, as far as is known
   bool held = false;         // for this pass; see DataListener::awake
+  bool memory_full = false;  // for this pass
   bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
   // Once the pulse passes this, inline handlers wait for the next pass, so that others get a turn.
   Time slice_end = kNever;

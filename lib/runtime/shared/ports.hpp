@@ -32,6 +32,8 @@ class WirePort {
   virtual void kick_front(std::uint32_t connection) = 0;
   // Whether a client's or worker's connection has ended, as far as the operating system knows.
   [[nodiscard]] virtual bool front_is_gone(std::uint32_t connection) const = 0;
+  // The public key that it has proved; empty on a node without a key.
+  [[nodiscard]] virtual std::string front_key(std::uint32_t /*connection*/) const { return {}; }
 };
 
 // An administrative ask (`$node`), to be answered through DataPlane::answer.

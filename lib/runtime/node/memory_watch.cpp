@@ -1,0 +1,48 @@
+#include "runtime/node/memory_watch.hpp"
+
+#include <malloc.h>
+#include <unistd.h>
+#include <algorithm>
+#include <fstream>
+#include <optional>
+
+#include "transport/now.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+// Nothing if the process has no descriptor left.
+std::optional<std::uint64_t> resident_bytes() {
+  std::ifstream statm("/proc/self/statm");
+  std::uint64_t mapped = 0;
+  std::uint64_t pages = 0;
+  if (!(statm >> mapped >> pages)) return std::nullopt;
+  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+}  // namespace
+
+bool MemoryWatch::poll(Time now) {
+  if (limit_ == 0 || now < next_look_) return false;
+  next_look_ = now + milliseconds(20);
+#ifdef __GLIBC__
+  // Freed memory stays resident until then, and would keep the node at its limit for ever. This
+  // thread also sends the heartbeats, so trimming gets a small share of its time.
+  if (full_ && now >= next_trim_) {
+    malloc_trim(0);
+    next_trim_ = now + std::max<Duration>(milliseconds(250), 20 * (transport::now() - now));
+  }
+#endif
+  const std::optional<std::uint64_t> used = resident_bytes();
+  if (!used) return false;
+  const bool full = *used > (full_ ? limit_ - limit_ / 20 : limit_);
+  if (full_.exchange(full) == full) return false;
+  log_.write(full ? LogLevel::warn : LogLevel::info, "limits.memory",
+             "resident=" + std::to_string(*used) + " limit=" + std::to_string(limit_) +
+                 (full ? "; asks of clients are refused and their tells paused; passivate "
+                         "entities, add nodes, or raise max_memory_bytes"
+                       : "; clients are served again"));
+  return true;
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,78 @@
+#include "runtime/routing/audit_trail.hpp"
+
+#include <optional>
+#include <utility>
+
+#include "shardbus/codec.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+// What the audited methods read. Showing the payload itself would let padding push these out.
+struct AuditedArguments {
+  std::optional<std::string> order, node, type, id, plan, actor;
+  std::optional<std::uint64_t> shard, to;
+  MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to)
+};
+
+std::string audited_arguments(std::string_view payload) {
+  constexpr std::size_t kValueBytesMax = 140;
+  const Result<AuditedArguments> given = unpack<AuditedArguments>(payload);
+  if (!given) return "(unreadable)";
+  std::string text;
+  const auto add = [&text](const char* name, const std::optional<std::string>& value) {
+    if (!value || value->empty()) return;
+    text += (text.empty() ? "" : " ") + std::string(name) + "=" + value->substr(0, kValueBytesMax);
+  };
+  add("order", given->order);
+  add("node", given->node);
+  add("type", given->type);
+  if (given->shard) add("shard", std::to_string(*given->shard));
+  if (given->to) add("to", std::to_string(*given->to));
+  add("plan", given->plan);
+  add("id", given->id);
+  add("actor", given->actor);
+  return text;
+}
+
+AuditRecord audit_record(const FrontSession* session, const wire::Message& message) {
+  AuditRecord record;
+  record.client = session == nullptr ? "(local)" : "(anonymous)";
+  if (session != nullptr && session->rights != nullptr) {
+    record.client = session->rights->name;
+    record.key = session->key;
+  }
+  record.action = message.method;
+  record.target = message.id;
+  record.arguments = audited_arguments(message.payload);
+  return record;
+}
+
+}  // namespace
+
+void audit_request(DataContext& context, Sessions& sessions, const wire::Message& message,
+                   AskOrigin& origin) {
+  AuditRecord record = audit_record(sessions.find(origin.session), message);
+  record.outcome = "requested";
+  record.serial = context.config.audit(record);
+  ReplyCallback answer = std::move(origin.callback);
+  if (origin.session != 0) {
+    answer = [&sessions, number = std::exchange(origin.session, 0), opaque = origin.opaque,
+              reply_class = origin.reply_class](const ReplyView& reply) {
+      sessions.answer(number, opaque, reply_class, reply);
+    };
+  }
+  origin.callback = [&context, record, answer = std::move(answer)](const ReplyView& reply) mutable {
+    record.outcome = reply.ok() ? "ok" : error_info(reply.error).name;
+    context.config.audit(record);
+    answer(reply);
+  };
+}
+
+void audit_denial(DataContext& context, const FrontSession& session, const wire::Message& message) {
+  AuditRecord record = audit_record(&session, message);
+  record.outcome = error_info(Errc::not_authorised).name;
+  context.config.audit(record);
+}
+
+}  // namespace shardbus::runtime

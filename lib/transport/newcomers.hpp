@@ -1,0 +1,38 @@
+// The accepted connections that have not sent a message yet, oldest first. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <unordered_map>
+
+#include "transport/accepted.hpp"
+
+namespace shardbus::transport {
+
+class Newcomers {
+ public:
+  // These three come from different threads, so in any order.
+  void on_accepted(const Accepted& connection);
+  void on_first_message(const Accepted& connection);
+  // Returns the peer's address.
+  std::string on_closed(int descriptor);
+
+  [[nodiscard]] std::size_t size() const { return by_age_.size(); }
+  void cut_oldest();
+
+ private:
+  // Stays until its descriptor is used again, so the limit of descriptors bounds their number.
+  struct Entry {
+    Accepted connection{};
+    std::string peer = "unknown";
+    std::uint64_t age = 0;  // 0: not a newcomer
+  };
+  void settle(Entry& entry);
+
+  std::unordered_map<int, Entry> entries_;
+  std::map<std::uint64_t, int> by_age_;
+  std::uint64_t accepted_ = 0;
+};
+
+}  // namespace shardbus::transport
