@@ -1,8 +1,7 @@
 #include "security/access_file.hpp"
 
 #ifdef SHARDBUS_WITH_TOML
-#define TOML_ENABLE_FORMATTERS 0
-#include <toml++/toml.h>
+#include "security/toml_library.hpp"
 #endif
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include <map>
 #include <utility>
 
+#include "security/encoding.hpp"
 #include "security/key_text.hpp"
 #include "wire/limits.hpp"
 
@@ -44,7 +44,9 @@ class PolicyReader {
     if (!document.contains("version")) faults_.emplace(1, "add `version = 1` at the top");
     if (const toml::node* version = document.get("version");
         version != nullptr && version->value_exact<std::int64_t>() != kFormatVersion) {
-      fault(*version, "version must be 1; a later format needs a later release");
+      fault(*version, version->is_integer()
+                          ? "version must be 1; a later format needs a later release"
+                          : "version must be 1, a whole number without quotes");
       return failure();
     }
     if (const toml::node* nodes = document.get("nodes")) read_nodes(*nodes);
@@ -143,6 +145,9 @@ class PolicyReader {
         (key == "admin" ? rights->admin : rights->monitor) = value.value_or(false);
       } else if (key == "rate") {
         read_rate(value, *rights);
+      } else if (value.is_table() && !entry.contains("keys")) {
+        fault(value, "unknown key " + quoted(key) + " of client " + quoted(rights->name) +
+                         R"(; quote a name that has a dot, as in [clients."shop.web"])");
       } else {
         fault(value, "unknown key " + quoted(key) + " of client " + quoted(rights->name) +
                          "; known: keys, call, host, monitor, admin, rate");
@@ -215,6 +220,7 @@ Result<access::Policy> parse_access_file(std::string_view text, const std::strin
   const auto syntax = [&](std::size_t line, const std::string& what) {
     return Status(Errc::invalid_argument, name + ":" + std::to_string(line) + ": " + what);
   };
+  if (is_utf16(text)) return syntax(1, kUtf16Fault);
   if (const std::size_t line = line_with_too_many_dots(text); line != 0)
     return syntax(line, "the line has more than 1000 dots; split it");
   try {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "security/encoding.hpp"
 #include "security/key_text.hpp"
 
 namespace shardbus::security {
@@ -24,6 +25,7 @@ std::string_view value_of(std::string_view text) {
 }  // namespace
 
 Result<KeyPair> parse_certificate(std::string_view text, const std::string& name) {
+  if (is_utf16(text)) return Status(Errc::invalid_argument, name + ":1: " + kUtf16Fault);
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   KeyPair keys;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "wire/text.hpp"
+
 namespace shardbus::security {
 namespace {
 
@@ -50,7 +52,8 @@ std::string without_keys(std::string_view text) {
   }
   std::ranges::replace_if(
       shown, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-  return shown;
+  std::string scratch;  // clipping may have split a character
+  return std::string(wire::clean_text(shown, scratch));
 }
 
 }  // namespace shardbus::security
