@@ -51,23 +51,33 @@ struct HttpOptions {
   // "HOST:PORT", with an IPv6 host in brackets; port 0 takes a free one.
   std::string listen = "127.0.0.1:9400";
   std::optional<OtlpExporter> exporter{};  // its counters join the metrics
+  // What requests must present, as `Authorization: Bearer TOKEN` or as the password of Basic with
+  // any user name; others get 401. Without it, /healthz and /readyz still answer, but give no
+  // reason. Empty: no authentication. The connection is not encrypted.
+  std::string token{};
 };
 
-// Serves /metrics, /healthz, /readyz and the read-only console of one node, without authentication.
+// Serves /metrics, /healthz, /readyz and the read-only console of one node.
 //
 // Ownership: move-only; the destructor stops it. It may outlive its node, and then answers 503.
 // Threads: has its own, which may run the node's inline handlers as any caller may. Do not destroy
 // it inside a handler or callback.
 class SHARDBUS_EXPORT HttpEndpoint {
  public:
-  // Errors: bad_address, address_in_use, exhausted.
+  // Errors: bad_address, address_in_use, exhausted, and those of `check_token`.
   static Result<HttpEndpoint> start(const Node& node, HttpOptions options);
+  // A token has 16 to 1,024 printable ASCII characters and no space.
+  // Errors: invalid_argument (does not repeat the token).
+  static Status check_token(const std::string& token);
   HttpEndpoint(HttpEndpoint&&) noexcept;
   HttpEndpoint& operator=(HttpEndpoint&&) noexcept;
   ~HttpEndpoint();
 
   // "http://HOST:PORT", with the real port.
   [[nodiscard]] std::string url() const;
+  // Requires this token from the next request on. Any thread may call it.
+  // Errors: those of `check_token`, also for an empty token; the old one then stays.
+  Status set_token(std::string token);
 
   class Impl;
 

@@ -26,8 +26,8 @@ set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 # libshardbus does not export its address parser.
 add_library(shardbus_http SHARED collector.cpp console_api.cpp endpoint.cpp health.cpp listener.cpp
             metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp otlp_exporter.cpp
-            protocol.cpp server.cpp text.cpp ../transport/endpoint.cpp ../transport/ip_address.cpp
-            ${console_source})
+            protocol.cpp server.cpp text.cpp token.cpp ../transport/endpoint.cpp
+            ../transport/ip_address.cpp ${console_source})
 add_library(shardbus::http ALIAS shardbus_http)
 shardbus_unity(shardbus_http)
 shardbus_compile_quickly(shardbus_http)

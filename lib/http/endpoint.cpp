@@ -1,4 +1,5 @@
 // HttpEndpoint: the paths that it serves.
+#include <algorithm>
 #include <system_error>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "http/protocol.hpp"
 #include "http/server.hpp"
 #include "http/text.hpp"
+#include "http/token.hpp"
 #include "shardbus/http.hpp"
 #include "shardbus/node.hpp"
 
@@ -18,6 +20,25 @@ namespace {
 
 http::Response verdict(const std::string& problem) {
   return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : http::as_utf8(problem)) + "\n"};
+}
+
+// The reason may name members and addresses, so it needs the token.
+http::Response health_verdict(const std::string& problem, bool admitted) {
+  return verdict(admitted || problem.empty() ? problem : "unavailable");
+}
+
+// Basic makes a browser ask for the token.
+http::Response unauthorised() {
+  return {.status = 401,
+          .body = "send the token as `Authorization: Bearer TOKEN`, or as the password\n",
+          .headers = {{"WWW-Authenticate", R"(Basic realm="shardbus")"},
+                      {"WWW-Authenticate", R"(Bearer realm="shardbus")"}}};
+}
+
+http::Response read_only() {
+  return {.status = 405,
+          .body = "this endpoint is read-only; use GET\n",
+          .headers = {{"Allow", "GET, HEAD"}}};
 }
 
 // Other requests may wait for a member that does not answer.
@@ -44,25 +65,31 @@ http::Response console_file(const std::string& path) {
 
 class HttpEndpoint::Impl {
  public:
-  Impl(const Node& node, std::optional<OtlpExporter> exporter, http::Listener listener)
+  Impl(const Node& node, HttpOptions options, http::Listener listener)
       : url_(std::move(listener.url)),
         node_(node.messenger()),
-        exporter_(std::move(exporter)),
+        exporter_(std::move(options.exporter)),
+        token_(std::move(options.token)),
         protocol_([this](const http::Request& request) { return route(request); }),
         server_(
             std::move(listener.socket),
             [this](const std::string& head) { return protocol_.respond(head); }, is_health_check) {}
 
   [[nodiscard]] const std::string& url() const { return url_; }
+  http::Token& token() { return token_; }
 
  private:
   http::Response route(const http::Request& request) {
     const std::string& path = request.path;
-    if (path == "/healthz") return verdict(liveness_.why_dead(node_));
+    const bool admitted = token_.admits(request.authorization);
+    if (!request.reads) return admitted ? read_only() : unauthorised();
+    if (path == "/healthz") return health_verdict(liveness_.why_dead(node_), admitted);
     if (path == "/readyz") {
       const Result<http::Json> status = node_.ask("", "status");
-      return verdict(status ? http::why_unready(*status) : status.error().message());
+      return health_verdict(status ? http::why_unready(*status) : status.error().message(),
+                            admitted);
     }
+    if (!admitted) return unauthorised();
     if (path == "/metrics") {
       Result<std::string> page = http::scrape(node_, exporter_);
       if (!page) return verdict(page.error().message());
@@ -75,20 +102,38 @@ class HttpEndpoint::Impl {
   std::string url_;
   http::NodeQueries node_;
   std::optional<OtlpExporter> exporter_;
+  http::Token token_;
   http::Liveness liveness_;
   http::Protocol protocol_;
   http::Server server_;  // last: its threads use the rest
 };
 
 Result<HttpEndpoint> HttpEndpoint::start(const Node& node, HttpOptions options) {
+  if (!options.token.empty()) {
+    if (Status valid = check_token(options.token); !valid) return valid;
+  }
   Result<http::Listener> listener = http::listen_at(options.listen);
   if (!listener) return listener.error();
   try {
-    return HttpEndpoint(
-        std::make_unique<Impl>(node, std::move(options.exporter), std::move(*listener)));
+    return HttpEndpoint(std::make_unique<Impl>(node, std::move(options), std::move(*listener)));
   } catch (const std::system_error& error) {
     return Status(Errc::exhausted, std::string("the HTTP endpoint's threads: ") + error.what());
   }
+}
+
+Status HttpEndpoint::check_token(const std::string& token) {
+  if (token.size() < 16 || token.size() > 1024) {
+    return {Errc::invalid_argument,
+            "the token has " + std::to_string(token.size()) + " bytes, and needs 16 to 1024"};
+  }
+  if (std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) return {};
+  return {Errc::invalid_argument, "the token must be one line of printable ASCII without spaces"};
+}
+
+Status HttpEndpoint::set_token(std::string token) {
+  if (Status valid = check_token(token); !valid) return valid;
+  impl_->token().replace(std::move(token));
+  return {};
 }
 
 HttpEndpoint::HttpEndpoint(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

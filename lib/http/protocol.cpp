@@ -47,6 +47,18 @@ std::string without_ranges(const std::string& head) {
   return kept;
 }
 
+// The library percent-decodes header values, which would change a token.
+std::string raw_authorization(const std::string& head) {
+  constexpr std::string_view kName = "authorization:";
+  std::istringstream lines(head);
+  for (std::string line; std::getline(lines, line) && line != "\r";) {
+    if (::strncasecmp(line.c_str(), kName.data(), kName.size()) != 0) continue;
+    line.erase(line.find_last_not_of(" \t\r") + 1);
+    return line.erase(0, line.find_first_not_of(" \t", kName.size()));
+  }
+  return "";
+}
+
 // Brotli at the library's setting would take longer than everything else.
 void prefer_gzip(httplib::Request& request) {
   const bool gzip = request.get_header_value("Accept-Encoding").find("gzip") != std::string::npos;
@@ -71,16 +83,16 @@ Protocol::Protocol(Handler handler) {
       {{"Content-Security-Policy", "default-src 'self'; base-uri 'none'; frame-ancestors 'none'"},
        {"X-Content-Type-Options", "nosniff"},
        {"Cache-Control", "no-store"}});
-  parser_->set_pre_routing_handler(
-      [handler = std::move(handler)](const httplib::Request& request, httplib::Response& out) {
-        const bool reads = request.method == "GET" || request.method == "HEAD";
-        const Response response = reads ? handler({request.path, request.params})
-                                        : Response{405, "this endpoint is read-only; use GET\n"};
-        if (!reads) out.set_header("Allow", "GET, HEAD");
-        out.status = response.status;
-        out.set_content(response.body, response.content_type);
-        return httplib::Server::HandlerResponse::Handled;
-      });
+  parser_->set_pre_routing_handler([handler = std::move(handler)](const httplib::Request& request,
+                                                                  httplib::Response& out) {
+    const bool reads = request.method == "GET" || request.method == "HEAD";
+    const Response response =
+        handler({request.path, request.params, reads, request.get_header_value("Authorization")});
+    for (const auto& [name, value] : response.headers) out.headers.emplace(name, value);
+    out.status = response.status;
+    out.set_content(response.body, response.content_type);
+    return httplib::Server::HandlerResponse::Handled;
+  });
 }
 
 Protocol::~Protocol() = default;
@@ -88,7 +100,11 @@ Protocol::~Protocol() = default;
 std::string Protocol::respond(const std::string& head) const {
   MemoryStream stream(without_ranges(head));
   bool closed = false;
-  (void)parser_->process_request(stream, true, closed, prefer_gzip);
+  (void)parser_->process_request(stream, true, closed, [&head](httplib::Request& request) {
+    prefer_gzip(request);
+    request.headers.erase("Authorization");
+    request.headers.emplace("Authorization", raw_authorization(head));
+  });
   return stream.take_output();
 }
 

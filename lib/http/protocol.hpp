@@ -19,7 +19,7 @@ class Protocol {
   Protocol(const Protocol&) = delete;
   Protocol& operator=(const Protocol&) = delete;
 
-  // The response says that the connection closes. Only GET and HEAD reach the handler.
+  // The response says that the connection closes.
   [[nodiscard]] std::string respond(const std::string& head) const;
 
  private:

@@ -28,11 +28,14 @@ export async function get(method, parameters = {}) {
       /\w/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `%${hexOf(byte)}`);
     return `${name}=${characters.join("")}`;
   });
-  const url = `api/${method}${query.length > 0 ? "?" : ""}${query.join("&")}`;
+  // fetch refuses a relative URL if the page's own has the token in it.
+  const url = new URL(`api/${method}${query.length > 0 ? "?" : ""}${query.join("&")}`,
+    location.origin + location.pathname);
   const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) })
     .catch((error) => {
       throw new ApiError(error.name === "TimeoutError" ? "request timed out" : "connection failed");
     });
+  if (response.status === 401) throw new ApiError("the token was refused; reload the page");
   const reply = await response.json().catch(() => undefined);
   if (response.ok && reply !== undefined) return reply;
   throw new ApiError(showText(reply?.text ?? `invalid reply with HTTP status ${response.status}`));
