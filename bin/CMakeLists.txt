@@ -12,7 +12,7 @@ endfunction()
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
 shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
-                      common/process.cpp common/tcp_traffic.cpp common/words.cpp)
+                      common/process.cpp common/secrets.cpp common/tcp_traffic.cpp common/words.cpp)
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
@@ -25,7 +25,8 @@ shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/r
 
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
-                      daemon/http_options.cpp daemon/store_options.cpp)
+                      daemon/http_options.cpp daemon/store_options.cpp daemon/audit_log.cpp
+                      daemon/security_options.cpp daemon/token_file.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 if(TARGET shardbus::http)
   target_link_libraries(shardbus_config PUBLIC shardbus::http)
@@ -33,12 +34,14 @@ if(TARGET shardbus::http)
 endif()
 
 add_executable(shardbusd shardbusd.cpp daemon/accept.cpp daemon/observability.cpp
-               daemon/resources.cpp daemon/signals.cpp)
+               daemon/hangups.cpp daemon/lifecycle.cpp daemon/readiness.cpp daemon/reload.cpp
+               daemon/resources.cpp daemon/service_manager.cpp daemon/signals.cpp)
 target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
-               ctl/move_watch.cpp ctl/traffic.cpp
+               ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
+               ctl/bench/curve.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp

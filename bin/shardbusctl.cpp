@@ -15,6 +15,7 @@
 #include "common/words.hpp"
 #include "ctl/bench/bench.hpp"
 #include "ctl/commands.hpp"
+#include "ctl/keygen.hpp"
 #include "ctl/keys/command.hpp"
 #include "ctl/session.hpp"
 #include "ctl/spread.hpp"
@@ -43,6 +44,14 @@ void add_globals(CLI::App& app, Globals& globals) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("tcp://HOST:PORT");
+  app.add_option("--client-key", globals.security.client_key,
+                 "Secret certificate of this client, for nodes that have a key.")
+      ->envname("SHARDBUS_CLIENT_KEY")
+      ->type_name("FILE");
+  app.add_option("--server-key", globals.security.server_key,
+                 "Public certificate of the nodes, or a folder of *.key files.")
+      ->envname("SHARDBUS_SERVER_KEY")
+      ->type_name("PATH");
   app.add_flag("--json", globals.json)->description("One JSON value on stdout instead of a table.");
   add_duration(app, "--timeout", globals.timeout, "Longest wait for a connection or a reply");
   app.set_version_flag("--version", std::string("shardbusctl ") + shardbus::kVersion);
@@ -120,7 +129,7 @@ std::string help_of(const CLI::App& program) {
          (command == &program ? "" : ", and shardbusctl --help for what goes before a command");
 }
 
-// Errors repeat arguments, and a store URL may have been given in the wrong place.
+// Errors repeat arguments, and a store URL or a key may have been given in the wrong place.
 Failure without_passwords(Failure failure, const std::vector<std::string>& words) {
   for (std::string word : words) {
     if (word.starts_with("--")) word.erase(0, word.find('=') + 1);
@@ -144,6 +153,7 @@ int run(int count, char** arguments) {
     add_store_commands(app, globals);
     add_spread(app, globals);
     add_keys(app, globals);
+    add_keygen(app, globals);
     bench::add_bench(app, globals);
     relax_choices(app);
     app.require_subcommand(1);

@@ -154,9 +154,6 @@ void add_tell(CLI::App& app, const Globals& globals) {
     Session session(globals);
     use_operation(session, given);
     session.tell({given.type, given.id, given.method, payload});
-    // A tell is only handed over. An answer to a later question to the same node shows that it
-    // has left this process, which is about to end.
-    (void)session.ask_node("", "status", nullptr);
     if (globals.json) print_json({{"told", true}});
   });
 }
@@ -301,6 +298,11 @@ std::string what_is_missing(Session& session, const WaitArguments& wanted, std::
   return "";
 }
 
+bool needs_other_keys(const Failure& failure) {
+  return failure.status && (failure.status->code() == shardbus::Errc::not_authorised ||
+                            failure.status->code() == shardbus::Errc::invalid_argument);
+}
+
 void add_wait(CLI::App& app, const Globals& globals) {
   auto arguments = std::make_shared<WaitArguments>();
   CLI::App& command =
@@ -325,6 +327,7 @@ void add_wait(CLI::App& app, const Globals& globals) {
           return;
         }
       } catch (const Failure& failure) {
+        if (needs_other_keys(failure)) throw;
         missing = failure.text;  // A node that starts or dies is what waiting is for.
         std::this_thread::sleep_for(kBetweenLooks);
       }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "common/secrets.hpp"
 #include "ctl/id_text.hpp"
 
 namespace shardbusctl {
@@ -65,6 +66,44 @@ std::string way_out(const Status& status) {
   return "it had no effect and may be repeated";
 }
 
+constexpr const char* kDeniedHint =
+    "the node's access_file says what this key may do: `call` for entities, `monitor` to look, "
+    "`admin` for the rest; the node reads it again on SIGHUP";
+
+void check_key_flags(const shardbus::ClientSecurity& keys) {
+  const auto refuse = [](const std::string& text) { fail(Status(Errc::invalid_argument, text)); };
+  for (const auto& [flag, path] : {std::pair{"--client-key: ", keys.client_key},
+                                   std::pair{"--server-key: ", keys.server_key}}) {
+    if (!shardbus_tools::is_printable_path(path))
+      refuse(flag + std::string(shardbus_tools::kNotAPath));
+  }
+  if (!keys.client_key.empty() && keys.server_key.empty())
+    refuse("--client-key needs --server-key or SHARDBUS_SERVER_KEY: the nodes' public certificate");
+  if (keys.client_key.empty() && !keys.server_key.empty())
+    refuse("--server-key needs --client-key or SHARDBUS_CLIENT_KEY: a secret certificate");
+}
+
+[[noreturn]] void fail_to_connect(const Status& status, const shardbus::ClientSecurity& keys) {
+  if (status.code() != Errc::not_authorised) fail(status);
+  throw Failure{Exit::failed, status.message(), status,
+                keys.client_key.empty()
+                    ? "pass --client-key and --server-key, or set SHARDBUS_CLIENT_KEY and "
+                      "SHARDBUS_SERVER_KEY"
+                    : "the node's access_file must list the public key of " + keys.client_key +
+                          ", and " + keys.server_key +
+                          " must hold that of its node_key; a node without a key takes neither"};
+}
+
+// Only improves another error, so a client that may not read it gets an empty object.
+Json status_if_allowed(Session& session) {
+  try {
+    return session.ask_node("", "status", nullptr);
+  } catch (const Failure& failure) {
+    if (!failure.status || failure.status->code() != Errc::not_authorised) throw;
+    return Json::object();
+  }
+}
+
 }  // namespace
 
 void fail(Exit code, std::string text) {
@@ -72,17 +111,18 @@ void fail(Exit code, std::string text) {
 }
 
 void fail(const Status& status) {
-  throw Failure{exit_of(status), status.message(), status};
+  throw Failure{exit_of(status), status.message(), status,
+                status.code() == Errc::not_authorised ? kDeniedHint : ""};
 }
 
 void require_cluster(Session& session) {
-  const Json status = session.ask_node("", "status", nullptr);
+  const Json status = status_if_allowed(session);
   if (status.value("members", 1) == 0) fail(Status(Errc::not_ready, status.value("why", "")));
 }
 
 void fail_no_such_type(Session& session, const std::string& type) {
   require_cluster(session);
-  const Json status = session.ask_node("", "status", nullptr);
+  const Json status = status_if_allowed(session);
   // Who has just come may not have heard of the types yet.
   if (!status.value("ready", true)) {
     fail(Status(Errc::not_ready,
@@ -92,7 +132,8 @@ void fail_no_such_type(Session& session, const std::string& type) {
 }
 
 void print_failure(const Failure& failure, bool json) {
-  const std::string hint = failure.status ? way_out(*failure.status) : "";
+  const std::string hint =
+      failure.status && failure.hint.empty() ? way_out(*failure.status) : failure.hint;
   if (!json) {
     const std::string tail = hint.empty() ? "" : " (" + hint + ")";
     std::fprintf(stderr, "shardbusctl: error: %s%s\n", printable(failure.text).c_str(),
@@ -115,7 +156,9 @@ void print_failure(const Failure& failure, bool json) {
 Session::Session(const Globals& globals) : globals_(globals), client_(connect(globals)) {}
 
 shardbus::Client Session::connect(const Globals& globals) {
+  check_key_flags(globals.security);
   shardbus::ClientOptions options;
+  options.security = globals.security;
   options.nodes = globals.nodes;
   // What is asked here is about the node that was named, so nothing may go round it.
   options.smart = false;
@@ -132,7 +175,7 @@ shardbus::Client Session::connect(const Globals& globals) {
     options.connect_timeout = left;
     client = shardbus::Client::connect(options);
   }
-  if (!client) fail(client.error());
+  if (!client) fail_to_connect(client.error(), globals.security);
   return std::move(*client);
 }
 
@@ -161,6 +204,7 @@ Json Session::ask(const shardbus::Outgoing& message, milliseconds timeout) {
 
 void Session::tell(const shardbus::Outgoing& message) {
   if (const Status told = via_->tell(message); !told) fail(told);
+  if (const Status flushed = client_.flush(globals_.timeout); !flushed) fail(flushed);
 }
 
 void Session::use_operation(const std::string& id) {

@@ -22,6 +22,7 @@ struct Globals {
   std::vector<std::string> nodes;
   bool json = false;
   milliseconds timeout{5000};
+  shardbus::ClientSecurity security{};
 };
 
 // Ends the command; thrown where a command cannot go on, caught in main().
@@ -29,6 +30,7 @@ struct Failure {
   Exit code;
   std::string text;
   std::optional<shardbus::Status> status{};
+  std::string hint{};  // empty: the usual one for `status`
 };
 
 [[noreturn]] void fail(Exit code, std::string text);
@@ -56,6 +58,7 @@ class Session {
   shardbus::Result<std::string> ask_bytes(const shardbus::Outgoing& message) {
     return via_->ask_and_wait(message, globals_.timeout);
   }
+  // Returns once the node has accepted the message.
   void tell(const shardbus::Outgoing& message);
 
   // Later messages carry this operation id.

@@ -7,6 +7,7 @@
 #include "common/nearest.hpp"
 #include "daemon/address_checks.hpp"
 #include "daemon/http_options.hpp"
+#include "daemon/security_options.hpp"
 
 namespace shardbusd {
 namespace {
@@ -36,10 +37,12 @@ bool is_service_link(std::string_view name, std::string_view value) {
   return name.substr(0, last).ends_with("_PORT") && is_number(name.substr(last + 1));
 }
 
-// Set by others for good reasons: shardbusctl's own variable, and those of Kubernetes.
+// Set by others for good reasons: shardbusctl's own variables, and those of Kubernetes.
 bool belongs_to_others(std::string_view name, std::string_view value) {
-  return name == "SHARDBUS_NODE" || name == "SHARDBUS_PORT" || name.starts_with("SHARDBUS_PORT_") ||
-         name.starts_with("SHARDBUS_SERVICE_") || is_service_link(name, value);
+  return name == "SHARDBUS_NODE" || name == "SHARDBUS_CLIENT_KEY" ||
+         name == "SHARDBUS_SERVER_KEY" || name == "SHARDBUS_PORT" ||
+         name.starts_with("SHARDBUS_PORT_") || name.starts_with("SHARDBUS_SERVICE_") ||
+         is_service_link(name, value);
 }
 
 std::string unknown_variable(const std::string& name) {
@@ -135,6 +138,28 @@ void check_stores(Config& config) {
     refuse("downing", "lease-majority needs a PostgreSQL store; set store to postgresql://...");
 }
 
+void check_authentication(Config& config) {
+  const DaemonOptions& options = config.options;
+  const shardbus::NodeSecurity& security = options.node.security;
+  // An option whose value was refused is not also reported as missing.
+  const bool has_key = !security.node_key.empty() || was_refused(config, "node_key");
+  const bool has_token = !options.http_token_file.empty() || was_refused(config, "http_token_file");
+  const std::string remedy = "; `shardbusctl keygen --cluster FOLDER` creates one";
+  if (security.require_auth && !has_key)
+    report({{"require_auth", "needs node_key" + remedy}}, config);
+  if (!security.access_file.empty() && !has_key)
+    report({{"access_file", "needs node_key" + remedy}}, config);
+  if (!options.http_listen.empty() && (has_key || security.require_auth) && !has_token) {
+    report(
+        {{"http_listen", "needs http_token_file on a node with node_key or require_auth" + remedy}},
+        config);
+  }
+  // Printing must work for a user who may not read the files.
+  const Action action = config.request.action;
+  if (action == Action::run || action == Action::check_config)
+    report(check_security_files(options), config);
+}
+
 }  // namespace
 
 Source read_environment(const Environment& environment) {
@@ -162,6 +187,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   apply_source(flags, config);
   check_together(config);
   check_stores(config);
+  check_authentication(config);
   return config;
 }
 

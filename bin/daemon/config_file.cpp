@@ -158,8 +158,8 @@ class FileReader {
     std::ostringstream text;
     node.visit([&](const auto& value) { text << value; });
     // An array or table may hold any number of passwords, in any form.
-    const bool secret =
-        option.form == Form::store || shardbus_tools::without_password(text.str()) != text.str();
+    const bool secret = option.form == Form::store || option.form == Form::file ||
+                        shardbus_tools::without_password(text.str()) != text.str();
     return secret ? "the value" : text.str();
   }
 
@@ -179,6 +179,10 @@ class FileReader {
                std::holds_alternative<std::uint64_t*>(field) ||
                std::holds_alternative<std::int64_t*>(field)) {
       if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
+      wrong_type = shown + " is not a whole number";
+    } else if (std::holds_alternative<std::optional<std::uint32_t>*>(field)) {
+      if (node.is_integer()) return {{std::to_string(node.ref<std::int64_t>())}};
+      if (node.is_string()) return {{node.ref<std::string>()}};
       wrong_type = shown + " is not a whole number";
     } else if (std::holds_alternative<std::vector<std::string>*>(field)) {
       if (node.is_string()) return {{node.ref<std::string>()}};

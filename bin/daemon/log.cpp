@@ -28,15 +28,9 @@ std::string_view level_name(LogLevel level) {
   return kNames.at(static_cast<std::size_t>(level));
 }
 
-std::string utc(std::int64_t time_ms) {
-  const std::time_t seconds = time_ms / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> date{}, all{};
-  std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::snprintf(all.data(), all.size(), "%.20s.%03dZ", date.data(),
-                static_cast<int>(time_ms % 1000));
-  return all.data();
+// An operator must not miss that a port is open to everyone.
+bool is_exposure(std::string_view event) {
+  return event == "security.open" || event == "security.http_open";
 }
 
 // Of a pipe, whether PIPE_BUF bytes go in at once. Whoever reads the log and has stopped must not
@@ -89,6 +83,17 @@ class Lines {
 
 }  // namespace
 
+std::string utc(std::int64_t time_ms) {
+  const std::time_t seconds = time_ms / 1000;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 32> date{}, all{};
+  std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S", &parts);
+  std::snprintf(all.data(), all.size(), "%.20s.%03dZ", date.data(),
+                static_cast<int>(time_ms % 1000));
+  return all.data();
+}
+
 std::string one_line(std::string_view text) {
   const auto replace = nlohmann::json::error_handler_t::replace;  // what is not UTF-8
   const std::string quoted = nlohmann::json(text).dump(-1, ' ', false, replace);
@@ -111,6 +116,7 @@ std::string format_log_line(LogFormat format, std::int64_t time_ms, LogLevel lev
   }
   std::string line = utc(time_ms) + " " + std::string(level_name(level));
   line += std::string(level_name(level).size() == 4 ? "  " : " ") + std::string(event);
+  if (is_exposure(event)) line += " *** INSECURE ***";
   if (!text.empty()) line += " " + one_line(text);
   return line;
 }
@@ -123,7 +129,7 @@ shardbus::LogSink stderr_sink(LogFormat format, LogLevel least) {
   };
   const auto state = std::make_shared<State>();
   return [format, least, state](LogLevel level, std::string_view event, std::string_view text) {
-    if (level < least) return;
+    if (level < least && !is_exposure(event)) return;
     const std::lock_guard lock(state->writing);
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     const std::int64_t ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();

@@ -1,11 +1,38 @@
 #include "daemon/observability.hpp"
 
+#include <sys/stat.h>
+
 #include <optional>
 #include <shardbus/http.hpp>
+
+#include "common/address.hpp"
+#include "daemon/token_file.hpp"
 
 namespace shardbusd {
 
 #ifdef SHARDBUS_WITH_HTTP
+
+namespace {
+
+// Empty without http_token_file.
+shardbus::Result<std::string> load_token(const DaemonOptions& options) {
+  const std::string& path = options.http_token_file;
+  if (path.empty()) return std::string();
+  if (struct stat info{}; ::stat(path.c_str(), &info) == 0 && (info.st_mode & S_IROTH) != 0) {
+    options.node.log(shardbus::LogLevel::warn, "security.key_readable",
+                     "http_token_file " + path + " is readable by all users; run chmod 600 on it");
+  }
+  return read_token_file(path);
+}
+
+// `url` has the address that was bound, not a name.
+bool is_loopback_url(const std::string& url) {
+  const auto address = shardbus_tools::parse_address(url.substr(url.find("//") + 2));
+  return address && (address->host.starts_with("127.") || address->host == "::1" ||
+                     address->host.starts_with("::ffff:127."));
+}
+
+}  // namespace
 
 struct Observability::Parts {
   std::optional<shardbus::OtlpExporter> exporter;
@@ -26,12 +53,26 @@ shardbus::Status Observability::start_exporter(DaemonOptions& options) {
 shardbus::Status Observability::start_endpoint(const shardbus::Node& node,
                                                const DaemonOptions& options) {
   if (options.http_listen.empty()) return {};
-  auto endpoint = shardbus::HttpEndpoint::start(node, {options.http_listen, parts_->exporter});
+  const shardbus::Result<std::string> token = load_token(options);
+  if (!token) return token.error();
+  auto endpoint =
+      shardbus::HttpEndpoint::start(node, {options.http_listen, parts_->exporter, *token});
   if (!endpoint) return endpoint.error();
   url_ = endpoint->url();
   parts_->endpoint = std::move(*endpoint);
   options.node.log(shardbus::LogLevel::info, "http.started", "url=" + url_);
+  if (token->empty() && !is_loopback_url(url_)) {
+    options.node.log(
+        shardbus::LogLevel::warn, "security.http_open",
+        "anyone who reaches " + url_ + " can read metrics and entity ids; set http_token_file");
+  }
   return {};
+}
+
+shardbus::Status Observability::reload_token(const DaemonOptions& options) {
+  if (!parts_->endpoint || options.http_token_file.empty()) return {};
+  const shardbus::Result<std::string> token = load_token(options);
+  return token ? parts_->endpoint->set_token(*token) : token.error();
 }
 
 #else  // the configuration has refused both
@@ -44,6 +85,10 @@ shardbus::Status Observability::start_exporter(DaemonOptions& /*options*/) {
 
 shardbus::Status Observability::start_endpoint(const shardbus::Node& /*node*/,
                                                const DaemonOptions& /*options*/) {
+  return {};
+}
+
+shardbus::Status Observability::reload_token(const DaemonOptions& /*options*/) {
   return {};
 }
 

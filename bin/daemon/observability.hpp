@@ -20,6 +20,8 @@ class Observability {
   // Before the node starts: completes `options.node.tracing`.
   shardbus::Status start_exporter(DaemonOptions& options);
   shardbus::Status start_endpoint(const shardbus::Node& node, const DaemonOptions& options);
+  // Reads http_token_file again. After an error the old token stays.
+  shardbus::Status reload_token(const DaemonOptions& options);
   // Empty without an endpoint.
   [[nodiscard]] const std::string& url() const { return url_; }
 

@@ -11,8 +11,10 @@
 #include "common/duration.hpp"
 #include "common/nearest.hpp"
 #include "common/redact.hpp"
+#include "common/secrets.hpp"
 #include "common/words.hpp"
 #include "daemon/http_options.hpp"
+#include "daemon/security_options.hpp"
 #include "daemon/store_options.hpp"
 
 namespace shardbusd {
@@ -238,6 +240,7 @@ std::optional<std::string> in_form(Form form, std::string_view text) {
     case Form::remember_store:
       return only_if(is_remember_store(text), text);
     case Form::store:
+    case Form::file:
     case Form::any:
       break;
   }
@@ -249,6 +252,8 @@ std::string set(const Option& option, std::string_view text, std::string* value)
     const shardbus::Status url =
         text.empty() ? shardbus::Status() : shardbus::check_store_url(text);
     if (!url) return std::string(url.text());
+  } else if (option.form == Form::file && !shardbus_tools::is_printable_path(text)) {
+    return std::string(shardbus_tools::kNotAPath);
   } else if (text.size() < option.min || text.size() > option.max) {
     return range_error(option, in_quotes(text) + " (" + std::to_string(text.size()) + " bytes)");
   }
@@ -278,6 +283,17 @@ std::string set(const Option& option, std::string_view text, std::uint64_t* valu
 std::string set(const Option& option, std::string_view text, std::int64_t* value) {
   if (text == "-1") {
     *value = -1;
+    return "";
+  }
+  std::uint32_t count = 0;
+  std::string problem = set(option, text, &count);
+  if (problem.empty()) *value = count;
+  return problem;
+}
+
+std::string set(const Option& option, std::string_view text, std::optional<std::uint32_t>* value) {
+  if (shardbus_tools::normal_word(text) == "auto") {
+    value->reset();
     return "";
   }
   std::uint32_t count = 0;
@@ -363,6 +379,9 @@ std::string show(const Option&, const std::uint32_t* value) {
 std::string show(const Option&, const std::uint64_t* value) {
   return std::to_string(*value);
 }
+std::string show(const Option&, const std::optional<std::uint32_t>* value) {
+  return *value ? std::to_string(**value) : in_quotes("auto");
+}
 std::string show(const Option&, const milliseconds* value) {
   return in_quotes(shardbus_tools::format_duration(*value));
 }
@@ -391,6 +410,8 @@ std::string describe_text(const Option& option) {
       return "sqlite:PATH, postgresql://... or memory";
     case Form::remember_store:
       return "file:DIRECTORY or memory";
+    case Form::file:
+      return "path of a file";
     case Form::any:
       break;
   }
@@ -404,7 +425,7 @@ const std::vector<Option>& option_table() {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
          std::vector{placement_options(), store_options(), remember_options(), time_options(),
-                     http_options(), bound_options()})
+                     http_options(), security_options(), bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();
@@ -428,6 +449,8 @@ std::string describe_values(const Option& option) {
       std::holds_alternative<std::uint64_t*>(field))
     return "number " + min + ".." + max;
   if (std::holds_alternative<std::int64_t*>(field)) return "number -1.." + max;
+  if (std::holds_alternative<std::optional<std::uint32_t>*>(field))
+    return "number " + min + ".." + max + " or auto";
   if (std::holds_alternative<milliseconds*>(field))
     return "duration " + shardbus_tools::format_duration(as_duration(option.min)) + ".." +
            shardbus_tools::format_duration(as_duration(option.max));

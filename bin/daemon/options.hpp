@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <shardbus/entity.hpp>
 #include <shardbus/options.hpp>
 #include <string>
@@ -28,16 +29,19 @@ struct DaemonOptions {
   std::string otlp_endpoint{};
   std::string otlp_service_name = "shardbus";
   std::uint32_t trace_one_in = 0;
+  std::string audit_log{};
+  std::string http_token_file{};
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a
-// count, or -1 for no limit.
+// count, or -1 for no limit. An empty optional is written "auto".
 using Field =
     std::variant<std::string*, std::vector<std::string>*, std::uint32_t*, milliseconds*, bool*,
                  shardbus::ThreadPlacement*, shardbus::Placement*, shardbus::Consistency*,
                  shardbus::DowningPolicy*, shardbus::LogLevel*, LogFormat*, std::int64_t*,
                  shardbus::Persistence*, shardbus::Reads*, shardbus::FsyncPolicy*,
-                 shardbus::RememberMode*, shardbus::RememberFailure*, std::uint64_t*>;
+                 shardbus::RememberMode*, shardbus::RememberFailure*, std::uint64_t*,
+                 std::optional<std::uint32_t>*>;
 
 // What a text value must look like.
 enum class Form : std::uint8_t {
@@ -49,7 +53,8 @@ enum class Form : std::uint8_t {
   http_address,
   seed,
   store,
-  remember_store
+  remember_store,
+  file  // a path; it is refused unseen if it may be a key or token instead
 };
 
 struct Option {
@@ -80,7 +85,7 @@ std::string assign(const Option& option, const std::vector<std::string>& texts,
 
 // The value as TOML writes it.
 std::string to_toml(const Option& option, const DaemonOptions& options);
-// A TOML (and JSON) string literal of `text`, without any database password.
+// A TOML (and JSON) string literal of `text`, without any database password or key.
 std::string in_quotes(std::string_view text);
 
 }  // namespace shardbusd

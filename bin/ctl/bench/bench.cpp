@@ -17,6 +17,7 @@ void add_bench(CLI::App& app, const Globals& globals) {
   bench->require_subcommand(1);
   add_throughput(*bench, globals);
   add_latency(*bench, globals);
+  add_curve(*bench, globals);
   add_io(*bench, globals);
   add_durable(*bench, globals);
   add_memory(*bench, globals);

@@ -14,6 +14,7 @@ namespace shardbusctl::bench {
 void add_bench(CLI::App& app, const Globals& globals);
 void add_throughput(CLI::App& bench, const Globals& globals);
 void add_latency(CLI::App& bench, const Globals& globals);
+void add_curve(CLI::App& bench, const Globals& globals);
 void add_io(CLI::App& bench, const Globals& globals);
 void add_durable(CLI::App& bench, const Globals& globals);
 void add_memory(CLI::App& bench, const Globals& globals);

@@ -24,10 +24,12 @@ void allow_descriptors(std::uint32_t clients, std::uint32_t sessions_each) {
 }
 
 std::vector<shardbus::Client> connect(const Globals& globals, const std::vector<std::string>& nodes,
-                                      std::uint32_t clients, bool smart) {
+                                      std::uint32_t clients, bool smart,
+                                      const shardbus::ClientSecurity& security) {
   shardbus::ClientOptions options;
   options.nodes = nodes;
   options.smart = smart;
+  options.security = security;
   Progress progress(globals, clients, "clients");
   std::vector<shardbus::Client> connected;
   while (connected.size() < clients) {

@@ -19,8 +19,9 @@ std::vector<std::shared_ptr<shardbus::Messenger>> messengers_of(
 }
 
 // Of all members, as each counts its own.
-std::uint64_t delivered_by(const std::vector<std::string>& addresses) {
-  const Globals globals{addresses};
+std::uint64_t delivered_by(const std::vector<std::string>& addresses,
+                           const shardbus::ClientSecurity& security) {
+  const Globals globals{.nodes = addresses, .security = security};
   Session session(globals);
   std::uint64_t sum = 0;
   for (const Json& member : session.ask_node("", "members", nullptr)) {
@@ -30,15 +31,31 @@ std::uint64_t delivered_by(const std::vector<std::string>& addresses) {
   return sum;
 }
 
+std::vector<std::string> daemon_flags(const ClusterOptions& options) {
+  std::vector<std::string> flags{
+      "--workers=" + std::to_string(options.workers),
+      options.unix_sockets ? "--unix-sockets=true" : "--unix-sockets=false",
+      "--client-credit=" +
+          std::to_string(std::clamp<std::uint32_t>(2 * options.credit, 4096, 1U << 20))};
+  if (options.keys) {
+    flags.push_back("--node-key=" + options.keys->node.secret_file);
+    flags.push_back("--access-file=" + options.keys->access_file);
+  }
+  return flags;
+}
+
+shardbus::ClientSecurity client_keys(const ClusterOptions& options) {
+  if (!options.keys) return {};
+  return {options.keys->admin.secret_file, options.keys->node.public_file};
+}
+
 class Processes final : public Cluster {
  public:
   Processes(const Globals& globals, const ClusterOptions& options)
-      : daemons_(options.nodes,
-                 {"--workers=" + std::to_string(options.workers),
-                  options.unix_sockets ? "--unix-sockets=true" : "--unix-sockets=false",
-                  "--client-credit=" + std::to_string(std::clamp<std::uint32_t>(2 * options.credit,
-                                                                                4096, 1U << 20))}),
-        clients_(connect(globals, daemons_.addresses(), options.clients, options.smart)) {}
+      : security_(client_keys(options)),
+        daemons_(options.nodes, daemon_flags(options), "bench", security_),
+        clients_(
+            connect(globals, daemons_.addresses(), options.clients, options.smart, security_)) {}
 
   [[nodiscard]] std::vector<std::shared_ptr<shardbus::Messenger>> ways_in() const override {
     return messengers_of(clients_);
@@ -49,7 +66,7 @@ class Processes final : public Cluster {
   }
   [[nodiscard]] std::vector<std::string> addresses() const override { return daemons_.addresses(); }
   [[nodiscard]] std::optional<std::uint64_t> delivered() const override {
-    return delivered_by(daemons_.addresses());
+    return delivered_by(daemons_.addresses(), security_);
   }
   [[nodiscard]] std::chrono::nanoseconds cpu_time() const override { return daemons_.cpu_time(); }
   [[nodiscard]] std::uint64_t resident_bytes() const override { return daemons_.resident_bytes(); }
@@ -59,13 +76,15 @@ class Processes final : public Cluster {
   }
 
  private:
+  shardbus::ClientSecurity security_;
   Daemons daemons_;
   std::vector<shardbus::Client> clients_;
 };
 
 class Running final : public Cluster {
  public:
-  Running(const Globals& globals, const ClusterOptions& options) : addresses_(globals.nodes) {
+  Running(const Globals& globals, const ClusterOptions& options)
+      : addresses_(globals.nodes), security_(globals.security) {
     Session session(globals);
     require_cluster(session);
     const Json types = session.ask_node("", "shards", nullptr);
@@ -78,7 +97,7 @@ class Running final : public Cluster {
     }
     nodes_ = session.ask_node("", "status", nullptr).at("up").get<std::uint32_t>();
     allow_descriptors(options.clients, nodes_);
-    clients_ = connect(globals, addresses_, options.clients, options.smart);
+    clients_ = connect(globals, addresses_, options.clients, options.smart, security_);
   }
 
   [[nodiscard]] std::vector<std::shared_ptr<shardbus::Messenger>> ways_in() const override {
@@ -88,7 +107,7 @@ class Running final : public Cluster {
   [[nodiscard]] std::uint32_t nodes() const override { return nodes_; }
   [[nodiscard]] std::vector<std::string> addresses() const override { return addresses_; }
   [[nodiscard]] std::optional<std::uint64_t> delivered() const override {
-    return delivered_by(addresses_);
+    return delivered_by(addresses_, security_);
   }
   [[nodiscard]] std::chrono::nanoseconds cpu_time() const override {
     return shardbus_tools::cpu_time(0);
@@ -102,6 +121,7 @@ class Running final : public Cluster {
 
  private:
   std::vector<std::string> addresses_;
+  shardbus::ClientSecurity security_;
   std::uint32_t nodes_ = 0;
   std::vector<shardbus::Client> clients_;
 };

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/process.hpp"
+#include "ctl/key_files.hpp"
 #include "ctl/session.hpp"
 
 namespace shardbusctl::bench {
@@ -23,6 +24,7 @@ struct ClusterOptions {
   std::uint32_t clients = 1;   // of nodes in other processes
   bool smart = true;
   bool unix_sockets = false;
+  std::optional<ClusterKeys> keys{};  // of nodes in other processes
 };
 
 // A running cluster and the ways into it. All entities of type() answer a Stamp by itself; those of

@@ -38,10 +38,11 @@ std::string listen_address(const std::string& ready_line) {
 
 }  // namespace
 
-Daemons::Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster)
+Daemons::Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster,
+                 const shardbus::ClientSecurity& security)
     : cluster_(std::move(cluster)) {
   for (std::uint32_t i = 0; i < nodes; ++i) start_node(i, more);
-  wait_for_all();
+  wait_for_all(security);
 }
 
 void Daemons::start_node(std::uint32_t index, const std::vector<std::string>& more) {
@@ -60,11 +61,11 @@ void Daemons::start_node(std::uint32_t index, const std::vector<std::string>& mo
 }
 
 // A node is ready by its own view; here all have to agree on the last one that came.
-void Daemons::wait_for_all() {
+void Daemons::wait_for_all(const shardbus::ClientSecurity& security) {
   constexpr std::chrono::milliseconds kBetweenLooks{10};
   const auto deadline = steady_clock::now() + kStartTimeout;
   for (const std::string& address : addresses_) {
-    const Globals globals{{address}, false, std::chrono::milliseconds(5000)};
+    const Globals globals{{address}, false, std::chrono::milliseconds(5000), security};
     Session session(globals);
     while (true) {
       const Json status = session.ask_node("", "status", nullptr);

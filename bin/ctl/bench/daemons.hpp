@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <shardbus/security.hpp>
 #include <string>
 #include <vector>
 
@@ -13,8 +14,9 @@ namespace shardbusctl::bench {
 class Daemons {
  public:
   // Starts one after the other, each with `more` arguments, and waits until all agree on all.
-  // Errors end the command.
-  Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster = "bench");
+  // `security` is what a client needs for that. Errors end the command.
+  Daemons(std::uint32_t nodes, const std::vector<std::string>& more, std::string cluster = "bench",
+          const shardbus::ClientSecurity& security = {});
 
   [[nodiscard]] const std::vector<std::string>& addresses() const { return addresses_; }
   [[nodiscard]] std::vector<shardbus_tools::Process>& processes() { return processes_; }
@@ -28,7 +30,7 @@ class Daemons {
 
  private:
   void start_node(std::uint32_t index, const std::vector<std::string>& more);
-  void wait_for_all();
+  void wait_for_all(const shardbus::ClientSecurity& security);
 
   std::string cluster_;
   std::vector<shardbus_tools::Process> processes_;

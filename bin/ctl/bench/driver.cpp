@@ -17,7 +17,8 @@ std::unique_ptr<Cluster> make_cluster(const Globals& globals, const ThroughputOp
                                options.blocking ? options.threads : options.window,
                                options.clients,
                                options.route == "smart",
-                               options.transport == "unix"};
+                               options.transport == "unix",
+                               options.keys};
   if (options.in_process()) return start_in_process(cluster);
   if (options.layout == "processes") return start_processes(globals, cluster);
   return join_running(globals, cluster);

@@ -35,13 +35,6 @@ std::vector<double> each(const std::vector<Round>& rounds, Figure figure) {
   return values;
 }
 
-// The median of the ratios within each round, and the least and the largest of them.
-void add_ratio(const std::string& name, const std::vector<double>& ratios, Json& json) {
-  json[name] = rounded(median(ratios), 1000);
-  json[name + "_min"] = rounded(std::ranges::min(ratios), 1000);
-  json[name + "_max"] = rounded(std::ranges::max(ratios), 1000);
-}
-
 }  // namespace
 
 double rounded(double value, double steps_per_unit) {
@@ -55,6 +48,12 @@ double mb(std::uint64_t bytes) {
 double median(std::vector<double> values) {
   std::ranges::sort(values);
   return (values[(values.size() - 1) / 2] + values[values.size() / 2]) / 2;
+}
+
+void add_ratio(const std::string& name, const std::vector<double>& ratios, Json& json) {
+  json[name] = rounded(median(ratios), 1000);
+  json[name + "_min"] = rounded(std::ranges::min(ratios), 1000);
+  json[name + "_max"] = rounded(std::ranges::max(ratios), 1000);
 }
 
 void add_counts(const Tally& tally, Json& json) {

@@ -30,6 +30,8 @@ double rounded(double value, double steps_per_unit);
 double mb(std::uint64_t bytes);
 double median(std::vector<double> values);
 
+// The median of the ratios within each round, and the least and the largest of them.
+void add_ratio(const std::string& name, const std::vector<double>& ratios, Json& json);
 // How the asks of all rounds ended.
 void add_counts(const Tally& tally, Json& json);
 // Medians over all rounds. `unit` is what is counted: "ask" or "tell".

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "ctl/bench/sender.hpp"
 #include "ctl/cli_fwd.hpp"
+#include "ctl/key_files.hpp"
 
 namespace shardbusctl::bench {
 
@@ -32,6 +34,7 @@ struct ThroughputOptions {
   std::uint32_t rounds = 1;
   std::uint32_t busy = 0;
   bool floor = false;
+  std::optional<ClusterKeys> keys;  // for the layout processes
   // The option that puts fewer messages in flight, for who has too many.
   const char* fewer = "--window";
 

@@ -232,6 +232,8 @@ TEST_F(DaemonConfigTest, UnknownVariablesOfOurPrefixAreRefused) {
 
 TEST_F(DaemonConfigTest, VariablesThatOthersSetAreLeftAlone) {
   EXPECT_THAT(load_config({}, {{"SHARDBUS_NODE", "tcp://a:1"},
+                               {"SHARDBUS_CLIENT_KEY", "admin.key_secret"},
+                               {"SHARDBUS_SERVER_KEY", "node.key"},
                                {"SHARDBUS_SERVICE_HOST", "10.0.0.1"},
                                {"SHARDBUS_PORT", "tcp://10.0.0.1:7400"},
                                {"SHARDBUS_PORT_7400_TCP", "tcp://10.0.0.1:7400"}})

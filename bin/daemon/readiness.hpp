@@ -1,0 +1,16 @@
+// The ready line.
+#pragma once
+
+#include <shardbus/node.hpp>
+#include <string>
+
+#include "daemon/config.hpp"
+
+namespace shardbusd {
+
+// Waits until the node takes part in a cluster. False: it stopped before.
+bool wait_until_ready(const shardbus::Node& node);
+// Writes the line to stdout and to --ready-fd. `http` is the endpoint's URL, or empty.
+void announce_ready(const shardbus::Node& node, const Config& config, const std::string& http);
+
+}  // namespace shardbusd
