@@ -117,6 +117,16 @@ class Daemon:
                 lambda: self._ended or any(text in line for line in self._log), PATIENCE)
             assert found and any(text in line for line in self._log), "\n".join(self._log)
 
+    def wait_for_line(self, *texts, start=0):
+        """Waits for a log line, from index `start` on, with one of the texts, and gives it."""
+        def find():
+            return next((line for line in self._log[start:] if any(t in line for t in texts)), None)
+
+        with self._changed:
+            self._changed.wait_for(lambda: self._ended or find(), PATIENCE)
+            assert find(), f"no line with {texts} in:\n" + "\n".join(self._log)
+            return find()
+
     def log(self):
         """Gives all of stderr, once the process has ended."""
         self._reader.join(PATIENCE)
