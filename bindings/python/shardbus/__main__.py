@@ -11,6 +11,8 @@ from concurrent.futures import Future
 
 from . import checks, clock, durations, payload_json
 from .client import Client, connect, make_call
+from .credentials import credentials
+from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .worker import Worker
 
@@ -33,6 +35,13 @@ def arguments() -> argparse.ArgumentParser:
     parser.add_argument("--connect", action="append", metavar="ADDRESS",
                         help="HOST:PORT of a node; repeat it or use commas for more (default: the "
                              f"variable SHARDBUS_NODE, else {DEFAULT_NODE})")
+    parser.add_argument("--client-key", metavar="FILE",
+                        default=os.environ.get("SHARDBUS_CLIENT_KEY"),
+                        help="the client's secret certificate (default: SHARDBUS_CLIENT_KEY)")
+    parser.add_argument("--server-key", metavar="FILE_OR_FOLDER",
+                        default=os.environ.get("SHARDBUS_SERVER_KEY"),
+                        help="the nodes' public certificate, or a folder of *.key files (default: "
+                             "SHARDBUS_SERVER_KEY)")
     commands = parser.add_subparsers(dest="command", required=True)
     for name, about in (("ask", "call a method and print its reply as JSON"),
                         ("tell", "send a message without an answer")):
@@ -85,13 +94,18 @@ def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
 def run(options: argparse.Namespace) -> None:
     named = os.environ.get("SHARDBUS_NODE", "")
     addresses = options.connect or (named if named.replace(",", "").strip() else DEFAULT_NODE)
+    keys = {"client_key": options.client_key, "server_key": options.server_key}
+    try:
+        credentials(**keys)
+    except InvalidArgument as error:
+        raise UsageError(str(error)) from None
     if options.command == "worker":
         sys.path.insert(0, os.getcwd())
         classes = [load_class(name) for name in options.classes]
-        Worker(addresses, classes, threads=options.threads).run()
+        Worker(addresses, classes, threads=options.threads, **keys).run()
         return
     payload = read_payload(options.payload)
-    with connect(addresses) as bus:
+    with connect(addresses, **keys) as bus:
         send(bus, options, payload)
 
 

@@ -6,11 +6,12 @@ The control API is written once, as coroutines. With a BlockingAdmin they never 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections.abc import Coroutine
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import blocking
-from .error_table import NoSuchMethod, NotReady, VersionMismatch
+from .error_table import NoSuchMethod, NotAuthorised, NotReady, VersionMismatch
 
 if TYPE_CHECKING:
     from .client import Caller, Entity
@@ -36,6 +37,11 @@ class Admin:
         if not members:
             raise NotReady("the node has not joined a cluster; try again")
         return members
+
+    async def check_joined(self) -> None:
+        """Raises NotReady if the node is in no cluster and the client may know that."""
+        with contextlib.suppress(NotAuthorised):
+            await self.members()
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)

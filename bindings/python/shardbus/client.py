@@ -20,6 +20,7 @@ from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
 from .blocking import OPEN_ASKS, AskFuture
 from .control import AsyncControl, Control
+from .credentials import KeyPath, credentials
 from .error_table import DecodeFailed, InvalidArgument, Stopped, TooLarge, WouldDeadlock
 from .errors import ShardbusError
 from .inbox import Inbox, LoopEvent
@@ -114,7 +115,8 @@ class Caller:
         """Waits until a node has confirmed every tell accepted so far; not until it is handled.
 
         Raises Undelivered if some are still pending after `timeout` seconds (None: no limit), or
-        if any were lost since the last flush.
+        if any were lost since the last flush. If tells were denied, or no node admits the client's
+        key, that error is also a NotAuthorised.
         """
         checks.seconds(timeout)
         if threading.current_thread() is self.link:
@@ -366,18 +368,24 @@ class Client(Caller):
     `route` is "any" (one node at a time, which forwards) or "owners" (straight to the node that
     runs the entity). Threads: safe from any. Use it as a context manager, or call `close`.
     In a forked child it opens a connection of its own when it is first used.
+
+    For nodes with keys, `client_key` is the path of the client's secret certificate, and
+    `server_key` that of the nodes' public certificate or of a folder of them. An invalid file
+    raises InvalidArgument. The files are read again after a failed handshake.
     """
 
     def __init__(self, addresses: Union[str, Sequence[str]], cluster: str = "", name: str = "",
                  max_waiting: int = 4096, route: str = "any", *,
-                 retry: Optional[RetryPolicy] = None, max_waiting_bytes: int = MAX_WAITING_BYTES):
+                 retry: Optional[RetryPolicy] = None, max_waiting_bytes: int = MAX_WAITING_BYTES,
+                 client_key: KeyPath = None, server_key: KeyPath = None):
         checked_policy(retry)
         checks.whole("max_waiting_bytes", max_waiting_bytes, 1, sys.maxsize)
         if route not in ROUTES:
             raise InvalidArgument(f"route {route!r} is none of {', '.join(ROUTES)}")
         self._route = ROUTES[route]
         self._settings = Settings("client", 0, name, cluster, max_waiting=max_waiting,
-                                  addresses=listed(addresses), max_waiting_bytes=max_waiting_bytes)
+                                  addresses=listed(addresses), max_waiting_bytes=max_waiting_bytes,
+                                  credentials=credentials(client_key, server_key))
         self._closed = False
         super().__init__(self._start_link(), retry)
 
@@ -443,11 +451,16 @@ class AsyncClient(Client):
 def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, timeout: float = 5.0,
             cluster: str = "", name: str = "", route: str = "any",
             retry: Optional[RetryPolicy] = None, max_waiting: int = 4096,
-            max_waiting_bytes: int = MAX_WAITING_BYTES) -> Client:
-    """Connects to a node, the first of `addresses` that answers, and waits for its welcome."""
+            max_waiting_bytes: int = MAX_WAITING_BYTES, client_key: KeyPath = None,
+            server_key: KeyPath = None) -> Client:
+    """Connects to a node, the first of `addresses` that answers, and waits for its welcome.
+
+    Raises NotAuthorised if a key is wrong or missing; see Client for the keys.
+    """
     checks.seconds(timeout)
     client = Client(addresses, cluster, name, max_waiting, route, retry=retry,
-                    max_waiting_bytes=max_waiting_bytes)
+                    max_waiting_bytes=max_waiting_bytes, client_key=client_key,
+                    server_key=server_key)
     try:
         client.link.wait_welcome(timeout)
     except BaseException:
@@ -460,11 +473,13 @@ async def connect_async(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:
                         timeout: float = 5.0, cluster: str = "", name: str = "",
                         route: str = "any", retry: Optional[RetryPolicy] = None,
                         max_waiting: int = 4096,
-                        max_waiting_bytes: int = MAX_WAITING_BYTES) -> AsyncClient:
+                        max_waiting_bytes: int = MAX_WAITING_BYTES, client_key: KeyPath = None,
+                        server_key: KeyPath = None) -> AsyncClient:
     """`connect` for asyncio."""
     checks.seconds(timeout)
     client = AsyncClient(addresses, cluster, name, max_waiting, route, retry=retry,
-                         max_waiting_bytes=max_waiting_bytes)
+                         max_waiting_bytes=max_waiting_bytes, client_key=client_key,
+                         server_key=server_key)
     loop = asyncio.get_running_loop()
     try:
         await loop.run_in_executor(None, client.link.wait_welcome, timeout)

@@ -98,7 +98,7 @@ class AsyncControl:
                          status["sessions"], status["pending_asks"], types, status["counters"])
 
     async def _unknown_type(self, type_name: str) -> NoSuchType:
-        await self._admin.members()  # NotReady is the better explanation where it applies
+        await self._admin.check_joined()  # NotReady is the better explanation where it applies
         return NoSuchType(f"no node hosts the type {type_name!r}; check the name or start a worker")
 
 

@@ -11,6 +11,8 @@ from zmq.utils.monitor import recv_monitor_message
 
 from . import clock
 from .dialer import Dialer
+from .handshake import FAILED, Handshake, Next
+from .mechanism_probe import MechanismProbe
 from .resolver import Resolver
 from .session import Session
 
@@ -39,6 +41,9 @@ class Dealer:
         self._frames: collections.deque = collections.deque()
         self._socket: Optional[zmq.Socket] = None
         self._monitor: Optional[zmq.Socket] = None
+        self._handshake = Handshake(None, "")
+        self._failure: Optional[tuple] = None  # event and value, if the socket's handshake failed
+        self._probe: Optional[MechanismProbe] = None  # takes the place of the socket
 
     @property
     def blocked(self) -> bool:
@@ -46,6 +51,11 @@ class Dealer:
         return bool(self._frames)
 
     def receive(self, ready: dict) -> None:
+        if self._probe is not None:
+            mechanism = self._probe.result()
+            if mechanism is not None:
+                self._follow(self._handshake.probed(mechanism), clock.now())
+            return
         broken = self._monitor in ready and self._take_events()
         if self._socket in ready or broken:
             rejection = self.session.rejection
@@ -54,13 +64,38 @@ class Dealer:
                 self._dialer.succeeded()
             elif self.session.rejection is not rejection:
                 self._dialer.rejected(clock.now())
-        if broken and self.session.state == "greeting" and self._dialer.has_more_records:
-            self._rebuild(clock.now())  # the address has not failed until all its records have
+        if self._failure is not None:
+            self._follow(self._handshake.failed(*self._failure), clock.now())
         elif broken:
-            self.session.disconnected(clock.now())
+            self._broke(clock.now())
+
+    def _broke(self, now: float) -> None:
+        if self.session.state == "greeting" and self._dialer.has_more_records:
+            self._rebuild(now)  # the address has not failed until all its records have
+        else:
+            self.session.disconnected(now)
+
+    def _follow(self, step: Next, now: float) -> None:
+        """Goes on after a failed handshake."""
+        self.close(0)
+        self._frames.clear()
+        if step is Next.BROKEN or self.session.state != "greeting":
+            self._broke(now)
+        elif step is Next.REFUSED:
+            self._dialer.rejected(now)
+            self.session.authentication_failed(self._handshake.reason, now)
+        elif step is Next.PROBE:
+            self._probe = MechanismProbe(self._context, self._poller, self._handshake.endpoint)
+        elif self._connect(self._handshake.endpoint):
+            self._dialer.stay()
+            self.session.connected(now, self._dialer.address, self._dialer.has_more_records)
+        else:
+            self._broke(now)
 
     def send(self) -> None:
         self._frames.extend(self.session.take_frames())
+        if self._probe is not None:
+            self._frames.clear()
         while self._frames and self._socket is not None:
             try:
                 self._socket.send(self._frames[0], zmq.DONTWAIT)
@@ -80,7 +115,7 @@ class Dealer:
         self.close(0)
         self._frames.clear()
         endpoint = self._dialer.next_endpoint(now)
-        while endpoint is not None and not self._connect(endpoint):
+        while endpoint is not None and not self._begin(endpoint):
             endpoint = self._dialer.next_endpoint(now) if self._dialer.has_more_records else None
         if self._dialer.waits_until is not None:
             self.session.rebuild_at = self._dialer.waits_until
@@ -89,13 +124,19 @@ class Dealer:
         if endpoint is None:
             self.session.disconnected(now)
 
+    def _begin(self, endpoint: str) -> bool:
+        self._handshake = Handshake(self.session.settings.credentials, endpoint)
+        return self._connect(endpoint)
+
     def _connect(self, endpoint: str) -> bool:
         self._socket = self._context.socket(zmq.DEALER)
         self._socket.setsockopt(zmq.LINGER, LINGER_MS)
         self._socket.setsockopt(zmq.MAXMSGSIZE, MAX_MESSAGE_BYTES)
         self._socket.setsockopt(zmq.RCVHWM, 0)
         self._socket.setsockopt(zmq.IPV6, "[" in endpoint)
-        self._monitor = self._socket.get_monitor_socket(BROKEN)
+        self._handshake.configure(self._socket)
+        self._monitor = self._socket.get_monitor_socket(
+            BROKEN | FAILED | zmq.EVENT_HANDSHAKE_SUCCEEDED)
         self._poller.register(self._socket, zmq.POLLIN)
         self._poller.register(self._monitor, zmq.POLLIN)
         try:
@@ -110,6 +151,10 @@ class Dealer:
         self.close(0 if self.session.welcome is None else LINGER_MS)
 
     def close(self, linger_ms: int) -> None:
+        self._failure = None
+        if self._probe is not None:
+            self._probe.close()
+            self._probe = None
         if self._socket is not None:
             self._poller.unregister(self._socket)
             self._poller.unregister(self._monitor)
@@ -139,6 +184,12 @@ class Dealer:
         """
         broken = False
         while self._monitor.poll(0):
-            event = recv_monitor_message(self._monitor)["event"]
-            broken = broken or event & BROKEN != 0
+            message = recv_monitor_message(self._monitor)
+            event = message["event"]
+            if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
+                self._handshake.succeeded()
+                continue
+            if event & FAILED and not broken:
+                self._failure = (event, message["value"])
+            broken = True
         return broken

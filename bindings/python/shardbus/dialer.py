@@ -49,6 +49,10 @@ class Dialer:
             self._records.clear()
             self._attempt, self.move_on_at = None, math.inf
 
+    def stay(self) -> None:
+        """The record accepts connections, so it gets the time to try every key."""
+        self.move_on_at = math.inf
+
     def rejected(self, now: float) -> None:
         """As the last of the next round, this record gets the pause that its node asked for."""
         if self._name is not None and self._attempt is not None:

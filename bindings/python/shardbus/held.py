@@ -5,7 +5,7 @@ from __future__ import annotations
 import heapq
 from typing import Callable, Collection, Optional
 
-from .error_table import Expired
+from .error_table import Expired, NotAuthorised
 from .errors import ShardbusError
 from .lane import Lane
 from .open_asks import GRACE, STALE_DEADLINES
@@ -74,6 +74,13 @@ class Held:
             if item.lane is not None:
                 item.lane.held.remove(item)
                 self._end(item, why or Expired())
+
+    def deny_asks(self, lanes: Collection[Lane], reason: str) -> None:
+        """Ends every ask with NotAuthorised. Tells go on waiting."""
+        asks = [item for lane in lanes for item in lane.held if item.call.done is not None]
+        for item in asks:
+            item.lane.held.remove(item)
+            self._end(item, NotAuthorised(reason))
 
     def end_all(self, lanes: Collection[Lane], error: ShardbusError) -> int:
         """Ends every ask; gives how many tells nobody can be told about."""

@@ -16,7 +16,7 @@ import zmq
 
 from . import clock, final_flush
 from .dealer import Dealer
-from .error_table import Stopped, Unreachable
+from .error_table import NotAuthorised, Stopped, Unreachable
 from .owners import Owners
 from .resolver import Resolver
 from .send_queue import SendQueue
@@ -257,6 +257,10 @@ class Link(threading.Thread):
             self._dealers[session].rebuild_if_due(now)
 
     def _settle(self) -> None:
+        denied = self.session.refused and isinstance(self.session.rejection, NotAuthorised)
+        self.queue.deny((self.session.rejection.text or "the node refuses us") if denied else "")
+        if denied:
+            self.session.deny_unsent(self.queue.denial)
         if self.session.state == "open":
             self._opened = True
             self._settled.set()

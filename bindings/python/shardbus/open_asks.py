@@ -75,11 +75,14 @@ class OpenAsks:
             ask.end(None, error)
         return ask is not None
 
-    def fail_each(self, error_of: Callable[[Ask], ShardbusError | None]) -> None:
+    def fail_each(self, error_of: Callable[[Ask], ShardbusError | None]) -> int:
+        """Returns how many it ended."""
+        ended = 0
         for correlation, ask in list(self._asks.items()):
             error = error_of(ask)
             if error is not None:
-                self.fail(correlation, error)
+                ended += self.fail(correlation, error)
+        return ended
 
     def next_deadline(self) -> float | None:
         return self._deadlines[0][0] + GRACE if self._deadlines else None

@@ -124,6 +124,9 @@ class Owners(WayEvents):
         times += [lane.fence.due for lane in self._open_fences]
         return min((time for time in times if time is not None), default=None)
 
+    def deny_unsent(self, reason: str) -> None:
+        self._held.deny_asks(self._lanes.values(), reason)
+
     def stop(self) -> None:
         """Says goodbye to every node; every ask that is still open ends."""
         self._stopped = True

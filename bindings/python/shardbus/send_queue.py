@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING
 
 from . import blocking, clock, pool
-from .error_table import Overloaded, Stopped
+from .error_table import NotAuthorised, Overloaded, Stopped
 from .errors import ShardbusError
 from .inbox import LoopEvent
 from .paused_targets import PausedTargets
@@ -75,6 +75,7 @@ class SendQueue:
 
     def __init__(self, link: Link) -> None:
         self.tells = TellLedger()
+        self.denial = ""  # why no node admits us, while that is so
         self._link = link
         self._session = link.session
         self._max_count = link.session.settings.max_waiting
@@ -97,6 +98,8 @@ class SendQueue:
             self._link.check_started()
             self._started = True
         with self._lock:
+            if self.denial and call.done is None:
+                raise NotAuthorised(self.denial)
             if self._paused.targets and self._paused.refuses(call):
                 self._park(call, waiting)
                 return
@@ -163,6 +166,16 @@ class SendQueue:
             elif self._blocked.pop(waiting, None) is not None:
                 waiting.end(self._overloaded())
                 self._link.wake()  # a smaller one behind it may fit
+
+    def deny(self, reason: str) -> None:
+        """Refuses new tells until `reason` is empty again. Accepted ones go on waiting."""
+        if reason == self.denial:
+            return
+        with self._lock:
+            self.denial = reason
+            while reason and self._blocked:
+                self._blocked.popitem()[0].end(NotAuthorised(reason))
+        self.tells.set_blocked(reason)
 
     def close(self) -> None:
         """Refuses the tells that wait for capacity, now and later."""

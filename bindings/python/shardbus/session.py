@@ -14,8 +14,9 @@ from typing import Any, Callable, NamedTuple, Optional
 
 from . import wire
 from .answer_backlog import AnswerBacklog
-from .error_table import (ConfigMismatch, Expired, Malformed, Overloaded, Stopped, TooLarge,
-                          UnknownOutcome)
+from .credentials import Credentials
+from .error_table import (ConfigMismatch, Expired, Malformed, NotAuthorised, Overloaded, Stopped,
+                          TooLarge, UnknownOutcome)
 from .errors import ShardbusError, error_from_code
 from .open_asks import OpenAsks
 from .rejections import RECONNECT_PAUSE, Rejections
@@ -59,6 +60,7 @@ class Settings(NamedTuple):
     needs_lifecycle: str = ""  # the settings that rule out a node without the feature
     needs_durable: str = ""
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
+    credentials: Optional[Credentials] = None
 
 
 class Call(NamedTuple):
@@ -256,6 +258,12 @@ class Session:
         """Ends asks that were sent and have no answer."""
         self._asks.fail_each(lambda ask: error if ask.sent and which(ask.call) else None)
 
+    def deny_unsent(self, reason: str) -> None:
+        """Ends the asks that wait for a session with NotAuthorised. Tells go on waiting."""
+        if self._asks.fail_each(lambda ask: None if ask.sent else NotAuthorised(reason)):
+            self._waiting = collections.deque(
+                item for item in self._waiting if not isinstance(item, int))
+
     def stop(self) -> None:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
@@ -280,6 +288,10 @@ class Session:
             self._close(now)
         elif self.state == "greeting":
             self._close(now + RECONNECT_PAUSE)
+
+    def authentication_failed(self, reason: str, now: float) -> None:
+        pause_ms = int(self._rejections.key_pause * 1000)
+        self._take_reject(wire.Refusal(NotAuthorised.code, reason, pause_ms), now)
 
     def tick(self, now: float) -> None:
         slept = now - self._ticked_at
@@ -431,7 +443,8 @@ class Session:
         pause, what_next = RECONNECT_PAUSE, "going on with its next record"
         if not self._more_records:
             pause, what_next = self._rejections.add(self.address, self.rejection.retry == "no",
-                                                    refusal.retry_after_ms / 1000 or REJECTED_PAUSE)
+                                                    refusal.retry_after_ms / 1000 or REJECTED_PAUSE,
+                                                    refusal.code == NotAuthorised.code)
         LOG.warning("rejected by %s: %s; %s", self.address or "the node", self.rejection, what_next)
         self._close(now + pause)
 
@@ -460,6 +473,8 @@ class Session:
         # While greeting it speaks of what was sent before the HELLO.
         if self.state != "open":
             return
+        if refusal.code == NotAuthorised.code:
+            LOG.warning("%s ended the session: %s", self.peer, NotAuthorised(refusal.text))
         self._lose(str(error_from_code(refusal.code, refusal.text)))
         if self._giving_back:
             self._close(now)
@@ -561,7 +576,7 @@ class Session:
         ask = self._asks.pop(correlation)
         if ask is None:
             self.counters["late_answers"] += 1
-            if correlation is None and answer.code:
+            if correlation is None and answer.code and not self._tells.deny(answer):
                 LOG.warning("the node refused something: %s",
                             error_from_code(answer.code, answer.text))
             return

@@ -12,13 +12,18 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from .error_table import UnknownOutcome
+from . import clock, wire
+from .error_table import NotAuthorised, UnknownOutcome
 from .errors import ShardbusError
 
 if TYPE_CHECKING:
     from .session import Call
 
 LOG = logging.getLogger("shardbus")
+
+DENIAL_LOG_SECONDS = 10.0  # in which each reason is logged once
+MAX_LOGGED_REASONS = 16
+KEEP_WAITING = "flush again to keep waiting"
 
 
 class Undelivered(UnknownOutcome):
@@ -34,6 +39,10 @@ class Undelivered(UnknownOutcome):
     @property
     def count(self) -> int:
         return self.pending + self.lost
+
+
+class TellsDenied(NotAuthorised, Undelivered):
+    """Raised by `flush` if access rules or keys are a cause. `lost` includes the denied tells."""
 
 
 def _tells(count: int) -> str:
@@ -65,9 +74,10 @@ class Batch:
 class Flush:
     """Waits for the tells that were accepted before it began."""
 
-    def __init__(self, wake: Callable[[], None], reported: int) -> None:
+    def __init__(self, wake: Callable[[], None], reported: int, denials: int) -> None:
         self.wake = wake
         self.reported = reported  # losses that earlier flushes have raised
+        self.denials = denials  # likewise
         self.last: Batch | None = None  # None: nothing is left to wait for
 
 
@@ -78,6 +88,11 @@ class TellLedger:
         self.pending = 0
         self.confirmed = 0
         self._lost = self._raised = self._logged = 0  # running totals
+        self._denied = self._denials_raised = self._denials_logged = 0
+        self._denial = ""  # the last one's text
+        self._logged_reasons: set[str] = set()
+        self._log_again_at = 0.0
+        self._blocked = ""  # why no node admits the client, while that is so
         self._lock = threading.RLock()  # a signal handler or a finalizer may tell
         self._batches: collections.OrderedDict[Batch, None] = collections.OrderedDict()
         self._current: Batch | None = None
@@ -106,6 +121,28 @@ class TellLedger:
             while self._batches and not (oldest := next(iter(self._batches))).pending:
                 self._remove(oldest)
 
+    def deny(self, reason: str) -> None:
+        """A node refused one tell. It does not say which, so its batch is settled as usual."""
+        with self._lock:
+            self._denied += 1
+            self._denial = reason
+            now = clock.now()
+            if now >= self._log_again_at:
+                self._log_again_at = now + DENIAL_LOG_SECONDS
+                self._logged_reasons.clear()
+            if reason in self._logged_reasons or len(self._logged_reasons) >= MAX_LOGGED_REASONS:
+                return
+            self._logged_reasons.add(reason)
+        LOG.warning("a tell was denied: %s", NotAuthorised(reason))
+
+    def set_blocked(self, reason: str) -> None:
+        """While there is a `reason`, flushes do not wait."""
+        with self._lock:
+            self._blocked = reason
+            for batch in list(self._batches) if reason else ():
+                for flush in list(batch.flushes):
+                    flush.wake()
+
     def _remove(self, batch: Batch) -> None:
         self._batches.pop(batch, None)
         if batch is self._current:
@@ -118,12 +155,12 @@ class TellLedger:
     def begin_flush(self, wake: Callable[[], None]) -> Flush:
         """Calls `wake`, now or from another thread, once nothing is left to wait for."""
         with self._lock:
-            flush = Flush(wake, self._raised)
+            flush = Flush(wake, self._raised, self._denials_raised)
             self._current = None
             if self._batches:
                 flush.last = next(reversed(self._batches))
                 flush.last.flushes.add(flush)
-            else:
+            if not self._batches or self._blocked:
                 wake()
             return flush
 
@@ -145,14 +182,20 @@ class TellLedger:
         """Raises Undelivered unless all of its tells were confirmed."""
         with self._lock:
             pending, lost = self.pending_in(flush), self._lost - flush.reported
-            self._raised = self._lost
+            denied, denial = self._denied - flush.denials, self._denial
+            blocked = self._blocked if pending else ""
+            self._raised, self._denials_raised = self._lost, self._denied
             self.cancel(flush)
-        if not pending and not lost:
+        if not pending and not lost and not denied:
             return
-        parts = [f"{pending} still pending (flush again to keep waiting)"] if pending else []
+        parts = [f"{pending} still pending ({blocked or KEEP_WAITING})"] if pending else []
         parts += [f"{lost} given up (repeat with operation ids)"] if lost else []
-        error = Undelivered(f"{_tells(pending + lost)} not confirmed by a node: {', '.join(parts)}")
-        error.pending, error.lost = pending, lost
+        parts += [f"{denied} denied ({denial})"] if denied else []
+        kind = TellsDenied if denied or blocked else Undelivered
+        error = kind(f"{_tells(pending + lost + denied)} not confirmed by a node: "
+                     f"{', '.join(parts)}")
+        error.pending, error.lost = pending, lost + denied
+        error.may_have_happened = bool(pending or lost)
         raise error
 
     def abandon(self, occasion: str) -> None:
@@ -160,6 +203,10 @@ class TellLedger:
         with self._lock:
             batches = list(self._batches)
             count = self.pending + self._lost - max(self._raised, self._logged)
+            denied = self._denied - max(self._denials_raised, self._denials_logged)
+            self._denials_logged = self._denied
+        if denied:
+            LOG.warning("%s with %s denied: %s", occasion, _tells(denied), self._denial)
         if count:
             LOG.warning("%s with %s undelivered or unconfirmed; call flush() to wait for delivery",
                         occasion, _tells(count))
@@ -191,6 +238,14 @@ class SentTells:
         """The node has read the first `total` tells."""
         if total > self._settled:
             self._settle(total, lost=False)
+
+    def deny(self, error: wire.Reply) -> bool:
+        """Takes an error without a correlation. False unless it denies an unconfirmed tell."""
+        batch = self._runs[0][0] if self._runs else None
+        if error.code != NotAuthorised.code or batch is None:
+            return False
+        batch.ledger.deny(error.text)
+        return True
 
     def lose(self, peer: str, why: str) -> None:
         if self.unconfirmed:

@@ -19,6 +19,7 @@ from .binding import EntityClass, classes_in
 from .client import Caller, listed, new_sender
 from .context import Context as Context
 from .context import ReplyPort as ReplyPort
+from .credentials import KeyPath, credentials
 from .durability import Durability
 from .error_table import InvalidArgument
 from .event_loop import HandlerLoop, handler_variables
@@ -105,10 +106,14 @@ class Worker(Caller):
 
     An entity handles one message at a time. `async def` handlers share one event loop; the others
     run on `threads` threads and may block.
+
+    `client_key` and `server_key` are as for a Client. `start` raises NotAuthorised if the key is
+    refused or may not host a type. If that happens later, the worker logs it and keeps trying.
     """
 
     def __init__(self, addresses: Union[str, Sequence[str]], classes: Iterable[type], *,
-                 threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW):
+                 threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW,
+                 client_key: KeyPath = None, server_key: KeyPath = None):
         hosted = checks.hosted(classes).values()
         self._classes = {
             mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability)
@@ -124,7 +129,8 @@ class Worker(Caller):
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
-                            behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored)
+                            behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored,
+                            credentials=credentials(client_key, server_key))
         self._session = WorkerSession(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window

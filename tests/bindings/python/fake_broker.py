@@ -62,6 +62,7 @@ class FakeBroker(threading.Thread):
         self._router.setsockopt(zmq.RCVHWM, 0)
         self._router.setsockopt(zmq.SNDHWM, 0)  # a full ROUTER drops without a word
         self._router.setsockopt(zmq.IPV6, ":" in host)
+        self.before_bind(self._context, self._router)
         self.port = self._router.bind_to_random_port(f"tcp://{host}")
         self.address = f"tcp://{host}:{self.port}"
         self._wake = self._context.socket(zmq.PULL)
@@ -73,6 +74,9 @@ class FakeBroker(threading.Thread):
         self._slot = 0
         self._running = True
         self._next_session = 0
+
+    def before_bind(self, context, router):
+        """For subclasses."""
 
     # --- from the test ---
 
