@@ -72,7 +72,9 @@ void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::str
     // Handling an envelope may end this very session (a death).
     if (endings_ != endings && !sessions_.contains(connection)) return;
   }
-  const bool overdue = streams && context_.now - session.credited >= kStreamCreditInterval;
+  // On a narrow link the sender's PING waits behind its frames, so it needs another sign of life.
+  const Duration interval = streams ? kStreamCreditInterval : context_.config.ping_interval;
+  const bool overdue = context_.now - session.credited >= interval;
   if (!overdue && !session.credit.due()) return;
   report(connection, session);  // first, or a long pass would let in one window after another
   tell_credit(connection, session);
