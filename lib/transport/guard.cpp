@@ -142,7 +142,7 @@ void Guard::on_event(Port port, const SocketEvent& event) {
     return;
   }
   std::unique_lock lock(mutex_);
-  const std::string peer = newcomers_.on_closed(descriptor);
+  const std::string peer = newcomers_.on_closed(port, descriptor);
   lock.unlock();
   if (!listener.failure.empty()) report(port, peer, std::exchange(listener.failure, {}));
 }
@@ -152,7 +152,7 @@ void Guard::on_accepted(Port port, int descriptor) {
   const Accepted connection = Accepted::at(descriptor, listeners_[index_of(port)].endpoint);
   {
     const std::lock_guard lock(mutex_);
-    newcomers_.on_accepted(connection);
+    newcomers_.on_accepted(port, connection);
     if (max_handshakes_ == 0 || newcomers_.size() <= max_handshakes_) return;
     newcomers_.cut_oldest();
     ++counters_.handshakes_closed;

@@ -22,8 +22,6 @@
 
 namespace shardbus::transport {
 
-enum class Port : std::uint8_t { front, peer, gossip };
-
 class Guard {
  public:
   struct Counters {

@@ -8,12 +8,12 @@ void Newcomers::settle(Entry& entry) {
   by_age_.erase(std::exchange(entry.age, 0));
 }
 
-void Newcomers::on_accepted(const Accepted& connection) {
+void Newcomers::on_accepted(Port port, const Accepted& connection) {
   if (connection.descriptor < 0) return;
   Entry& entry = entries_[connection.descriptor];
   if (entry.connection == connection) return;
   settle(entry);
-  entry = {connection, connection.peer(), ++accepted_};
+  entry = {connection, port, connection.peer(), ++accepted_};
   by_age_[entry.age] = connection.descriptor;
 }
 
@@ -24,11 +24,11 @@ void Newcomers::on_first_message(const Accepted& connection) {
   entry.connection = connection;
 }
 
-// The event may be an earlier connection's, whose descriptor a newcomer has by now. That one's
-// own `on_accepted` then follows, and counts it again.
-std::string Newcomers::on_closed(int descriptor) {
+// The event may be an earlier connection's, whose descriptor a newcomer has by now. On the same
+// port, that one's own `on_accepted` then follows and counts it again.
+std::string Newcomers::on_closed(Port port, int descriptor) {
   const auto found = entries_.find(descriptor);
-  if (found == entries_.end()) return Entry{}.peer;
+  if (found == entries_.end() || found->second.port != port) return Entry{}.peer;
   Entry& entry = found->second;
   if (entry.age != 0) entry.connection = {};
   settle(entry);

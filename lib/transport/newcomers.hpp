@@ -10,13 +10,15 @@
 
 namespace shardbus::transport {
 
+enum class Port : std::uint8_t { front, peer, gossip };
+
 class Newcomers {
  public:
   // These three come from different threads, so in any order.
-  void on_accepted(const Accepted& connection);
+  void on_accepted(Port port, const Accepted& connection);
   void on_first_message(const Accepted& connection);
   // Returns the peer's address.
-  std::string on_closed(int descriptor);
+  std::string on_closed(Port port, int descriptor);
 
   [[nodiscard]] std::size_t size() const { return by_age_.size(); }
   void cut_oldest();
@@ -25,6 +27,7 @@ class Newcomers {
   // Stays until its descriptor is used again, so the limit of descriptors bounds their number.
   struct Entry {
     Accepted connection{};
+    Port port = Port::front;
     std::string peer = "unknown";
     std::uint64_t age = 0;  // 0: not a newcomer
   };
