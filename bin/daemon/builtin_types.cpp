@@ -102,14 +102,14 @@ class KeyValue final : public shardbus::Entity {
  public:
   void handle(Delivery& delivery) override {
     if (delivery.method == "set") {
-      value_ = delivery.payload.empty() ? shardbus::pack_nothing() : delivery.payload;
+      store(delivery.payload.empty() ? shardbus::pack_nothing() : delivery.payload);
       is_set_ = true;
       answer(delivery, shardbus::pack_nothing());
     } else if (delivery.method == "get") {
       answer(delivery, is_set_ ? std::string_view(value_) : shardbus::pack_nothing());
     } else if (delivery.method == "delete") {
       const bool was_set = std::exchange(is_set_, false);
-      value_.clear();
+      store("");
       answer(delivery, shardbus::pack(was_set));
     } else {
       (void)delivery.port.fail(Errc::no_such_method, delivery.method);
@@ -120,13 +120,19 @@ class KeyValue final : public shardbus::Entity {
     return is_set_;
   }
   Status load(std::string_view state) override {
-    value_ = state;
+    store(state);
     is_set_ = true;
     return {};
   }
   [[nodiscard]] bool is_set() const { return is_set_; }
 
  private:
+  // Frees the memory of a much larger value, or max_memory_bytes could stay exceeded for ever.
+  void store(std::string_view value) {
+    value_ = value;
+    if (value_.capacity() > 2 * value_.size() + 64) value_.shrink_to_fit();
+  }
+
   std::string value_;
   bool is_set_ = false;
 };
