@@ -66,9 +66,8 @@ std::string way_out(const Status& status) {
   return "it had no effect and may be repeated";
 }
 
-constexpr const char* kDeniedHint =
-    "the node's access_file says what this key may do: `call` for entities, `monitor` to look, "
-    "`admin` for the rest; the node reads it again on SIGHUP";
+// The text of the error already names the missing right.
+constexpr const char* kDeniedHint = "nodes read their access_file again on SIGHUP";
 
 void check_key_flags(const shardbus::ClientSecurity& keys) {
   const auto refuse = [](const std::string& text) { fail(Status(Errc::invalid_argument, text)); };
@@ -83,15 +82,9 @@ void check_key_flags(const shardbus::ClientSecurity& keys) {
     refuse("--server-key needs --client-key or SHARDBUS_CLIENT_KEY: a secret certificate");
 }
 
-[[noreturn]] void fail_to_connect(const Status& status, const shardbus::ClientSecurity& keys) {
+[[noreturn]] void fail_to_connect(const Status& status) {
   if (status.code() != Errc::not_authorised) fail(status);
-  throw Failure{Exit::failed, status.message(), status,
-                keys.client_key.empty()
-                    ? "pass --client-key and --server-key, or set SHARDBUS_CLIENT_KEY and "
-                      "SHARDBUS_SERVER_KEY"
-                    : "the node's access_file must list the public key of " + keys.client_key +
-                          ", and " + keys.server_key +
-                          " must hold that of its node_key; a node without a key takes neither"};
+  throw Failure{Exit::failed, status.message(), status, "see --client-key and --server-key"};
 }
 
 // Only improves another error, so a client that may not read it gets an empty object.
@@ -175,7 +168,7 @@ shardbus::Client Session::connect(const Globals& globals) {
     options.connect_timeout = left;
     client = shardbus::Client::connect(options);
   }
-  if (!client) fail_to_connect(client.error(), globals.security);
+  if (!client) fail_to_connect(client.error());
   return std::move(*client);
 }
 

@@ -44,6 +44,8 @@ std::string missing_value(const Option& option, const CLI::Option& flag) {
   const std::vector<std::string>& words = flag.results();
   if (std::find(words.begin(), words.end(), "") == words.end()) return "";
   DaemonOptions scratch;
+  if (std::holds_alternative<bool*>(option.field(scratch)))
+    return "needs a value; use " + flag_name(option) + "=true";
   const bool may_be_empty = assign(option, {""}, scratch).empty();
   return "needs a value" + (may_be_empty ? "; " + flag_name(option) + "= for the empty one" : "");
 }

@@ -18,7 +18,11 @@ void add_key_problems(const shardbus::NodeSecurity& security,
   for (std::string line; std::getline(lines, line);) {
     const bool of_key = line.starts_with("node_key") || security.access_file.empty();
     const std::string key = of_key ? "node_key" : "access_file";
-    problems.push_back({key, line.starts_with(key + ": ") ? line.substr(key.size() + 2) : line});
+    if (line.starts_with(key + ": ")) line.erase(0, key.size() + 2);
+    if (std::error_code error;
+        of_key && !std::filesystem::exists(security.node_key, error) && !error)
+      line += ", or create it with `shardbusctl keygen --cluster FOLDER`";
+    problems.push_back({key, line});
   }
 }
 

@@ -7,6 +7,7 @@ import os
 import stat
 
 import pytest
+import shardbus
 from daemons import Daemon, ctl, run_daemon
 from keyed import Keys, reload
 from raw_peer import wait_until
@@ -51,7 +52,8 @@ def test_any_bytes_give_one_line_of_json(tmp_path):
         assert ctl("ask", "$node", "", "down", payload, node=node.ready().address).returncode != 0
         requested, ended = records(path, 2)
     assert (requested["client"], requested["action"]) == ("(anonymous)", "down")
-    assert ended["outcome"] not in ("ok", "requested")
+    assert '"}\n{"\\\x00\x1b\ufffd\ufffd\u2028\u00e4' in requested["arguments"]
+    assert ended["outcome"] == "no_such_node"
 
 
 def test_the_file_is_appended_to_and_reopened(keys, tmp_path):
@@ -87,15 +89,17 @@ def test_on_a_full_disk_the_record_goes_to_the_log():
 
 
 def test_a_stalled_disk_stops_neither_the_node_nor_its_shutdown(tmp_path):
-    path = tmp_path / "stalled"
+    path, actions = tmp_path / "stalled", 2100  # more records than the queue holds
     os.mkfifo(path)
     with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as pipe:
         fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 4096)
         with Daemon("--name=a", "--audit-log", path) as node:
-            node.ready()
-            for _ in range(20):
-                assert ctl("rebalance", "--suspend", node=node.address).returncode == 0
+            with shardbus.connect(node.ready().address) as bus:
+                for _ in range(actions):
+                    with pytest.raises(shardbus.ShardbusError, match="no member"):
+                        bus.entity("$node", "").ask("down", {"node": "absent"})
+            node.wait_for_log("audit.write_failed")
             node.process.terminate()
             assert node.wait() == 0
             logged = node.log().count("audit.write_failed the file is too slow")
-        assert logged > 0 and logged + pipe.read().count(b"\n") == 40
+        assert logged + pipe.read().count(b"\n") == 2 * actions

@@ -80,6 +80,8 @@ def test_h113_faults_of_all_files_come_in_one_pass(keys, tmp_path):
 
 def test_options_that_need_each_other(keys):
     assert "require_auth: needs node_key" in refusal("--require-auth=true")[0]
+    assert "use --require-auth=true" in refusal("--require-auth")[0]
+    assert "shardbusctl keygen" in refusal("--node-key", keys.folder / "absent.key_secret")[0]
     assert "access_file: needs node_key" in refusal("--access-file", keys.access_file)[0]
     (line,) = refusal(*keys.options(), "--http-listen", "127.0.0.1:0")
     assert "http_listen: needs http_token_file" in line

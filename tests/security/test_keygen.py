@@ -105,7 +105,7 @@ def test_a_failed_authentication_says_what_to_do(keys, node, command):
     missing = error_of(ctl(*flags, node=node), 1)
     assert missing["name"] == "not_authorised" and "--client-key" in missing["hint"]
     unknown = error_of(keys.ctl(*flags, node=node, key=keys.make(f"stranger-{command}")), 1)
-    assert "authentication failed" in unknown["text"] and "stranger" in unknown["hint"]
+    assert "authentication failed" in unknown["text"] and "access file" in unknown["text"]
 
 
 def test_wrong_key_flags_are_usage_errors_and_show_no_secret(keys, node):

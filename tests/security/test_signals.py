@@ -8,11 +8,10 @@ import time
 from signal import SIGHUP, SIGINT, SIGTERM
 
 import pytest
+import shardbus
 from daemons import PATIENCE, SLOWER, Daemon, ctl, ctl_json, environment, free_port
 from keyed import Keys, reload
 from raw_peer import wait_until
-
-import shardbus
 
 PATIENT = ("--leave-timeout=120s", "--failure-timeout=60s", "--handoff-timeout=60s")
 COUNTERS = [f"c{i}" for i in range(40)]
@@ -73,7 +72,7 @@ def test_h145_a_signal_during_a_handoff_to_the_node_loses_nothing():
         with shardbus.connect(a.address) as bus:
             admin = bus.entity("$node", "")
             admin.ask("order", {"order": "drain", "node": "b", "actor": "test"})
-            wait_until(lambda: any(one["to"] == "c" for one in ctl_json("handoffs", node=a.address)),
+            wait_until(lambda: "c" in [one["to"] for one in ctl_json("handoffs", node=a.address)],
                        "a handoff to c")
             c.send(SIGTERM)
             c.wait_for_log("leaving the cluster")
