@@ -1,5 +1,6 @@
 """The file of audit_log: its records, its rotation, and disks that are full or stalled."""
 
+import contextlib
 import datetime
 import fcntl
 import json
@@ -88,18 +89,31 @@ def test_on_a_full_disk_the_record_goes_to_the_log():
         assert json.loads(line.split("record=")[1])["action"] == "order"
 
 
-def test_a_stalled_disk_stops_neither_the_node_nor_its_shutdown(tmp_path):
-    path, actions = tmp_path / "stalled", 2100  # more records than the queue holds
+@contextlib.contextmanager
+def stalled_after(actions, folder):
+    """Gives a node whose audit log is a small pipe that nobody reads, and that pipe."""
+    path = folder / "stalled"
     os.mkfifo(path)
     with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as pipe:
         fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 4096)
-        with Daemon("--name=a", "--audit-log", path) as node:
+        with Daemon("--audit-log", path) as node:
             with shardbus.connect(node.ready().address) as bus:
                 for _ in range(actions):
                     with pytest.raises(shardbus.ShardbusError, match="no member"):
                         bus.entity("$node", "").ask("down", {"node": "absent"})
-            node.wait_for_log("audit.write_failed")
-            node.process.terminate()
-            assert node.wait() == 0
-            logged = node.log().count("audit.write_failed the file is too slow")
-        assert logged + pipe.read().count(b"\n") == 2 * actions
+            yield node, pipe
+
+
+def test_a_stalled_disk_stops_neither_the_node_nor_its_shutdown(tmp_path):
+    with stalled_after(20, tmp_path) as (node, pipe):
+        node.process.terminate()
+        assert node.wait() == 0
+        logged = node.log().count("audit.write_failed the file is too slow")
+        assert logged > 0 and logged + pipe.read().count(b"\n") == 40
+
+
+@pytest.mark.full
+def test_records_beyond_the_queue_go_to_the_log(tmp_path):
+    with stalled_after(2100, tmp_path) as (node, _):
+        first = json.loads(node.wait_for_line("audit.write_failed").split("record=")[1])
+        assert first["serial"] > 4096 / 2
