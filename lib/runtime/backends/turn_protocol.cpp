@@ -183,6 +183,7 @@ void TurnProtocol::read_state(Sent& sent, wire::Completed::Entry& report) const 
     report.outcome = TurnOutcome::failed;
     report.data = "its state is larger than max_state_bytes; raise that or shrink the state";
   } else if (report.data) {
+    context_.state_flowed = context_.now;  // the worker's other shards wait behind this one
     sent.parts += *report.data;
     sent.turn->state = std::make_shared<const std::string>(std::move(sent.parts));
   }

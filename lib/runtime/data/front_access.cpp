@@ -19,9 +19,9 @@ bool has_node_headers(const wire::Message& message) {
   return headers.outbox || !headers.after.empty() || headers.reminder.has_value();
 }
 
-// An operator must be able to look at a node that is at its limits.
+// An operator must be able to look at a node that is at its limits, and to free its memory.
 bool is_operators(const FrontSession& session, const wire::Message& message) {
-  return message.type == access::kNodeType &&
+  return (message.type == access::kNodeType || message.method == kPassivateMethod) &&
          (session.rights == nullptr || session.rights->monitor);
 }
 

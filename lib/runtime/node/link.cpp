@@ -216,8 +216,9 @@ void Link::on_dealer_disconnected(std::uint64_t peer) {
 }
 void Link::on_dealer_refused(std::uint64_t peer, const std::string& why) {
   const NodeInfo* const node = plane_->links().info(NodeKey{peer});
-  if (node != nullptr && log_)
-    log_(LogLevel::error, "link.not_authorised", node->name + ": " + why);
+  if (node == nullptr || !log_) return;
+  log_(LogLevel::error, "link.not_authorised",
+       node->name + ": " + why + " (each node must list the other's key under `nodes`)");
 }
 
 }  // namespace shardbus::runtime

@@ -105,7 +105,8 @@ void Router::on_node_message(NodeKey from, const wire::Message& message) {
   const wire::Correlation& port = message.correlation;
   if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
   // Calls between entities go on, because they finish work that holds memory.
-  if (context_.memory_full && port.is_port() && (message.flags & wire::kFlagFromEntity) == 0) {
+  if (context_.memory_full && port.is_port() && (message.flags & wire::kFlagFromEntity) == 0 &&
+      message.method != kPassivateMethod) {
     context_.count(Count::memory_refusals);
     return asks_.refuse(port.node, port.slot, Errc::overloaded, kMemoryFull);
   }
