@@ -3,17 +3,20 @@
 
 include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/shardbus)
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME ${development_component})
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/include)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
           FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN "*.def" PATTERN "*.inc")
 endif()
-install(TARGETS shardbus EXPORT shardbusTargets)
+install(TARGETS shardbus EXPORT shardbusTargets
+        LIBRARY COMPONENT ${library_component} NAMELINK_COMPONENT ${development_component})
 install(TARGETS shardbus_static EXPORT shardbusStaticTargets)
 install(EXPORT shardbusTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 install(EXPORT shardbusStaticTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 if(TARGET shardbus_http)
-  install(TARGETS shardbus_http EXPORT shardbusHttpTargets)
+  install(TARGETS shardbus_http EXPORT shardbusHttpTargets
+          LIBRARY COMPONENT ${http_component} NAMELINK_COMPONENT ${development_component})
   install(EXPORT shardbusHttpTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 endif()
 
