@@ -46,15 +46,15 @@ when nodes join or leave.
 ${arg_TEXT}")
 endmacro()
 
-# CPack adds scripts that call ldconfig, so the libraries need no control files.
 set(libraries library)
 shardbus_package(library NAME libshardbus${soversion} SECTION libs SUMMARY "library"
-                 TEXT "This package contains the shared library for nodes and clients.")
+                 TEXT "This package contains the shared library for nodes and clients."
+                 CONTROL triggers)
 if(TARGET shardbus_http)
   list(APPEND libraries http)
   shardbus_package(http NAME libshardbus-http${soversion} SECTION libs SUMMARY "HTTP library"
                    TEXT "This package contains the library for metrics, health checks and traces."
-                   NEEDS library)
+                   NEEDS library CONTROL triggers)
 endif()
 
 # The public headers include msgpack; the static library and shardbus.pc need the others.

@@ -31,6 +31,9 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/shardbusConfig.cmake.in
 # Below 1.0 a minor version may break the interface, so only the same minor version is offered.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/shardbusConfigVersion.cmake
                                  COMPATIBILITY SameMinorVersion)
+# The library folder may be several levels below the prefix, as in lib/x86_64-linux-gnu.
+cmake_path(RELATIVE_PATH CMAKE_INSTALL_PREFIX BASE_DIRECTORY ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig
+           OUTPUT_VARIABLE SHARDBUS_PC_PREFIX)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/shardbus.pc.in ${CMAKE_CURRENT_BINARY_DIR}/shardbus.pc
                @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/shardbusConfig.cmake

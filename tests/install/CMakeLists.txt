@@ -10,3 +10,15 @@ shardbus_python_test(install embedding SCRIPT embedding_test.py ARGS -k "not bui
                      COST 20)
 shardbus_python_test(install embedded_builds SCRIPT embedding_test.py ARGS -k builds_and_runs
                      FULL SLOTS 4 TIMEOUT 1800)
+
+if(NOT EXISTS /etc/debian_version OR SHARDBUS_SANITIZER)
+  message(STATUS "shardbus: the packages are tested only on Debian and without sanitizers")
+  return()
+endif()
+set(SHARDBUS_SCRIPT_NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl)
+shardbus_python_test(install packages SCRIPT packages_test.py ARGS manuals_test.py
+                     COST 20 TIMEOUT 300)
+shardbus_python_test(install clean_root SCRIPT clean_root_test.py FULL COST 200 TIMEOUT 1800)
+shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100 TIMEOUT 1800)
+# They share the cached Debian root and its downloads.
+set_tests_properties(install.clean_root install.containers PROPERTIES RESOURCE_LOCK debian_root)

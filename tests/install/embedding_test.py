@@ -52,6 +52,15 @@ def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
     assert [name for name in objects if "/lib/" not in name] == ["CMakeFiles/app.dir/main.cpp.o"]
 
 
+def test_packaging_is_left_to_the_embedding_project(url, tmp_path):
+    run(*project(tmp_path, "add_subdirectory", url), "-DSHARDBUS_BUILD_TOOLS=ON",
+        *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=OFF"
+          for name in ("CLI11", "nlohmann_json", "tomlplusplus")))
+    assert list((tmp_path / "build").rglob("CPack*")) == []
+    rules = "".join(path.read_text() for path in (tmp_path / "build").rglob("cmake_install.cmake"))
+    assert set(re.findall(r'CMAKE_INSTALL_COMPONENT STREQUAL "(\w+)"', rules)) == {"Unspecified"}
+
+
 @pytest.mark.parametrize("choice", ["AUTO", "OFF", "ON"])
 def test_the_database_libraries_are_optional(choice, url, tmp_path):
     finder = tmp_path / "pkg-config"
