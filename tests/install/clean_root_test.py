@@ -127,15 +127,15 @@ def test_the_commented_settings_work_under_the_hardening(machine):
 def test_reload_applies_good_rules_and_reports_bad_ones(machine):
     pid, rules = service(machine, "MainPID"), "/etc/shardbus/keys/access.toml"
     key = machine.run("shardbusctl keygen /srv/app").strip()
-    members = "shardbusctl --client-key /srv/app.key_secret --server-key /etc/shardbus/keys/node.key"
-    machine.run(f"{members} members", status=1)
+    app = "shardbusctl --client-key /srv/app.key_secret --server-key /etc/shardbus/keys/node.key"
+    machine.run(f"{app} members", status=1)
     machine.run(f"echo '[clients.app]\nmonitor = true\nkeys = [\"{key}\"]' >> {rules}\n"
                 "systemctl reload shardbusd")
     wait_for_journal(machine, "daemon.reloaded failed=none")
-    machine.run(f"{members} members")
+    machine.run(f"{app} members")
     machine.run(f"echo nonsense >> {rules}; systemctl reload shardbusd", status=1)
     wait_for_journal(machine, "security.reload_failed")
-    machine.run(f"{members} members; sed -i '$d' {rules}")
+    machine.run(f"{app} members; sed -i '$d' {rules}")
     assert (service(machine, "MainPID"), service(machine, "ActiveState")) == (pid, "active")
 
 

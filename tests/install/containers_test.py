@@ -37,7 +37,7 @@ STEPS = dict(STEP_LINES)
 def test_the_manifest_matches_the_kubernetes_schemas():
     variables = environment(PYTHONPATH=pypi.install("kubernetes-validate==1.37.0"))
     output = run(sys.executable, "-m", "kubernetes_validate", "--strict", MANIFEST, env=variables)
-    assert output.count("Validated") == 4, output
+    assert output.count("passed for resource") == 4, output
     assert HEADLESS["spec"]["publishNotReadyAddresses"]
     assert STATEFUL_SET["spec"]["serviceName"] == HEADLESS["metadata"]["name"]
 

@@ -54,9 +54,10 @@ def clean_root(root):
         shutil.rmtree(root, ignore_errors=True)
 
 
-def nspawn(root, *arguments):
+def nspawn(name, root, *arguments):
     return ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--link-journal=no",
-            "--console=pipe", "--timezone=off", f"--directory={root}", *arguments]
+            "--console=pipe", "--timezone=off", f"--machine=shardbus-{os.getpid()}-{name}",
+            f"--directory={root}", *arguments]
 
 
 @contextlib.contextmanager
@@ -82,7 +83,7 @@ def control_group(name):
 def run_online(root, script):
     """Runs a script in the root, with this machine's network and no init system."""
     with control_group("online") as prefix:
-        return run(*prefix, *nspawn(root, f"--bind={DOWNLOADS}:/var/cache/apt/archives",
+        return run(*prefix, *nspawn("online", root, f"--bind={DOWNLOADS}:/var/cache/apt/archives",
                                     "--resolv-conf=copy-host", "--as-pid2",
                                     "--setenv=DEBIAN_FRONTEND=noninteractive", "sh", "-c", script))
 
@@ -107,8 +108,8 @@ def container(name, root, *arguments, **popen):
         path.unlink(missing_ok=True)
         notify.bind(str(path))
         notify.settimeout(120)
-        with subprocess.Popen([*prefix, *nspawn(root, "--kill-signal=SIGKILL", *arguments)],
-                              env={**ENVIRONMENT, "NOTIFY_SOCKET": str(path)},
+        command = [*prefix, *nspawn(name, root, "--kill-signal=SIGKILL", *arguments)]
+        with subprocess.Popen(command, env={**ENVIRONMENT, "NOTIFY_SOCKET": str(path)},
                               stdin=subprocess.DEVNULL, **popen) as process:
             try:
                 news = ""

@@ -73,6 +73,13 @@ def test_binaries_are_stripped_and_have_no_run_path(unpacked, path):
     assert not re.search(r"\.symtab|RUNPATH|RPATH", headers)
 
 
+@pytest.mark.parametrize("program", ["shardbusd", "shardbusctl"])
+def test_the_packaged_programs_run_with_the_packaged_libraries(packages, unpacked, program):
+    version = field(packages[PROGRAMS], "Version").partition("-")[0]
+    assert run(unpacked / "usr/bin" / program, "--version",
+               env=environment(LD_LIBRARY_PATH=f"{unpacked}{LIBDIR}")) == f"{program} {version}\n"
+
+
 def test_build_system_files_name_the_packaged_paths(unpacked):
     variables = environment(PKG_CONFIG_PATH=f"{unpacked}{LIBDIR}/pkgconfig")
     for name, path in (("libdir", LIBDIR), ("includedir", "/usr/include")):
