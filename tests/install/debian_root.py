@@ -1,6 +1,7 @@
 """A clean Debian 12 root, run in containers by systemd-nspawn. All of it needs root."""
 
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
@@ -30,28 +31,35 @@ def apt_sources():
 def bootstrap():
     unfinished = BASE.with_suffix(".new")
     shutil.rmtree(unfinished, ignore_errors=True)
-    CACHE.mkdir(parents=True, exist_ok=True)
     run("debootstrap", "--variant=minbase", "--include=systemd,dbus", RELEASE, unfinished,
         apt_sources()[RELEASE])
     unfinished.rename(BASE)
 
 
+def copy_apt_settings(root):
+    (root / "etc/apt/sources.list").write_text(
+        "".join(f"deb {address} {suite} main\n" for suite, address in apt_sources().items()))
+    settings = run("apt-config", "dump", "Acquire").splitlines(keepends=True)
+    (root / "etc/apt/apt.conf.d/host").write_text(
+        "".join(line for line in settings if "IndexTargets" not in line))
+    shutil.copy("/etc/hosts", root / "etc/hosts")
+
+
 @contextlib.contextmanager
 def clean_root(root):
     """Copies the cached root to `root`, with this machine's apt settings."""
-    if not BASE.exists():
-        bootstrap()
     (DOWNLOADS / "partial").mkdir(parents=True, exist_ok=True)
-    try:
-        run("cp", "-a", BASE, root)
-        (root / "etc/apt/sources.list").write_text(
-            "".join(f"deb {address} {suite} main\n" for suite, address in apt_sources().items()))
-        (root / "etc/apt/apt.conf.d/host").write_text(run("apt-config", "dump", "Acquire"))
-        (root / "etc/dpkg/dpkg.cfg.d/fast").write_text("force-unsafe-io\n")
-        shutil.copy("/etc/hosts", root / "etc/hosts")
-        yield root
-    finally:
-        shutil.rmtree(root, ignore_errors=True)
+    with open(BASE.with_suffix(".lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # other checkouts share the cache
+        if not BASE.exists():
+            bootstrap()
+        try:
+            run("cp", "-a", BASE, root)
+            copy_apt_settings(root)
+            (root / "etc/dpkg/dpkg.cfg.d/fast").write_text("force-unsafe-io\n")
+            yield root
+        finally:
+            shutil.rmtree(root, ignore_errors=True)
 
 
 def nspawn(name, root, *arguments):
