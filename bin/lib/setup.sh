@@ -40,6 +40,16 @@ monitoring python3-yaml     python:yaml
 monitoring python3-prometheus-client python:prometheus_client
 bindings python3-venv       python:ensurepip
 bindings ca-certificates    optional
+packaging dpkg-dev          program:dpkg-shlibdeps
+packaging file              program:file
+install dpkg-dev            program:dpkg-shlibdeps
+install file                program:file
+install man-db              program:man
+install bash-completion     optional
+install zsh                 program:zsh
+install fish                program:fish
+install shellcheck          program:shellcheck
+install python3-yaml        python:yaml
 postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
@@ -52,6 +62,10 @@ tidy    python3-venv        python:ensurepip
 tidy    ca-certificates     optional
 full    clang               program:clang++
 full    golang-go           program:go
+full    debootstrap         program:debootstrap
+full    systemd-container   program:systemd-nspawn
+full    iproute2            program:ip
+full    python3-venv        python:ensurepip
 full    ca-certificates     optional
 full    libclang-rt-dev     optional
 '
