@@ -114,6 +114,6 @@ def _fault(key: bytes) -> str:
     if len(key) != KEY_CHARACTERS:
         return f"has {len(key)} characters instead of {KEY_CHARACTERS}"
     try:
-        return "" if any(z85.decode(key)) else "is all zeros"  # type: ignore[no-untyped-call]
+        return "" if any(z85.decode(key)) else "is all zeros"
     except (KeyError, ValueError, struct.error):
         return "is not valid Z85"

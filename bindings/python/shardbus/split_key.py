@@ -101,7 +101,7 @@ class SplitKey:
         type_name = self._entity.type
         where = await calls.admin().ask("", "where", {"type": type_name, "id": entity_id})
         if where.get("shard") is None:
-            await calls.admin().check_joined()  # NotReady is the better explanation where it applies
+            await calls.admin().check_joined()  # NotReady would be the better explanation
             raise NoSuchType(f"no node hosts the type {type_name!r}; check the name or start a "
                              "worker")
         return where
