@@ -16,10 +16,12 @@ import pathlib
 import signal
 from typing import NamedTuple
 
+import msgpack
+import pytest
 import zmq
 import zmq.auth
 from daemons import PATIENCE, Daemon, ctl, free_port
-from raw_peer import RawPeer
+from raw_peer import ERROR, REPLY, RawPeer, ask
 
 EVERYTHING = {"call": {"*": ["*"]}, "host": ["*"], "admin": True}
 
@@ -90,6 +92,7 @@ class Keys:
         self.server_keys = self.folder / "servers"  # has the public certificate of each of `nodes`
         self.server_keys.mkdir(parents=True)
         self.made = []  # every key, for checks that no secret is shown
+        self.daemons = []  # likewise
         self.node = self.make("node")
         self.nodes = [self.node]
         self.clients = {}
@@ -148,7 +151,8 @@ class Keys:
 
     def daemon(self, *arguments, key=None, **more):
         """A Daemon; call `ready` on it."""
-        return Daemon(*self.options(key), *arguments, **more)
+        self.daemons.append(Daemon(*self.options(key), *arguments, **more))
+        return self.daemons[-1]
 
     @contextlib.contextmanager
     def cluster(self, *arguments, names="abc", node_keys=None):
@@ -178,6 +182,17 @@ class Keys:
         """A raw CURVE peer (default: `admin`) of a node with key `server` (default: `node`)."""
         return curve_peer(address, key or self.admin, server or self.node, kind, **options)
 
+    def inspect(self, node, method, payload=None, server=None):
+        """Asks a daemon's `$node` as `admin`, for a tenth of the CPU that shardbusctl takes."""
+        with self.peer(node.address, server=server) as peer:
+            peer.send(ask(1, "", method, msgpack.packb(payload), "$node"))
+            answer = peer.receive(REPLY, ERROR)
+        assert answer[0] == REPLY, answer
+        return msgpack.unpackb(answer[3])
+
+    def counted(self, node, name):
+        return self.inspect(node, "status")["counters"][name]
+
     def client(self, key=None):
         """Keyword arguments for the Python package's clients and workers (default: `admin`)."""
         return {"client_key": (key or self.admin).secret_file, "server_key": str(self.server_keys)}
@@ -196,3 +211,14 @@ class Keys:
     def assert_no_secret(self, text):
         for key in self.made:
             assert key.secret not in text, f"the secret key in {key.secret_file} is shown"
+
+
+@pytest.fixture(name="keys")
+def fixture_keys(tmp_path, caplog):
+    """Keys, and afterwards the check that no daemon and no Python logger has shown a secret."""
+    caplog.set_level("DEBUG", "shardbus")
+    keys = Keys(tmp_path)
+    yield keys
+    logged = [record.getMessage() for record in caplog.get_records("call")]
+    logged += [line for daemon in keys.daemons for line in daemon.lines()]
+    keys.assert_no_secret("\n".join(logged))

@@ -16,7 +16,7 @@ import zmq
 from conftest import ROOT
 from daemons import environment, free_port
 from fake_broker import FakeBroker
-from keyed import Keys
+from keyed import fixture_keys  # noqa: F401
 from raw_peer import wait_until
 from shardbus.rejections import Rejections
 
@@ -69,13 +69,6 @@ class Thing:
 
     def get(self):
         return 7
-
-
-@pytest.fixture(name="keys")
-def fixture_keys(tmp_path, caplog):
-    keys = Keys(tmp_path)
-    yield keys
-    keys.assert_no_secret("".join(record.getMessage() for record in caplog.get_records("call")))
 
 
 @pytest.fixture(name="broker")
