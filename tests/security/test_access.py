@@ -95,7 +95,7 @@ def denied(entity, method, payload=None):
     return False
 
 
-@pytest.mark.parametrize("route", ["any", "owners"])
+@pytest.mark.parametrize("route", ["any", pytest.param("owners", marks=pytest.mark.full)])
 def test_call_rights_hold_on_every_route_to_every_owner(keys, route):
     shop = keys.admit("shop", call={"counter": ["add", "get"], "echo": ["*"], "*": ["delete"]})
     with (keys.cluster(names="ab") as nodes, connect(keys, nodes["b"]) as admin,

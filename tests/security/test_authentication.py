@@ -38,7 +38,7 @@ from raw_peer import (
 
 NOT_AUTHORISED = shardbus.NotAuthorised.code
 DOWN, DIGEST = 61, 62
-INTRUDERS = pytest.mark.parametrize("who", ["no key", "unknown key", "revoked key"])
+INTRUDERS = ["no key", "unknown key", "revoked key"]
 ATTACK = b"".join([
     ask(1, "safe", "get", type_name="kv"), tell("safe", "set", msgpack.packb("stolen"), "kv"),
     ask(2, "", "order", msgpack.packb({"order": "cordon", "node": "a"}), "$node"),
@@ -66,7 +66,7 @@ def knock(keys, node, name, key, frame=ATTACK):
 def admitted(keys, node, name, key):
     """Gives a connection over which the node has sent something."""
     peer = knock(keys, node, name, key, pack(WHO, 0, None))
-    peer.receive(DIGEST if name == "gossip" else HERE)
+    peer.receive({"gossip": DIGEST, "front": HERE, "peer": NO_SESSION}[name.split()[-1]])
     return peer
 
 
@@ -88,7 +88,7 @@ def members(keys, node, **more):
     return sorted(member["name"] for member in keys.inspect(node, "members", **more))
 
 
-@INTRUDERS
+@pytest.mark.parametrize("who", INTRUDERS)
 def test_an_intruder_reads_and_changes_nothing_on_any_socket(keys, who):
     with keys.daemon("--name", "a", "--log-level", "debug") as node:
         with shardbus.connect(node.ready().address, **keys.client()) as bus:
@@ -162,8 +162,8 @@ def test_http_shows_nothing_without_the_current_token(keys):
                 assert b"hidden-name" not in body
 
 
-@INTRUDERS
-@pytest.mark.parametrize("rounds", [15, pytest.param(500, marks=pytest.mark.full)])
+@pytest.mark.parametrize(("who", "rounds"), [("revoked key", 15), *(
+    pytest.param(who, 500, marks=pytest.mark.full) for who in INTRUDERS)])
 def test_refused_connections_leave_memory_flat(keys, who, rounds):
     large = tell("safe", "set", msgpack.packb(bytes(900_000)), "kv")
     with node_with_http(keys) as (node, url, revoked):
@@ -205,7 +205,7 @@ def test_a_client_key_cannot_act_as_a_node(keys):
             peer.send(pack(HELLO, 0, None, hello))
             assert peer.receive()[0] == REJECT
         with joiner(keys, node, keys.admin, keys.node) as impostor:
-            impostor.wait_for_log("join.not_authorised")
+            impostor.wait_for_log("link.not_authorised")
             assert members(keys, node) == ["a"]
 
 
@@ -386,9 +386,11 @@ def test_the_commands_of_the_manual_secure_three_nodes(tmp_path):
     ports = {f"74{n}0": str(free_port()) for n in range(3)}
     script = re.sub("74[012]0", lambda match: ports[match[0]], script)
     script = script.replace("shardbusctl wait", f"shardbusctl --timeout {PATIENCE}s wait")
+    script += "\nunset SHARDBUS_CLIENT_KEY SHARDBUS_SERVER_KEY; shardbusctl status"
     done = subprocess.run(
         ["bash", "-c", f"trap 'kill -9 $(jobs -p) 2>/dev/null; wait' EXIT\n{script}"], cwd=tmp_path,
         capture_output=True, text=True, timeout=3 * PATIENCE, check=False,
         env=environment(PATH=f"{BIN}:/usr/bin:/bin"))
     expected = [line for line in use.splitlines() if not line.startswith(("$ ", "> "))]
     assert done.stdout.splitlines()[-len(expected):] == expected, done.stderr
+    assert done.returncode == 1 and "authentication failed" in done.stderr

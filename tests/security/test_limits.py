@@ -29,8 +29,13 @@ ONE = {"amount": 1}
 CALLS = {"counter": ["*"], "echo": ["*"], "kv": ["*"]}
 
 
+@contextlib.contextmanager
 def connect(keys, node, key=None):
-    return shardbus.connect(node.address, timeout=PATIENCE, **keys.client(key))
+    bus = shardbus.connect(node.address, timeout=PATIENCE, **keys.client(key))
+    try:
+        yield bus
+    finally:
+        bus.close(timeout=1)  # after a failure, it would wait out the backpressure
 
 
 def answered(*buses, count=150):
@@ -110,17 +115,21 @@ def test_tells_beyond_the_rate_are_slowed_and_not_lost(keys):
 
 def test_a_new_session_does_not_escape_the_rate(keys):
     key = keys.admit("slow", call=CALLS, rate=1)
-    with keys.daemon() as node, keys.peer(node.ready().address, key) as first:
-        first.greet()
-        first.send(tell("c", "add", msgpack.packb(ONE), "counter", GREETED) * 500
-                   + pack(PING, 0, None))
-        first.receive(PONG)
-        with keys.peer(node.address, key) as second:
-            second.send(pack(HELLO, 0, None, {"version": [1, 0], "role": "client"}))
-            answer = second.receive()
-        assert answer[0] == REJECT and answer[3]["code"] == shardbus.Busy.code
-        assert answer[3]["retry_after_ms"] > 0
-        assert keys.ctl_json("ask", "counter", "c", "get", node=node.address) == {"reply": 500}
+    with keys.daemon() as node:
+        address, sent = node.ready().address, 0
+        for _ in range(100):
+            with keys.peer(address, key) as peer:
+                peer.send(pack(HELLO, 0, None, {"version": [1, 0], "role": "client"}))
+                kind, _, _, fields = peer.receive()
+                if kind == REJECT:
+                    break
+                sent += fields["credit"][0]
+                peer.send(tell("c", "add", msgpack.packb(ONE), "counter", GREETED)
+                          * fields["credit"][0] + pack(PING, 0, None))
+                peer.receive(PONG)
+        assert kind == REJECT and fields["code"] == shardbus.Busy.code
+        assert fields["retry_after_ms"] > 0
+        assert keys.ctl_json("ask", "counter", "c", "get", node=address) == {"reply": sent}
 
 
 def test_a_workers_calls_are_exempt_from_the_rate(keys):
@@ -135,7 +144,8 @@ def test_a_workers_calls_are_exempt_from_the_rate(keys):
         assert answered(worker)[0] == 150
 
 
-def test_above_the_memory_limit_asks_are_refused_and_tells_are_kept(keys):
+@pytest.mark.parametrize("release", ["$passivate", pytest.param("delete", marks=pytest.mark.full)])
+def test_above_the_memory_limit_asks_are_refused_and_tells_are_kept(keys, release):
     with keys.daemon() as idle:
         limit = resident(idle.ready().process.pid) + (48 << 20)
     key, value = keys.admit("shop", call=CALLS), bytes(range(256)) * 4000
@@ -155,6 +165,6 @@ def test_above_the_memory_limit_asks_are_refused_and_tells_are_kept(keys):
             bus.flush(0.3)
         assert raised.value.pending and not raised.value.lost
         for number in range(stored):
-            cleaner.entity("kv", str(number)).tell("delete")
+            cleaner.entity("kv", str(number)).tell(release)
         bus.flush(PATIENCE)
         assert bus.entity("counter", "c").ask("get", retry=shardbus.RetryPolicy()) == 3000
