@@ -1,11 +1,13 @@
 """What an admitted key may do: call, host, monitor and admin rights, reloads and reply ports."""
 
+import itertools
 import queue
+import re
 
 import msgpack
 import pytest
 import shardbus
-from daemons import PATIENCE
+from daemons import PATIENCE, SOURCE, run_daemon
 from keyed import access_text, fixture_keys, reload  # noqa: F401
 from raw_peer import ASK, ERROR, NO_SESSION, PING, PONG, REJECT, REPLY, ask, pack, tell, wait_until
 from shardbus import NotAuthorised
@@ -336,3 +338,12 @@ def test_a_forwarded_reply_port_still_works(keys):
             when_hosted(bus, "helper")
         for bus in (near, far):
             assert when_hosted(bus, "relay").ask("delegate", timeout=PATIENCE) == "from the helper"
+
+
+def test_the_access_file_of_the_manual_is_valid(keys):
+    text = (SOURCE / "bin/docs/security.md").read_text().partition("```toml\n")[2].split("```")[0]
+    numbers = itertools.count()
+    keys.access_file.write_text(
+        re.sub("PUBLIC KEY", lambda _: keys.make(f"key{next(numbers)}").public, text))
+    done = run_daemon(*keys.options(), "--check-config")
+    assert done.returncode == 0 and next(numbers) == 4, done.stderr
