@@ -11,3 +11,8 @@ if(SHARDBUS_HTTP)
     shardbus_python_test(security ${name} SCRIPT test_${name}.py SLOTS 1)
   endforeach()
 endif()
+foreach(part IN ITEMS authentication access rotation limits)
+  shardbus_python_test(security ${part} SCRIPT test_${part}.py ARGS -m "not full" TIMEOUT 300)
+  shardbus_python_test(security ${part}_full SCRIPT test_${part}.py ARGS -s -m full TIMEOUT 900
+                       FULL)
+endforeach()
