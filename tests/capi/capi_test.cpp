@@ -1,0 +1,238 @@
+// The C API on real nodes: calls, hosting, and wrong use.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <shardbus/c/shardbus.h>
+
+#include <atomic>
+#include <chrono>
+#include <string>
+#include <thread>
+
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+constexpr std::uint32_t kPatienceMs = 30'000;
+std::atomic<int> alive{0};
+shardbus_node* running_node = nullptr;
+
+shardbus_bytes bytes(std::string_view text) {
+  return {text.data(), text.size()};
+}
+std::string text(shardbus_bytes given) {
+  return given.size == 0 ? "" : std::string(given.data, given.size);
+}
+
+shardbus_message message(const char* type, std::string_view id, const char* method,
+                         std::string_view payload = {}) {
+  shardbus_message made{};
+  made.size = sizeof made;
+  made.type = type;
+  made.id = bytes(id);
+  made.method = method;
+  made.payload = bytes(payload);
+  made.timeout_ms = kPatienceMs;
+  return made;
+}
+
+// The reply, or the last error.
+std::string ask(shardbus_caller* caller, const shardbus_message& sent) {
+  shardbus_buffer* reply = nullptr;
+  if (shardbus_ask(caller, &sent, &reply) != shardbus_ok) return shardbus_last_error();
+  std::string payload = text(shardbus_buffer_bytes(reply));
+  shardbus_buffer_free(reply);
+  return payload;
+}
+
+// The entity is a text that grows.
+std::string& log_of(void* entity) {
+  return *static_cast<std::string*>(entity);
+}
+
+shardbus_errc relay(shardbus_context* context, shardbus_bytes target) {
+  shardbus_port* port = nullptr;
+  if (const shardbus_errc code = shardbus_keep_port(context, &port)) return code;
+  const shardbus_message get = message("log", {target.data, target.size}, "get");
+  const auto answer = [](void* kept, shardbus_errc code, shardbus_bytes result) {
+    (void)shardbus_port_answer(static_cast<shardbus_port*>(kept), code, result);
+  };
+  return shardbus_ask_async(shardbus_context_caller(context), &get, answer, port);
+}
+
+shardbus_errc handle(void* entity, shardbus_context* context, const char* name,
+                     shardbus_bytes payload) {
+  const std::string_view method = name;
+  if (method == "append" || method == "fail") log_of(entity) += text(payload);
+  if (method == "fail") return shardbus_fail(context, shardbus_errc_handler_failed, "on purpose");
+  if (method == "append" || method == "get")
+    return shardbus_set_result(context, bytes(log_of(entity)));
+  if (method == "refuse") return shardbus_fail(context, shardbus_errc_invalid_argument, "no");
+  if (method == "id") return shardbus_set_result(context, shardbus_entity_id(context));
+  if (method == "emit") return shardbus_emit(context, payload);
+  if (method == "passivate") return shardbus_passivate(context);
+  if (method == "erase") return shardbus_erase(context);
+  if (method == "relay") return relay(context, payload);
+  if (method == "close")
+    return shardbus_set_result(context,
+                               bytes(shardbus_error_name(shardbus_node_close(running_node))));
+  if (method != "timer" && method != "reminder") return shardbus_errc_no_such_method;
+  const shardbus_timer timer{sizeof timer, "t", 1, 0, method == "reminder", "append", payload};
+  return shardbus_set_timer(context, &timer);
+}
+
+shardbus_entity_type log_type(const char* name, std::uint32_t persistence) {
+  shardbus_entity_type type{};
+  type.size = sizeof type;
+  type.name = name;
+  type.shard_count = 4;
+  type.persistence = persistence;
+  type.create = [](void*, shardbus_context* context, void** entity) -> shardbus_errc {
+    if (text(shardbus_entity_id(context)) == "bad")
+      return shardbus_fail(context, shardbus_errc_invalid_argument, "a bad id");
+    *entity = new std::string();
+    ++alive;
+    return shardbus_ok;
+  };
+  type.destroy = [](void* entity) {
+    delete &log_of(entity);
+    --alive;
+  };
+  type.handle = handle;
+  type.save = [](void* entity, shardbus_context* context) {
+    EXPECT_EQ(shardbus_passivate(context), shardbus_errc_invalid_argument);
+    return shardbus_set_result(context, bytes(log_of(entity)));
+  };
+  type.load =
+      type.apply = [](void* entity, shardbus_context*, shardbus_bytes more) -> shardbus_errc {
+    log_of(entity) += text(more);
+    return shardbus_ok;
+  };
+  return type;
+}
+
+shardbus_node* start(const char* store, const char* seeds = nullptr) {
+  shardbus_node_options options{};
+  options.size = sizeof options;
+  options.listen = "127.0.0.1:0";
+  options.store = store;
+  options.seeds = seeds;
+  options.log = [](void*, int, const char*, const char*) {};
+  shardbus_node* node = nullptr;
+  EXPECT_EQ(shardbus_node_start(&options, &node), shardbus_ok) << shardbus_last_error();
+  const shardbus_entity_type type = log_type("log", shardbus_persist_none);
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_ok) << shardbus_last_error();
+  EXPECT_EQ(shardbus_node_wait_ready(node, kPatienceMs, seeds == nullptr ? 1 : 2), shardbus_ok);
+  return node;
+}
+
+struct CApi : testing::Test {
+  CApi() {
+    running_node = node;
+    shardbus_client_options options{};
+    options.size = sizeof options;
+    options.nodes = shardbus_node_address(node);
+    EXPECT_EQ(shardbus_client_connect(&options, &client), shardbus_ok) << shardbus_last_error();
+  }
+  ~CApi() override {
+    EXPECT_EQ(shardbus_client_close(client), shardbus_ok);
+    EXPECT_EQ(shardbus_node_close(node), shardbus_ok);
+    EXPECT_EQ(alive, 0);
+  }
+  std::string call(const char* type, std::string_view id, const char* method,
+                   std::string_view payload = {}) const {
+    return ask(shardbus_client_caller(client), message(type, id, method, payload));
+  }
+  [[nodiscard]] bool reaches(const char* type, const std::string& expected) const {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kPatienceMs);
+    while (call(type, "a", "get") != expected) {
+      if (std::chrono::steady_clock::now() > deadline) return false;
+      std::this_thread::yield();
+    }
+    return true;
+  }
+
+  shardbus_node* node = start("memory");
+  shardbus_client* client = nullptr;
+};
+
+TEST_F(CApi, TellsAndAsksKeepTheirOrderAndBytes) {
+  const std::string binary("\0\xff", 2);
+  const shardbus_message tell = message("log", binary, "append", binary);
+  for (int i = 0; i < 1000; ++i) ASSERT_EQ(shardbus_tell(shardbus_client_caller(client), &tell), 0);
+  EXPECT_EQ(shardbus_client_flush(client, kPatienceMs), shardbus_ok);
+  EXPECT_EQ(call("log", binary, "get").size(), 2000U);
+  EXPECT_EQ(call("log", binary, "id"), binary);
+  EXPECT_EQ(call("log", "b", "relay", binary).size(), 2000U);
+  EXPECT_EQ(call("log", "b", "passivate"), "\xc0");
+}
+
+TEST_F(CApi, AnOperationRunsOnce) {
+  shardbus_message once = message("log", "a", "append", "x");
+  once.operation = "order-1";
+  once.retry = 1;
+  EXPECT_EQ(ask(shardbus_node_caller(node), once), "x");
+  EXPECT_EQ(ask(shardbus_client_caller(client), once), "x");
+}
+
+TEST_F(CApi, FailuresReachTheCaller) {
+  EXPECT_EQ(call("log", "a", "unknown"), "no_such_method: unknown");
+  EXPECT_EQ(call("log", "a", "refuse"), "invalid_argument: no");
+  EXPECT_THAT(call("log", "a", "fail"),
+              testing::AllOf(StartsWith("handler_failed"), HasSubstr("on purpose")));
+  EXPECT_THAT(call("log", "bad", "get"), HasSubstr("a bad id"));
+  EXPECT_THAT(call("log", "a", "emit"), StartsWith("invalid_argument"));
+  EXPECT_EQ(call("log", "a", "close"), "would_deadlock");
+  EXPECT_EQ(shardbus_error_may_have_happened(shardbus_errc_timeout), 1);
+  EXPECT_EQ(shardbus_error_may_have_happened(shardbus_errc_overloaded), 0);
+  EXPECT_STREQ(shardbus_error_name(-1), "unknown_error");
+}
+
+TEST_F(CApi, DurableEntitiesRollBackRecoverAndErase) {
+  const shardbus_entity_type state = log_type("state", shardbus_persist_state);
+  const shardbus_entity_type events = log_type("events", shardbus_persist_events);
+  ASSERT_EQ(shardbus_node_host(node, &state), shardbus_ok) << shardbus_last_error();
+  ASSERT_EQ(shardbus_node_host(node, &events), shardbus_ok) << shardbus_last_error();
+  for (const auto& [type, change] : {std::pair{"state", "append"}, std::pair{"events", "emit"}}) {
+    (void)call(type, "a", change, "kept");
+    EXPECT_THAT(call(type, "a", "fail", "lost"), StartsWith("handler_failed"));
+    (void)call(type, "a", "passivate");
+    EXPECT_EQ(call(type, "a", "get"), "kept");
+    (void)call(type, "a", "erase");
+    EXPECT_EQ(call(type, "a", "get"), "");
+  }
+  (void)call("state", "a", "reminder", "r");
+  EXPECT_TRUE(reaches("state", "r"));
+}
+
+TEST_F(CApi, ATimerFiresAndTheStateMovesWithItsShard) {
+  (void)call("log", "a", "timer", "t");
+  ASSERT_TRUE(reaches("log", "t"));
+  shardbus_node* const next = start(nullptr, shardbus_node_address(node));
+  EXPECT_EQ(shardbus_node_leave(node, kPatienceMs), shardbus_ok) << shardbus_last_error();
+  EXPECT_EQ(ask(shardbus_node_caller(next), message("log", "a", "get")), "t");
+  EXPECT_THAT(ask(shardbus_node_caller(node), message("log", "a", "get")), StartsWith("stopped"));
+  EXPECT_EQ(shardbus_node_close(next), shardbus_ok);
+}
+
+TEST_F(CApi, WrongArgumentsAreNamed) {
+  shardbus_caller* const caller = shardbus_client_caller(client);
+  EXPECT_EQ(ask(nullptr, message("log", "a", "get")), "invalid_argument: caller is null");
+  EXPECT_EQ(ask(caller, message(nullptr, "a", "get")), "invalid_argument: message.type is null");
+  EXPECT_THAT(ask(caller, shardbus_message{}), HasSubstr("message has size 0"));
+  struct {
+    shardbus_message known = message("log", "a", "id");
+    std::uint64_t later = 0;
+  } newer;
+  newer.known.size = sizeof newer;
+  EXPECT_EQ(ask(caller, newer.known), "a");
+  newer.later = 1;
+  EXPECT_THAT(ask(caller, newer.known), HasSubstr("upgrade libshardbus"));
+  shardbus_entity_type type = log_type("half", shardbus_persist_none);
+  type.load = nullptr;
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_errc_invalid_argument);
+  EXPECT_EQ(shardbus_node_start(nullptr, nullptr), shardbus_errc_invalid_argument);
+  EXPECT_EQ(shardbus_node_close(nullptr), shardbus_ok);
+}
+
+}  // namespace
