@@ -4,7 +4,8 @@ import msgpack
 from daemons import SOURCE
 from raw_peer import ASK, ERROR, PING, PONG, REPLY, RawPeer, pack
 
-PROTOCOL = (SOURCE / "lib/wire/PROTOCOL.md").read_text()
+PROTOCOL = "".join((SOURCE / f"lib/wire/{page}.md").read_text()
+                   for page in ("ROUTING", "ADMIN", "NODES", "PROTOCOL"))
 GOODBYE, MOVED, TABLE, FENCE, FENCE_OK = 14, 30, 31, 32, 33
 DIGEST, RESTORE, RELEASE, RELEASED, OFFER = 62, 70, 71, 72, 73
 

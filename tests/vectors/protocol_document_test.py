@@ -8,7 +8,9 @@ import re
 import pytest
 
 ROOT = pathlib.Path(os.environ.get("SHARDBUS_SOURCE_DIR", pathlib.Path(__file__).parents[2]))
-DOCUMENT = (ROOT / "lib/wire/PROTOCOL.md").read_text()
+DOCUMENT = "".join((ROOT / f"lib/wire/{page}.md").read_text()
+                   for page in ("PROTOCOL", "ROUTING", "ADMIN", "NODES"))
+KIND_TABLES = ("6. Kinds", "6.3 Routing kinds", "12. Between nodes")
 VECTORS = ROOT / "tests/vectors"
 
 
@@ -17,6 +19,10 @@ def rows_below(heading):
     text = DOCUMENT.split(f"\n## {heading}\n", 1)[1].split("\n## ", 1)[0]
     lines = re.search(r"((?:^\|.*\|\n)+)", text, re.M).group(1).splitlines()
     return [[cell.strip() for cell in line.strip("|").split("|")] for line in lines[2:]]
+
+
+def kind_rows():
+    return [row for heading in KIND_TABLES for row in rows_below(heading)]
 
 
 def kinds_of_code():
@@ -48,11 +54,11 @@ def valid_hex():
 
 
 def test_kinds():
-    assert {(int(row[0]), row[1]) for row in rows_below("6. Kinds")} == kinds_of_code()
+    assert {(int(row[0]), row[1]) for row in kind_rows()} == kinds_of_code()
 
 
 def test_counted_kinds():
-    counted = {int(row[0]) for row in rows_below("6. Kinds") if row[3] == "yes"}
+    counted = {int(row[0]) for row in kind_rows() if row[3] == "yes"}
     assert counted == {*range(1, 5), *range(40, 45), 46, 47, 74}
 
 
