@@ -129,7 +129,7 @@ shardbus::LogSink stderr_sink(LogFormat format, LogLevel least) {
   };
   const auto state = std::make_shared<State>();
   return [format, least, state](LogLevel level, std::string_view event, std::string_view text) {
-    if (level < least && !is_exposure(event)) return;
+    if (level < least && !is_exposure(event) && event != "audit.action") return;
     const std::lock_guard lock(state->writing);
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     const std::int64_t ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();

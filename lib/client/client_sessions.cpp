@@ -9,6 +9,8 @@ namespace shardbus::client {
 namespace {
 
 constexpr Duration kHelloRetry = std::chrono::seconds(1);
+// A failed connection may only be trying the wrong one of several server keys.
+constexpr Duration kKeySearch = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::milliseconds(500);
 // Tells are confirmed soon, so that a broken connection leaves few of them in doubt.
 constexpr Duration kConfirm = std::chrono::milliseconds(50);
@@ -28,7 +30,7 @@ void ClientSessions::open(const std::string& address) {
   Session& session = sessions_[peer];
   session.peer = peer;
   session.address = address;
-  session.heard = now_;
+  session.heard = session.down_since = now_;
   port_.open(peer, address);
 }
 
@@ -257,7 +259,7 @@ std::vector<std::string> ClientSessions::take_unsent(Session& session) {
 void ClientSessions::break_session(Session& session) {
   const NodeKey node = session.node;
   const bool was_ready = session.state == State::ready;
-  session.state = State::down;
+  if (std::exchange(session.state, State::down) != State::down) session.down_since = now_;
   session.next_hello = kNever;
   const std::vector<std::string> unsent = take_unsent(session);
   const auto found = by_node_.find(node);
@@ -290,7 +292,6 @@ void ClientSessions::on_disconnected(std::uint64_t peer) {
     session->trouble = Status(Errc::unreachable, "connection refused or lost");
   }
   break_session(*session);
-  if (!lockout().empty()) events_.on_locked_out();
 }
 
 void ClientSessions::on_refused(std::uint64_t peer, const std::string& why) {
@@ -299,14 +300,23 @@ void ClientSessions::on_refused(std::uint64_t peer, const std::string& why) {
   session->trouble = Status(Errc::not_authorised, why);
   port_.log(LogLevel::warn, "client.rejected",
             "address=" + session->address + " reason=" + session->trouble.message());
-  if (!lockout().empty()) events_.on_locked_out();
+  check_lockout();
+}
+
+void ClientSessions::check_lockout() {
+  const bool before = std::exchange(locked_out_, !lockout().empty());
+  if (locked_out_ && !before) events_.on_locked_out();
 }
 
 std::string_view ClientSessions::lockout() const {
   std::string_view why;
   for (const auto& [peer, session] : sessions_) {
-    if (session.state != State::down || session.trouble.ok()) return {};
-    if (session.trouble.code() == Errc::not_authorised) why = session.trouble.text();
+    if (session.state != State::down) return {};
+    if (session.trouble.code() == Errc::not_authorised) {
+      why = session.trouble.text();
+    } else if (session.trouble.ok() || now_ - session.down_since < kKeySearch) {
+      return {};
+    }
   }
   return why;
 }
@@ -421,6 +431,7 @@ std::vector<std::string> ClientSessions::goodbye() {
 }
 
 void ClientSessions::tick() {
+  check_lockout();
   std::vector<std::uint64_t> silent;
   for (auto& [peer, session] : sessions_) {
     if (session.next_hello <= now_) greet(session);
@@ -443,7 +454,11 @@ Time ClientSessions::next_deadline() const {
   Time next = kNever;
   for (const auto& [peer, session] : sessions_) {
     next = std::min(next, session.next_hello);
-    if (session.state != State::ready) continue;
+    if (session.state != State::ready) {
+      const bool refused = session.trouble.code() == Errc::not_authorised;
+      if (refused && !locked_out_) next = std::min(next, now_ + kKeySearch / 10);
+      continue;
+    }
     if (!session.blocked.empty()) next = std::min(next, now_ + milliseconds(5));
     next = std::min({next, session.next_ping(), session.gone_at()});
   }

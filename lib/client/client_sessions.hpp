@@ -140,7 +140,7 @@ class ClientSessions {
   [[nodiscard]] std::map<std::string, Status> troubles() const;
   // True: every node has refused us for good.
   [[nodiscard]] bool refused_by_all() const;
-  // Why a node has refused our keys, if no other one can be reached; otherwise empty.
+  // Why a node has refused our keys, if no other one could be reached for a while; otherwise empty.
   [[nodiscard]] std::string_view lockout() const;
 
  private:
@@ -169,6 +169,7 @@ class ClientSessions {
     std::deque<Waiting> waiting;
     Receipts receipts;
     Time heard{}, sent{}, pinged{}, doubted{};
+    Time down_since{};
     Time next_hello = kNever;
     Status trouble;
     bool lifecycle = false;  // the feature, from WELCOME
@@ -202,6 +203,7 @@ class ClientSessions {
   void pump(Session& session);
   void greet(Session& session);
   void ping(Session& session);
+  void check_lockout();
   void break_session(Session& session);
   std::vector<std::string> take_unsent(Session& session);
   void on_session_envelope(Session& session, const wire::Envelope& envelope);
@@ -218,6 +220,7 @@ class ClientSessions {
   Session* last_ready_ = nullptr;              // one of by_node_
   Time next_flush_ = kNever;
   bool hurry_ = false;
+  bool locked_out_ = false;  // as last reported
   std::uint64_t peers_ = 0;
   std::uint64_t closed_ = 0;  // sessions that are no more
   std::uint64_t orders_ = 0;

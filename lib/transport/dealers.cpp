@@ -14,6 +14,7 @@ constexpr Duration kBackoffMax = std::chrono::seconds(5);
 // ZeroMQ tries again after most losses and says so at once. After a breach of its protocol, such as
 // a frame over the limit, it never does and says nothing.
 constexpr Duration kSilentLoss = std::chrono::seconds(3);
+constexpr std::uint32_t kQuickRounds = 4;  // enough to tell a wrong key
 constexpr Duration kRedial = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -156,7 +157,8 @@ void Dealers::on_lost(Dealer& dealer, const SocketEvent& event) {
     if (refused || context_.keyring().enabled()) {  // ZeroMQ would retry at once, with one key
       try_disconnect(dealer.sockets.socket(), std::exchange(dealer.way, {}));
       dealer.touched = any_touched_ = true;
-      dealer.reconnect = now_ + (refused ? dealer.backoff : kRedial);
+      dealer.reconnect =
+          now_ + (refused || dealer.keys.rounds() > kQuickRounds ? dealer.backoff : kRedial);
       return;
     }
   }

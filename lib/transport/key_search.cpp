@@ -22,10 +22,14 @@ std::string KeySearch::next_key() const {
 }
 
 void KeySearch::prepare(Socket& socket, const std::string& address) {
-  if (address != address_) failed_.clear();
+  if (address != address_) {
+    failed_.clear();
+    evidence_ = Evidence::none;
+  }
   address_ = address;
   if (!keyring_->enabled()) return;
   if (next_key().empty()) failed_.clear();  // the untried ones have been removed
+  if (failed_.empty() && evidence_ == Evidence::answered) evidence_ = Evidence::round_begun;
   key_ = next_key();
   set_curve_client(socket, keyring_->own(), key_);
 }
@@ -34,6 +38,7 @@ void KeySearch::on_success() {
   if (!key_.empty()) keyring_->remember(address_, key_);
   failed_.clear();
   rounds_ = 0;
+  evidence_ = Evidence::none;
   probe_.reset();
   refusal_.clear();
   unreported_ = false;
@@ -58,6 +63,11 @@ bool KeySearch::on_failure(const SocketEvent& event, Time now) {
     if (!next_key().empty()) return true;
     failed_.clear();
     if (++rounds_ == 1) return true;  // once may be chance, such as a node that was stopping
+    if (evidence_ == Evidence::round_begun) {
+      evidence_ = Evidence::round_failed;
+      probe_.reset();
+      next_probe_ = now;
+    }
   }
   if (probe_ == nullptr && now >= next_probe_) {
     next_probe_ = now + kProbePause;
@@ -80,10 +90,15 @@ bool KeySearch::advance(Time now) {
 
 void KeySearch::on_mechanism(const std::string& theirs) {
   const bool keyed = keyring_->enabled();
-  if (theirs == kCurve) {
-    refuse(keyed ? "wrong server key: the node has none of the node keys known here; get its "
-                   "public certificate"
-                 : "the node requires a key, and none is set here");
+  if (theirs != kCurve) evidence_ = Evidence::none;
+  if (theirs == kCurve && !keyed) {
+    refuse("the node requires a key, and none is set here");
+  } else if (theirs == kCurve && evidence_ == Evidence::round_failed) {
+    refuse(
+        "wrong server key: the node has none of the node keys known here; get its public "
+        "certificate");
+  } else if (theirs == kCurve) {
+    if (evidence_ == Evidence::none) evidence_ = Evidence::answered;
   } else if (keyed && theirs == kNoMechanism) {
     refuse("the node has no key; give it a node_key, or connect without keys");
   } else {

@@ -30,6 +30,8 @@ class KeySearch {
 
   // "authentication failed: ..."; empty unless that is known of the last handshake.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
+  // How often every key has failed since the last success.
+  [[nodiscard]] std::uint32_t rounds() const { return rounds_; }
   // Whether the server key in use is no longer a node key.
   [[nodiscard]] bool revoked() const { return !key_.empty() && !keyring_->is_node(key_); }
 
@@ -43,7 +45,11 @@ class KeySearch {
   std::string address_;
   std::string key_;
   std::set<std::string> failed_;  // in this round
-  std::uint32_t rounds_ = 0;      // in which every key failed
+  std::uint32_t rounds_ = 0;
+  // A paused node or a proxy fails handshakes too. So the keys are wrong only if a whole round
+  // fails between two probes that the node answers.
+  enum class Evidence : std::uint8_t { none, answered, round_begun, round_failed };
+  Evidence evidence_ = Evidence::none;
   std::unique_ptr<MechanismProbe> probe_;
   std::string refusal_;
   bool unreported_ = false;

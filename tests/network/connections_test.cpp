@@ -139,7 +139,7 @@ TEST_F(Connections, GossipFollowsANameThatMoves) {
   const auto hears = [&](GossipSockets& from) {
     return eventually([&] {
       (void)own.follow_names(now(), 100ms);
-      from.service();
+      from.service(now());
       from.publish(from.endpoint());
       Frame frame;
       return own.receive(frame) && frame.to_string_view() == from.endpoint();

@@ -45,6 +45,8 @@ class CreditGrant {
       : window_envelopes_(envelopes), window_bytes_(bytes) {
     (void)extend(0, first_envelopes, first_bytes);
   }
+  // For the next grants; what has been granted stays valid.
+  void set_window(std::uint64_t envelopes) { window_envelopes_ = envelopes; }
   // False: the sender went over what it was granted; the envelope must be refused.
   bool receive(std::uint64_t bytes) {
     ++received_envelopes_;

@@ -332,10 +332,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
 
 // Short-lived clients would otherwise each add a whole window to a full queue.
 core::CreditGrant FrontDoor::first_credit(const FrontSession& session) const {
-  QueueSize window = FrontSession::window(context_.config);
-  if (session.rate != nullptr) {  // tells are slowed by credit, so it bounds their bursts
-    window.messages = std::min<std::size_t>(window.messages, std::max(session.rate->rate(), 2U));
-  }
+  const QueueSize window = session.own_window(context_.config);
   const bool scarce = session.role == wire::Role::client && gauge_.any_full();
   const QueueSize first = scarce ? FrontSession::kTrickle : window;
   return {window.messages, window.bytes, first.messages, first.bytes};
@@ -506,6 +503,8 @@ void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
         if (why.empty()) why = access_.objection(*session, catalog_.at(type).name);
       }
     }
+    if (!session->implicit)
+      session->credit.set_window(session->own_window(context_.config).messages);
     if (why.empty()) continue;
     context_.count(Count::revoked);
     context_.listener->log(LogLevel::warn, "security.revoked",

@@ -28,6 +28,13 @@ struct FrontSession {
   }
   static constexpr QueueSize kTrickle{64, wire::kFrameBytesMax};
 
+  // Tells are slowed by credit, so with a rate the window bounds their bursts.
+  [[nodiscard]] QueueSize own_window(const DataConfig& config) const {
+    QueueSize size = window(config);
+    if (rate != nullptr)
+      size.messages = std::min<std::size_t>(size.messages, std::max(rate->rate(), 2U));
+    return size;
+  }
   // Its client reads more slowly than replies come.
   [[nodiscard]] bool backed_up() const { return unsent_bytes >= std::size_t{4} << 20; }
   [[nodiscard]] QueueSize deferred_size() const { return {deferred.size(), deferred_bytes}; }

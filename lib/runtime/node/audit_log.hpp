@@ -13,7 +13,12 @@ namespace shardbus::runtime {
 
 class AuditLog {
  public:
-  AuditLog(AuditSink sink, observe::Log& log) : sink_(std::move(sink)), log_(log) {}
+  // The default log shows only warnings. A node without a key stays as quiet as it was in 0.1.0.
+  AuditLog(const NodeOptions& options, observe::Log& log)
+      : sink_(options.security.audit),
+        log_(log),
+        level_(options.log || options.security.node_key.empty() ? LogLevel::info : LogLevel::warn) {
+  }
 
   // Returns the record's serial number, which is a new one for a request.
   std::uint64_t write(AuditRecord record) {
@@ -23,7 +28,7 @@ class AuditLog {
     const std::string failure = sink_ ? failure_of([&] { sink_(record); }) : "";
     if (!failure.empty()) log_.write(LogLevel::error, "api.callback_threw", "error=" + failure);
     if (!sink_ || !failure.empty()) {
-      log_.write_always(LogLevel::info, "audit.action",
+      log_.write_always(level_, "audit.action",
                         "serial=" + std::to_string(record.serial) + " client=" + record.client +
                             " outcome=" + record.outcome + " action=" + record.action +
                             (record.target.empty() ? "" : " target=" + record.target) +
@@ -36,6 +41,7 @@ class AuditLog {
   std::mutex mutex_;
   AuditSink sink_;
   observe::Log& log_;
+  LogLevel level_;
   std::uint64_t requests_ = 0;
 };
 

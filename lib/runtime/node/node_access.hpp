@@ -20,7 +20,7 @@ class NodeAccess {
  public:
   // The arguments must outlive it, and it must outlive the listeners.
   NodeAccess(const NodeOptions& options, transport::ZmqContext& context, observe::Log& log)
-      : options_(options), context_(context), log_(log), audit_(options.security.audit, log) {}
+      : options_(options), context_(context), log_(log), audit_(options, log) {}
 
   // Before any socket is made. Errors: those of check_security, exhausted.
   Status load();

@@ -1,6 +1,5 @@
 #include "runtime/routing/audit_trail.hpp"
 
-#include <optional>
 #include <utility>
 
 #include "shardbus/codec.hpp"
@@ -10,25 +9,32 @@ namespace {
 
 // What the audited methods read. Showing the payload itself would let padding push these out.
 struct AuditedArguments {
-  std::optional<std::string> order, node, type, id, plan, actor;
-  std::optional<std::uint64_t> shard, to;
+  // Of any type, because each method ignores the fields of the others.
+  msgpack::object order, node, type, id, plan, actor, shard, to;
   MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to)
 };
 
+std::string audited_value(const msgpack::object& field) {
+  using namespace msgpack::type;
+  if (field.type == STR || field.type == BIN) return field.as<std::string>();
+  if (field.type == POSITIVE_INTEGER) return std::to_string(field.as<std::uint64_t>());
+  return field.type == FLOAT32 || field.type == FLOAT64 ? std::to_string(field.as<double>()) : "";
+}
+
 std::string audited_arguments(std::string_view payload) {
-  constexpr std::size_t kValueBytesMax = 140;
+  constexpr std::size_t kValueBytesMax = 120;
   const Result<AuditedArguments> given = unpack<AuditedArguments>(payload);
   if (!given) return "(unreadable)";
   std::string text;
-  const auto add = [&text](const char* name, const std::optional<std::string>& value) {
-    if (!value || value->empty()) return;
-    text += (text.empty() ? "" : " ") + std::string(name) + "=" + value->substr(0, kValueBytesMax);
+  const auto add = [&text](const char* name, const msgpack::object& field) {
+    const std::string value = audited_value(field).substr(0, kValueBytesMax);
+    if (!value.empty()) text += (text.empty() ? "" : " ") + std::string(name) + "=" + value;
   };
   add("order", given->order);
   add("node", given->node);
   add("type", given->type);
-  if (given->shard) add("shard", std::to_string(*given->shard));
-  if (given->to) add("to", std::to_string(*given->to));
+  add("shard", given->shard);
+  add("to", given->to);
   add("plan", given->plan);
   add("id", given->id);
   add("actor", given->actor);

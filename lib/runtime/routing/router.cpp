@@ -6,6 +6,7 @@
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/routing/audit_trail.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus::runtime {
 
@@ -13,6 +14,12 @@ namespace {
 
 constexpr Duration kSweep = std::chrono::milliseconds(100);
 constexpr Duration kFenceRetry = std::chrono::milliseconds(100);
+
+// Calls between entities finish work that holds memory, and passivation frees it.
+[[gnu::cold]] bool passes_memory_limit(const wire::Message& ask) {
+  return (ask.flags & wire::kFlagFromEntity) != 0 || ask.method == kPassivateMethod ||
+         wire::parse_headers(ask.headers).outbox;
+}
 
 }  // namespace
 
@@ -104,9 +111,7 @@ bool Router::open(const Shard& shard) const {
 void Router::on_node_message(NodeKey from, const wire::Message& message) {
   const wire::Correlation& port = message.correlation;
   if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
-  // Calls between entities go on, because they finish work that holds memory.
-  if (context_.memory_full && port.is_port() && (message.flags & wire::kFlagFromEntity) == 0 &&
-      message.method != kPassivateMethod) {
+  if (context_.memory_full && port.is_port() && !passes_memory_limit(message)) {
     context_.count(Count::memory_refusals);
     return asks_.refuse(port.node, port.slot, Errc::overloaded, kMemoryFull);
   }
