@@ -3,41 +3,60 @@
 
 set(SHARDBUS_FUZZ_COMPILER clang++ CACHE STRING "A compiler that has libFuzzer")
 
-# shardbus_fuzz(<name> VECTORS <folder> SOURCES ...)
+add_library(fuzz_replay OBJECT replay_main.cpp fuzz.cpp)
+shardbus_test_settings(fuzz_replay)
+shardbus_unity(fuzz_replay)
+target_compile_options(fuzz_replay PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
+
+# shardbus_fuzz(<name> LIBRARY <files in lib> ... [SOURCES ...] [OPTIONS <of build_fuzz.py> ...]
+#               [VECTORS])
 #
-# Builds fuzz_<name> and runs it for SHARDBUS_FUZZ_SECONDS with the vectors' bytes as its corpus.
-set(SHARDBUS_FUZZ_SECONDS 20 CACHE STRING "How long each fuzz test runs")
+# Registers <name>_fuzz.cpp twice: fuzz.<name>_corpus links it to the library, and fuzz.<name>
+# compiles it with only the files in LIBRARY. VECTORS: the conformance vectors are seeds too.
 function(shardbus_fuzz name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "VECTORS" "SOURCES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "VECTORS" "" "LIBRARY;SOURCES;OPTIONS")
+  set(sources ${name}_fuzz.cpp ${arg_SOURCES})
+  set(run ${SHARDBUS_PYTHON} run_fuzz.py --work ${CMAKE_CURRENT_BINARY_DIR}/${name})
+  if(arg_VECTORS)
+    list(APPEND run --vectors ${PROJECT_SOURCE_DIR}/tests/vectors)
+  endif()
+
+  add_executable(replay_${name} ${sources} $<TARGET_OBJECTS:fuzz_replay>)
+  shardbus_test_settings(replay_${name})
+  shardbus_unity(replay_${name})
+  target_compile_options(replay_${name} PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
+  shardbus_command_test(fuzz ${name}_corpus SLOTS 1 NEEDS replay_${name}
+                        COMMAND ${run} --program $<TARGET_FILE:replay_${name}> replay ${name})
+
   set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fuzz_${name})
-  list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
+  list(APPEND sources fuzz.cpp)
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  list(TRANSFORM arg_LIBRARY PREPEND ${PROJECT_SOURCE_DIR}/lib/)
   add_custom_command(
-    OUTPUT ${program} DEPFILE ${program}.d DEPENDS ${arg_SOURCES}
+    OUTPUT ${program} DEPFILE ${program}.d DEPENDS build_fuzz.py ${sources} ${arg_LIBRARY}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
     COMMAND ${SHARDBUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/build_fuzz.py
-            --compiler ${SHARDBUS_FUZZ_COMPILER} --output ${program}
+            --compiler ${SHARDBUS_FUZZ_COMPILER} --output ${program} ${arg_OPTIONS}
             --include ${PROJECT_SOURCE_DIR}/include --include ${PROJECT_SOURCE_DIR}/lib
-            --include ${PROJECT_SOURCE_DIR}/tests ${arg_SOURCES}
+            --include ${PROJECT_SOURCE_DIR}/tests ${arg_LIBRARY} ${sources}
     VERBATIM)
   add_custom_target(fuzz_${name} DEPENDS ${program})
-  math(EXPR timeout "${SHARDBUS_FUZZ_SECONDS} + 60")
-  shardbus_command_test(fuzz ${name} TIMEOUT ${timeout} FULL NEEDS fuzz_${name}
-                        COMMAND ${SHARDBUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/run_fuzz.py
-                                --program ${program} --vectors ${arg_VECTORS}
-                                --work ${CMAKE_CURRENT_BINARY_DIR}/${name}
-                                --seconds ${SHARDBUS_FUZZ_SECONDS})
+  shardbus_command_test(fuzz ${name} TIMEOUT 3600 FULL COST 20 NEEDS fuzz_${name}
+                        COMMAND ${run} --program ${program} fuzz ${name})
+  set_tests_properties(fuzz.${name} fuzz.${name}_corpus PROPERTIES RESOURCE_LOCK ${name}_corpus)
 endfunction()
 
-file(GLOB codec ${PROJECT_SOURCE_DIR}/lib/wire/*.cpp ${PROJECT_SOURCE_DIR}/lib/base/*.cpp)
-shardbus_fuzz(decode VECTORS ${PROJECT_SOURCE_DIR}/tests/vectors
-              SOURCES decode_fuzz.cpp ../support/wire_recode.cpp ${codec})
-
-add_executable(replay_decode replay_main.cpp decode_fuzz.cpp ../support/wire_recode.cpp)
-shardbus_test_settings(replay_decode)
-shardbus_unity(replay_decode)
-shardbus_compile_quickly(replay_decode)
-shardbus_command_test(fuzz decode_corpus NEEDS replay_decode
-                      COMMAND ${SHARDBUS_PYTHON} run_fuzz.py --program $<TARGET_FILE:replay_decode>
-                              --vectors ${PROJECT_SOURCE_DIR}/tests/vectors
-                              --work ${CMAKE_CURRENT_BINARY_DIR}/decode)
-set_tests_properties(fuzz.decode fuzz.decode_corpus PROPERTIES RESOURCE_LOCK decode_corpus)
+file(GLOB wire CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/lib
+     ${PROJECT_SOURCE_DIR}/lib/wire/*.cpp)
+shardbus_fuzz(decode VECTORS SOURCES ../support/wire_recode.cpp
+              LIBRARY ${wire} base/errors.cpp base/hash.cpp)
+shardbus_fuzz(handshake VECTORS
+              LIBRARY wire/control_codec.cpp wire/cursor.cpp wire/fields.cpp wire/text.cpp
+                      wire/lifecycle_codec.cpp wire/message_codec.cpp wire/session_codec.cpp
+                      base/hash.cpp)
+shardbus_fuzz(remember LIBRARY store/checksum.cpp store/remember_format.cpp
+              OPTIONS --define SHARDBUS_WITH_ZLIB --library z)
+shardbus_fuzz(access
+              LIBRARY security/access_file.cpp security/certificate.cpp security/key_text.cpp
+                      wire/text.cpp
+              OPTIONS --define SHARDBUS_WITH_TOML --define NDEBUG)

@@ -2,11 +2,14 @@
 
 import argparse
 import pathlib
+import shutil
 import subprocess
 import tempfile
 
 FLAGS = ["-std=c++20", "-O1", "-g1", "-fsanitize=fuzzer,address,undefined",
-         "-fno-sanitize-recover=all", "-DMSGPACK_NO_BOOST"]
+         "-fno-sanitize-recover=all", "-DMSGPACK_NO_BOOST", "-D_GLIBCXX_ASSERTIONS"]
+# Two targets share most of their sources.
+CACHE = ["ccache"] if shutil.which("ccache") else []
 
 
 def compile_source(args, source, folder):
@@ -14,8 +17,9 @@ def compile_source(args, source, folder):
     output = folder / (pathlib.Path(source).stem + ".o")
     deps = output.with_suffix(".d")
     includes = [f"-I{path}" for path in args.include]
-    subprocess.run([args.compiler, *FLAGS, *includes, "-MMD", "-MF", deps, "-c", source, "-o",
-                    output], check=True)
+    defines = [f"-D{name}" for name in args.define]
+    subprocess.run([*CACHE, args.compiler, *FLAGS, *includes, *defines, "-MMD", "-MF", deps, "-c",
+                    source, "-o", output], check=True)
     words = deps.read_text().replace("\\\n", " ").split()
     return output, words[1:]
 
@@ -25,6 +29,8 @@ def main():
     parser.add_argument("--compiler", required=True)
     parser.add_argument("--output", required=True)
     parser.add_argument("--include", action="append", default=[])
+    parser.add_argument("--define", action="append", default=[])
+    parser.add_argument("--library", action="append", default=[])
     parser.add_argument("sources", nargs="+")
     args = parser.parse_args()
     paths = set()
@@ -34,7 +40,9 @@ def main():
             compiled, used = compile_source(args, source, pathlib.Path(name))
             objects.append(compiled)
             paths.update(used)
-        subprocess.run([args.compiler, *FLAGS, *objects, "-o", args.output], check=True)
+        libraries = [f"-l{library}" for library in args.library]
+        subprocess.run([args.compiler, *FLAGS, *objects, *libraries, "-o", args.output],
+                       check=True)
     pathlib.Path(args.output + ".d").write_text(f"{args.output}: {' '.join(sorted(paths))}\n")
 
 

@@ -6,13 +6,11 @@
 #include <iterator>
 #include <vector>
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer's name
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
+#include "fuzz/fuzz.hpp"
 
 int main(int count, char** arguments) {
   std::size_t inputs = 0;
   for (int i = 1; i < count; ++i) {
-    if (arguments[i][0] == '-') continue;  // an option for libFuzzer
     for (const auto& entry : std::filesystem::directory_iterator(arguments[i])) {
       std::cerr << entry.path().string() << '\n';
       std::ifstream file(entry.path(), std::ios::binary);
@@ -21,6 +19,8 @@ int main(int count, char** arguments) {
       ++inputs;
     }
   }
+  shardbus::fuzz::require(shardbus::fuzz::allocated_bytes() > 0, "allocations are counted");
+  shardbus::fuzz::check_reach();
   std::cerr << inputs << " inputs replayed\n";
-  return inputs > 0 ? 0 : 1;
+  return 0;
 }
