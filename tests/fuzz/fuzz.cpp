@@ -18,7 +18,9 @@ thread_local std::size_t allocated = 0;
 
 #ifdef SHARDBUS_SANITIZER_ALLOCATES
 // Replacing operator new would switch off some of the sanitizer's checks.
-extern "C" void __sanitizer_malloc_hook(const volatile void* /*memory*/, std::size_t size) {
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" [[gnu::visibility("default")]] void __sanitizer_malloc_hook(
+    const volatile void* /*memory*/, std::size_t size) {
   allocated += size;
 }
 #else
