@@ -123,6 +123,7 @@ int main(int count, char** arguments) {
   struct sigaction action {};
   action.sa_handler = count_signal;  // without SA_RESTART
   sigaction(SIGUSR1, &action, nullptr);
+  std::ios::sync_with_stdio(false);  // unlike stdio, the streams repeat an interrupted read
 
   shardbus::NodeOptions options{.name = "host", .listen = "127.0.0.1:0"};
   options.failure_timeout = options.stable_after = 60s;

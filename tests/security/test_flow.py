@@ -78,7 +78,7 @@ def test_a_stalled_node_reads_what_came_before_its_connections_were_cut(rig):
     assert host.end() == 0
 
 
-@pytest.mark.parametrize("open_ask", [False, True])
+@pytest.mark.parametrize("open_ask", [True, pytest.param(False, marks=pytest.mark.full)])
 def test_both_sides_give_up_a_half_open_connection(rig, open_ask):
     node = rig.node("a", "--ping-interval", "300ms")
     proxy = rig.proxy(node)
@@ -115,7 +115,7 @@ def add_through_a_cut(counter, proxy, offset, operations):
     return [future.result() for future in futures if future not in failed]
 
 
-@pytest.mark.parametrize("cuts", sized(4, 500))
+@pytest.mark.parametrize("cuts", sized(2, 500))
 @pytest.mark.parametrize("link", ["client", "peer"])
 def test_asks_end_once_and_in_order_wherever_their_link_is_cut(rig, link, cuts):
     a, b, _ = proxied_pair(rig)

@@ -154,10 +154,9 @@ def test_connections_that_never_send_a_message_are_bounded(rig):
     client.call(1)
     before = descriptors(node.process.pid)
     idle = [rig.enter_context(zmtp(node.fields[PORTS[number % 2]])) for number in range(300)]
-    for connection in idle[:250]:
-        closed_by_other(connection)
+    wait_until(lambda: client.counted("handshakes_closed") == 250, "all but 50 are closed")
     wait_for_descriptors(node, before + 50)
-    assert client.counted("handshakes_closed") == 250
+    closed_by_other(idle[0])
     rig.client(node).call(2)
 
 
