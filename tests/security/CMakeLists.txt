@@ -2,17 +2,23 @@
 
 shardbus_test(security library SOURCES embedded_test.cpp guard_test.cpp rules_test.cpp SLOTS 1)
 
-set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(security audit_log SCRIPT test_audit_log.py ARGS -m "not full" SLOTS 1)
-shardbus_python_test(security audit_log_full SCRIPT test_audit_log.py ARGS -m full FULL)
-shardbus_python_test(security signals SCRIPT test_signals.py SLOTS 1)
-if(SHARDBUS_HTTP)
-  foreach(name IN ITEMS daemon_options keygen http_token)
-    shardbus_python_test(security ${name} SCRIPT test_${name}.py SLOTS 1)
-  endforeach()
-endif()
-foreach(part IN ITEMS authentication access rotation limits)
-  shardbus_python_test(security ${part} SCRIPT test_${part}.py ARGS -m "not full" TIMEOUT 300)
+add_executable(security_host host.cpp)
+target_link_libraries(security_host PRIVATE shardbus::shardbus shardbus_flags)
+set_target_properties(security_host PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+shardbus_compile_quickly(security_host)
+
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl security_host)
+foreach(part IN ITEMS authentication access rotation limits audit_log frames sessions flow gossip
+                      resources)
+  shardbus_python_test(security ${part} SCRIPT test_${part}.py ARGS -m "not full" TIMEOUT 300
+                       SLOTS 1)
   shardbus_python_test(security ${part}_full SCRIPT test_${part}.py ARGS -s -m full TIMEOUT 900
                        FULL)
+endforeach()
+set(parts signals case_index)
+if(SHARDBUS_HTTP)
+  list(APPEND parts daemon_options keygen http_token)
+endif()
+foreach(part IN LISTS parts)
+  shardbus_python_test(security ${part} SCRIPT test_${part}.py SLOTS 1)
 endforeach()
