@@ -45,6 +45,13 @@ def test_actions_and_denials_are_recorded_with_their_client(keys, tmp_path):
     keys.assert_no_secret(path.read_text())
 
 
+def test_no_log_level_and_no_stray_field_hides_an_action(keys):
+    with keys.daemon("--name=a", "--log-level=error") as node:
+        keys.inspect(node.ready(), "order", {"order": "cordon", "node": "a", "id": [7]})
+        wait_until(lambda: any("outcome=ok action=order order=cordon node=a" in line
+                               for line in node.lines()), "the record")
+
+
 def test_any_bytes_give_one_line_of_json(tmp_path):
     path = tmp_path / "audit.jsonl"
     hostile = b'"}\n{"\\\x00\x1b\xff\xc3' + "\u2028\u00e4".encode()

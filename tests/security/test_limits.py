@@ -10,6 +10,7 @@ import shardbus
 from daemons import PATIENCE, Daemon
 from keyed import fixture_keys, reload  # noqa: F401
 from raw_peer import (
+    CREDIT,
     GREETED,
     GREETING,
     HELLO,
@@ -111,6 +112,18 @@ def test_tells_beyond_the_rate_are_slowed_and_not_lost(keys):
         bus.flush(PATIENCE)
         assert count <= rate * (1 + time.monotonic() - began) + 2 * credit
         wait_until(lambda: admin.entity("counter", "c").ask("get") == count, "all are handled")
+
+
+def test_a_reloaded_rate_bounds_the_next_credit_of_an_open_session(keys):
+    key, first, rate = keys.admit("slow", call=CALLS), 200, 150
+    with (keys.daemon("--client-credit", str(first)) as node,
+          keys.peer(node.ready().address, key) as peer):
+        peer.send(pack(HELLO, 0, None, {"version": [1, 0], "role": "client"}))
+        assert peer.receive()[3]["credit"][0] == first
+        keys.change("slow", rate=rate)
+        reload(node)
+        peer.send(tell("c", "add", msgpack.packb(ONE), "counter", GREETED) * first)
+        assert peer.receive(CREDIT)[3] == first + rate
 
 
 def test_a_new_session_does_not_escape_the_rate(keys):
