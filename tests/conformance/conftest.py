@@ -1,0 +1,27 @@
+import pathlib
+import sys
+
+import pytest
+
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
+pytest.register_assert_rewrite("player")
+
+from processes import Processes  # noqa: E402  (needs the folder above)
+from runners import LANGUAGES  # noqa: E402
+
+
+@pytest.fixture(scope="session")
+def processes(tmp_path_factory):
+    with Processes(tmp_path_factory) as shared:
+        yield shared
+
+
+def pytest_addoption(parser):
+    parser.addoption("--language", help="test only this language; in the matrix, as the caller")
+
+
+def pytest_generate_tests(metafunc):
+    """A test with the parameter `name` runs for each language."""
+    if "name" in metafunc.fixturenames:
+        chosen = metafunc.config.getoption("language")
+        metafunc.parametrize("name", [chosen] if chosen else LANGUAGES)

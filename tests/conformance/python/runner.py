@@ -1,0 +1,141 @@
+"""The conformance runner of the Python package."""
+
+import asyncio
+import json
+import os
+import sys
+import time
+
+import msgpack
+import shardbus
+import zmq
+from entities import Journal, Ledger, Probe, write
+
+CLIENTS, WORKERS = {}, {}
+
+
+def payload_of(command):
+    return msgpack.unpackb(bytes.fromhex(command.get("payload", "c0")))
+
+
+def entity_of(command):
+    entity_id = command["id"] if "id" in command else bytes.fromhex(command["id_hex"])
+    return CLIENTS[command["client"]].entity(command["type"], entity_id)
+
+
+def picked(command, *names):
+    return {name: command[name] for name in names if name in command}
+
+
+def retry_of(command):
+    return shardbus.RetryPolicy() if command.get("retry") else None
+
+
+def failure(error):
+    if isinstance(error, shardbus.Undelivered):
+        return {"error": "undelivered", "text": str(error)}
+    if isinstance(error, shardbus.ShardbusError):
+        return {"error": error.name, "code": error.code, "text": str(error),
+                "may_have_happened": error.may_have_happened}
+    cancelled = isinstance(error, asyncio.CancelledError)
+    return {"error": "cancelled" if cancelled else "runner", "text": repr(error)}
+
+
+async def connect(command, timeout):
+    CLIENTS[command["client"]] = await shardbus.connect_async(
+        command["addresses"], timeout=timeout,
+        **picked(command, "name", "client_key", "server_key"))
+
+
+async def close(command, _):
+    await CLIENTS.pop(command["client"]).aclose()
+
+
+async def ask(command, timeout):
+    if "cancel_after_ms" in command:
+        asyncio.get_running_loop().call_later(command["cancel_after_ms"] / 1000,
+                                              asyncio.current_task().cancel)
+    value = await entity_of(command).ask(command["method"], payload_of(command), timeout,
+                                         command.get("operation"), retry=retry_of(command))
+    return {"value": msgpack.packb(value).hex()}
+
+
+async def tell(command, timeout):
+    entity, payload = entity_of(command), payload_of(command)
+    for accepted in range(command["count"]):
+        try:
+            await entity.tell_wait(command["method"], payload, timeout, command.get("operation"))
+        except shardbus.ShardbusError as error:
+            return {"accepted": accepted, **failure(error)}
+    return {"accepted": command["count"]}
+
+
+async def flush(command, timeout):
+    await CLIENTS[command["client"]].flush(timeout)
+
+
+async def load(command, timeout):
+    entities = [entity_of({**command, "id": f"{command['id']}{index}"})
+                for index in range(command["entities"])]
+    method, payload, retry = command["method"], payload_of(command), retry_of(command)
+    numbers = iter(range(command["count"]))
+
+    async def lane():
+        for number in numbers:
+            await entities[number % len(entities)].ask(method, payload, timeout, retry=retry)
+
+    began = time.perf_counter()
+    await asyncio.gather(*(lane() for _ in range(command["in_flight"])))
+    return {"seconds": time.perf_counter() - began}
+
+
+async def bare(command, _):
+    """Blocks: pyzmq's plain sockets are faster than its asyncio ones."""
+    payload, count, window = payload_of(command), command["count"], command["in_flight"]
+    pack = msgpack.Packer().pack
+    with zmq.Context() as context, context.socket(zmq.DEALER) as socket:
+        socket.connect(command["address"])
+        began = time.perf_counter()
+        for number in range(count + window):
+            if number >= window:
+                msgpack.unpackb(msgpack.unpackb(socket.recv())[11])
+            if number < count:
+                socket.send(pack([2, 1, number, "echo", b"e", "echo", None, None, 5000, 0, None,
+                                  pack(payload)]))
+        return {"seconds": time.perf_counter() - began}
+
+
+async def host(command, timeout):
+    worker = shardbus.Worker(command["addresses"], [Probe, Ledger, Journal],
+                             **picked(command, "client_key", "server_key"))
+    WORKERS[command["worker"]] = await asyncio.to_thread(worker.start, timeout)
+
+
+async def stop(command, _):
+    await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, 30)
+
+
+ACTIONS = {action.__name__: action
+           for action in (connect, close, ask, tell, flush, load, bare, host, stop)}
+
+
+async def perform(command):
+    try:
+        with shardbus.trace_context(command.get("traceparent"), command.get("tracestate")):
+            result = await ACTIONS[command["do"]](command, command.get("timeout_ms", 0) / 1000)
+    except (Exception, asyncio.CancelledError) as error:
+        result = failure(error)
+    write({"n": command["n"], **(result or {})})
+
+
+async def main():
+    tasks = set()
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        task = asyncio.create_task(perform(json.loads(line)))
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+    os._exit(0)  # handlers may still be sleeping
+
+
+if __name__ == "__main__":
+    asyncio.run(main())
