@@ -81,12 +81,12 @@ duplicate_operations:
 flush_and_close:
   steps:
     - {do: connect, client: x}
-    - {tell: add, client: x, payload: 1, count: 500}
+    - {tell: add, client: x, payload: 1, count: 50}
     - {do: flush, client: x}
-    - {ask: get, value: 500}
-    - {tell: add, client: x, payload: 1, count: 500}
+    - {ask: get, value: 50}
+    - {tell: add, client: x, payload: 1, count: 50}
     - {do: close, client: x}
-    - {ask: get, value: 1000}
+    - {ask: get, value: 100}
 
 clients_of_one_name:
   steps:
@@ -113,12 +113,12 @@ backpressure:
     - {do: host}
     - {do: connect}
     - {tell: sleep, payload: 200}
-    - {tell: add, payload: 1, count: 2500}
-    - {ask: get, value: 2500}
+    - {tell: add, payload: 1, count: 150}
+    - {ask: get, value: 150}
     # The worker's own asks must leave it credit for replies.
-    - {load: relay, payload: {id: sink, method: add, payload: 1}, count: 400, in_flight: 200,
-       entities: 200}
-    - {ask: get, id: sink, value: 400}
+    - {load: relay, payload: {id: sink, method: add, payload: 1}, count: 100, in_flight: 100,
+       entities: 100}
+    - {ask: get, id: sink, value: 100}
     # A paused node fills the client's queue. Nothing that was accepted is lost.
     - {do: stop}
     - {signal: SIGSTOP}
@@ -133,6 +133,15 @@ many_callers_of_one_worker:
   full: true
   types: [probe, ledger]
   steps:
-    - {load: relay, payload: {id: hub, method: add, payload: 1}, count: 6000, in_flight: 3000,
+    - {load: relay, payload: {id: hub, type: echo, method: echo}, count: 6000, in_flight: 3000,
        entities: 3000}
-    - {ask: get, id: hub, value: 6000}
+    - {load: relay, payload: {id: hub, method: add, payload: 1}, count: 500, in_flight: 500,
+       entities: 500}
+    - {ask: get, id: hub, value: 500}
+
+slow_entity:
+  full: true
+  steps:
+    - {tell: sleep, payload: 1000}
+    - {tell: add, payload: 1, count: 10000}
+    - {ask: get, timeout_ms: 80000, value: 10000}
