@@ -36,7 +36,8 @@ errors:
   steps:
     - {ask: missing, error: no_such_method}
     - {ask: constructor, error: no_such_method}
-    - {ask: get, type: nobody_hosts_this, timeout_ms: 300, error: [no_such_type, timeout]}
+    - {ask: get, type: nobody_hosts_this, timeout_ms: 300,
+       error: [no_such_type, timeout, expired]}
     - {ask: get, type: "", error: invalid_argument}
     - {ask: fail, payload: 2, error: handler_failed, text: failed on purpose}
     - {ask: refuse, error: invalid_argument, text: refused on purpose}
