@@ -1,0 +1,101 @@
+import { Effect, type EffectBody } from "./changes.js";
+import type { EntityType } from "./entity-type.js";
+import type { Host } from "./host.js";
+import type { Journal } from "./journal.js";
+import { Mode, Outcome, type Report, type Request, Turn } from "./turn.js";
+import { Kind } from "./wire.js";
+
+/** One instance of an entity. Decides when each of its turns starts, or that it does not. */
+export class Activation {
+  /** Exists once the entity has started. */
+  journal?: Journal;
+  /** A moved state that could not be loaded yet. */
+  unloaded?: Uint8Array;
+  interrupted = false;
+  discarded = false;
+  /** A durable turn has failed, so this instance's state must never be saved. */
+  rolledBack = false;
+  #ended = false;
+  #queue: Turn[] = [];
+  #running = 0;
+  #onlyReads = true;
+
+  constructor(readonly host: Host, readonly number: number, readonly type: EntityType,
+              readonly id: Buffer) {}
+
+  get label(): string {
+    return `${this.type.name} ${JSON.stringify(this.id.toString())}`;
+  }
+
+  put(number: number, request: Request): void {
+    if (request.kind === "activate" && request.mode === Mode.resume) this.interrupted = false;
+    this.#queue.push(new Turn(this, number, request));
+    this.advance();
+  }
+
+  cancel(discard: boolean): void {
+    this.interrupted = true;
+    this.discarded ||= discard;
+    if (discard) this.#end();
+    this.advance();
+  }
+
+  effect(body: EffectBody): void {
+    if (this.#ended) return;
+    this.host.session.send(Kind.effect, this.number, ...body);
+    this.interrupted ||= body[0] === Effect.passivate;
+  }
+
+  advance(): void {
+    if (this.interrupted) this.#skipUnstarted();
+    for (let turn; (turn = this.#queue[0]);) {
+      if (this.#running && !(this.#onlyReads && overlaps(turn))) return;
+      if (turn.expired) {
+        this.host.report(this.#queue.shift()!, [Outcome.expired, null]);
+      } else if (this.host.mayStart(turn.request)) {
+        void this.#run(this.#queue.shift()!);
+      } else {
+        return this.host.stall(this);
+      }
+    }
+  }
+
+  #skipUnstarted(): void {
+    this.#queue = this.#queue.filter((turn) => {
+      const { request } = turn;
+      // A handler of this entity may be waiting for a chained call.
+      const stays = !this.discarded && (request.kind === "deactivate"
+        || request.kind === "invoke" && overlaps(turn) && !!request.calls[0]?.[3]?.$chain);
+      if (!stays) this.host.report(turn, [Outcome.skipped, null]);
+      return stays;
+    });
+  }
+
+  async #run(turn: Turn): Promise<void> {
+    this.#running++;
+    this.#onlyReads = turn.readOnly;
+    const report = await turn.run();
+    this.#running--;
+    this.host.report(turn, report);
+    this.#finished(turn, report);
+    this.advance();
+  }
+
+  #finished({ request, readOnly }: Turn, [outcome, data]: Report): void {
+    if (request.kind === "deactivate") {
+      if (!request.keep || !data) this.#end();
+    } else if (outcome === Outcome.failed) {
+      this.rolledBack ||= this.type.durable && !readOnly;
+      this.interrupted ||= this.rolledBack || this.type.definition.onFailure === "restart";
+    }
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.host.forget(this);
+  }
+}
+
+function overlaps({ request, readOnly }: Turn): boolean {
+  return readOnly && request.kind === "invoke" && request.concurrent;
+}

@@ -1,0 +1,38 @@
+import type { Session } from "./session.js";
+
+const BACKLOG_BYTES = 32 << 20;
+
+/** A worker's replies and errors that wait for credit. The node's open asks bound their number. */
+export class Answers {
+  readonly #queue = new Set<Uint8Array | (() => void)>();
+  #bytes = 0;
+
+  constructor(private readonly session: Session) {
+    void session.ended.then(() => this.drain());
+  }
+
+  /** While this is true, no handler that would reply may start. */
+  get full(): boolean {
+    return this.#bytes + this.session.overdrawnBytes > BACKLOG_BYTES;
+  }
+
+  send(envelope: Uint8Array): void {
+    if (!this.#queue.size && this.session.spend(envelope, this.session.state === "ended")) return;
+    this.#queue.add(envelope);
+    this.#bytes += envelope.length;
+  }
+
+  /** Resolves once the answers so far are sent, or the session has ended. */
+  sent(): Promise<void> {
+    return this.#queue.size ? new Promise((done) => this.#queue.add(done)) : Promise.resolve();
+  }
+
+  drain(): void {
+    for (const item of this.#queue) {
+      if (typeof item === "function") item();
+      else if (this.session.spend(item, this.session.state === "ended")) this.#bytes -= item.length;
+      else return;
+      this.#queue.delete(item);
+    }
+  }
+}

@@ -1,0 +1,222 @@
+import type { Warn } from "./dialer.js";
+import { ClosedError, ShardbusError, UndeliveredError } from "./errors.js";
+import type { Session } from "./session.js";
+import { TellLedger } from "./tell-ledger.js";
+import { Condition, onAbort } from "./waiting.js";
+import { encode, type Envelope, GREETED, type Headers, Kind } from "./wire.js";
+
+export const MAX_QUEUED = 65_536;
+export const MAX_QUEUED_BYTES = 256 << 20;
+const REPORT_GRACE_MS = 100; // the node's own error says more than a local timeout
+const GOODBYE_MS = 2000;
+
+export interface Message {
+  type: string;
+  id: Uint8Array;
+  method: string;
+  payload: Uint8Array;
+  headers: Headers | null;
+  /** An earlier attempt may have taken effect, so only a node that deduplicates may get it. */
+  repeats?: boolean;
+}
+
+interface Call {
+  message: Message;
+  number: number;
+  isAsk: boolean;
+  deadline: number;
+  timer?: NodeJS.Timeout;
+  unlisten?: () => void;
+  resolve(payload?: Uint8Array): void;
+  reject(error: unknown): void;
+}
+
+/** Sends tells and asks in order as credit allows, and ends each exactly once. */
+export class Calls {
+  readonly #queued = new Set<Call>();
+  readonly #open = new Map<unknown, Call>();
+  readonly #changed = new Condition();
+  readonly #tells = new TellLedger(() => this.#changed.notify());
+  #session?: Session; // unless it takes no new messages
+  #queuedBytes = 0;
+  #numbers = 0;
+  #stopped?: ShardbusError;
+
+  constructor(private readonly warn: Warn) {}
+
+  /** An ask resolves to its reply. A tell resolves once it is sent. */
+  submit(message: Message, isAsk: boolean, timeoutMs: number,
+         signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      if (this.#stopped) throw this.#stopped;
+      const deadline = performance.now() + timeoutMs;
+      const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject };
+      if (this.#queued.size || !this.#send(call, timeoutMs)) this.#enqueue(call);
+      else if (!this.#open.has(call.number)) return;
+      call.timer = setTimeout(this.#expire, timeoutMs, call);
+      if (signal) call.unlisten = onAbort(signal, () => this.#withdraw(call, signal.reason));
+    });
+  }
+
+  async flush(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const last = this.#numbers;
+    const unsent = () => [...this.#queued].filter((call) => !call.isAsk && call.number <= last);
+    const newest = unsent().at(-1);
+    let goal: number | undefined;
+    const confirmed = () => {
+      if (goal === undefined && newest && (this.#queued.has(newest) || unsent().length)) {
+        return false;
+      }
+      return this.#tells.settled >= (goal ??= this.#tells.sent);
+    };
+    if (!await this.#changed.until(confirmed, timeoutMs, signal)) {
+      const count = unsent().length + (goal ?? this.#tells.sent) - this.#tells.settled;
+      throw new UndeliveredError(count, `still pending after ${timeoutMs} ms; flush again`);
+    }
+    this.#tells.check();
+  }
+
+  /** Refuses new calls. */
+  stop(): void {
+    this.#stopped = new ClosedError();
+  }
+
+  failQueued(error: ShardbusError): void {
+    for (const call of this.#queued) this.#fail(call, error);
+    this.#changed.notify();
+  }
+
+  opened(session: Session): void {
+    this.#session = session;
+    this.#drain();
+  }
+
+  received([kind, , correlation, first, second]: Envelope): void {
+    if (kind === Kind.credit) return this.#drain();
+    if (kind !== Kind.reply && kind !== Kind.error) return;
+    const call = this.#open.get(correlation);
+    if (kind === Kind.error) {
+      const error = new ShardbusError(first as number, (second as string | undefined) ?? "");
+      if (call) this.#fail(call, error);
+      if (correlation === null) {
+        this.#tells.refused(error);
+        this.warn(`the node refused a message: ${error.message}`);
+      }
+    } else if (call) {
+      this.#forget(call);
+      call.resolve(first as Uint8Array | undefined);
+    }
+    this.#changed.notify();
+  }
+
+  /** The node is shutting down: new calls wait for another, and it may still answer the rest. */
+  async nodeLeaves(session: Session): Promise<void> {
+    this.#session = undefined;
+    await this.#changed.until(() => session.state === "ended"
+      || !this.#open.size && this.#tells.settled === this.#tells.sent, GOODBYE_MS);
+    session.leave(new ShardbusError("unreachable", `${session.endpoint} is shutting down`));
+  }
+
+  closed(why: ShardbusError): void {
+    this.#session = undefined;
+    const lost = this.#tells.sessionLost(why.message);
+    if (lost) this.warn(`${lost} tells may be lost, because the session ended: ${why.message}`);
+    const error = new ShardbusError("unknown_outcome", `the session ended: ${why.message}`);
+    for (const call of this.#open.values()) this.#fail(call, error);
+    this.#changed.notify();
+  }
+
+  #enqueue(call: Call): void {
+    const bytes = this.#queuedBytes + call.message.payload.length;
+    if (this.#queued.size >= MAX_QUEUED || bytes > MAX_QUEUED_BYTES) {
+      throw new ShardbusError("overloaded", `${this.#queued.size} messages of `
+        + `${this.#queuedBytes} bytes are waiting to be sent; await some before making more calls`);
+    }
+    this.#queued.add(call);
+    this.#queuedBytes = bytes;
+  }
+
+  #drain(): void {
+    for (const call of this.#queued) {
+      const left = Math.ceil(call.deadline - performance.now());
+      if (left <= 0) this.#fail(call, this.#notSent(call));
+      else if (!this.#send(call, left)) break;
+    }
+    this.#changed.notify();
+  }
+
+  /** Returns false if the call has to wait. */
+  #send(call: Call, timeLeftMs: number): boolean {
+    const session = this.#session;
+    if (!session) return false;
+    const { type, id, method, headers, payload } = call.message;
+    const envelope = encode(call.isAsk
+      ? [Kind.ask, GREETED, call.number, type, id, method, null, null, timeLeftMs, 0, headers,
+        payload]
+      : [Kind.tell, GREETED, null, type, id, method, null, null, 0, 0, headers, payload]);
+    const objection = objectionOf(session, call.message, envelope.length);
+    if (objection) this.#fail(call, objection);
+    else if (!session.spend(envelope)) return false;
+    else if (call.isAsk) {
+      this.#dequeue(call);
+      this.#open.set(call.number, call);
+    } else {
+      this.#tells.sent++;
+      this.#tells.confirm(session);
+      this.#forget(call);
+      call.resolve();
+    }
+    return true;
+  }
+
+  readonly #expire = (call: Call): void => {
+    if (this.#queued.has(call)) return this.#withdraw(call, this.#notSent(call));
+    const { type, method } = call.message;
+    call.timer = setTimeout(() => this.#withdraw(call, new ShardbusError("timeout",
+      `no reply from ${type}.${method} in time; it may still take effect`)), REPORT_GRACE_MS);
+  };
+
+  #notSent({ isAsk, message }: Call): ShardbusError {
+    const why = this.#session ? "the node is applying backpressure" : "no node is connected";
+    return new ShardbusError(isAsk ? "expired" : "overloaded",
+      `${message.type}.${message.method} was not sent in time because ${why}; try again later`);
+  }
+
+  #withdraw(call: Call, error: unknown): void {
+    const wasFirst = this.#queued.values().next().value === call;
+    this.#fail(call, error);
+    if (wasFirst) this.#drain(); // a smaller message may fit the credit
+    else this.#changed.notify();
+  }
+
+  #fail(call: Call, error: unknown): void {
+    this.#forget(call);
+    call.reject(error);
+  }
+
+  #forget(call: Call): void {
+    if (!this.#open.delete(call.number)) this.#dequeue(call);
+    clearTimeout(call.timer);
+    call.unlisten?.();
+  }
+
+  #dequeue(call: Call): void {
+    if (this.#queued.size && this.#queued.delete(call)) {
+      this.#queuedBytes -= call.message.payload.length;
+    }
+  }
+}
+
+function objectionOf(session: Session, message: Message, size: number): ShardbusError | undefined {
+  const { limits, features } = session.welcome;
+  if (message.payload.length > session.payloadLimit || size > (limits?.frame_bytes ?? size)
+      || message.id.length > (limits?.id_bytes ?? Infinity)) {
+    return new ShardbusError("too_large",
+      `a message of ${size} bytes exceeds the node's limits ${JSON.stringify(limits)}`);
+  }
+  if (message.repeats && !features?.includes("lifecycle")) {
+    return new ShardbusError("config_mismatch", `${session.endpoint} is too old to deduplicate`);
+  }
+  return undefined;
+}

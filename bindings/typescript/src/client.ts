@@ -1,0 +1,83 @@
+import { Calls } from "./calls.js";
+import * as check from "./checks.js";
+import { type ConnectOptions, Dialer, warnOnConsole } from "./dialer.js";
+import { type AnyMethods, type EntityId, EntityRef, type Route } from "./entity-ref.js";
+import type { EntityType } from "./entity-type.js";
+import { ClosedError } from "./errors.js";
+import { completePolicy, type RetryPolicy } from "./retry.js";
+import type { Session } from "./session.js";
+import { Kind } from "./wire.js";
+
+export interface ClientOptions extends ConnectOptions {
+  /** The default for every ask. Without it, an ask has one attempt. */
+  retry?: RetryPolicy | boolean;
+}
+
+export interface WaitOptions {
+  /** Default: 30000. */
+  timeoutMs?: number;
+  signal?: AbortSignal;
+}
+
+/** A connection to a cluster. It reconnects by itself, and keeps the process alive until closed. */
+export class Client implements AsyncDisposable {
+  readonly #calls: Calls;
+  readonly #dialer: Dialer;
+  readonly #route: Route;
+  #closing?: Promise<void>;
+
+  /** Resolves once one of the nodes, tried in order, has completed the handshake. */
+  static async connect(addresses: string | readonly string[] = "tcp://127.0.0.1:7400",
+                       options: ClientOptions = {}): Promise<Client> {
+    const client = new Client(addresses, options);
+    await client.#dialer.start();
+    return client;
+  }
+
+  private constructor(addresses: string | readonly string[], options: ClientOptions) {
+    const calls = this.#calls = new Calls(options.warn ?? warnOnConsole);
+    const hello = { role: "client", features: ["lifecycle"] };
+    let current: Session;
+    this.#dialer = new Dialer(addresses, options, hello, {
+      opened: (session) => calls.opened(current = session),
+      received: (envelope) => {
+        if (envelope[0] === Kind.goodbye) void calls.nodeLeaves(current);
+        else calls.received(envelope);
+      },
+      closed: (why) => calls.closed(why),
+    });
+    this.#route = {
+      retry: typeof options.retry === "object" ? completePolicy(options.retry) : options.retry,
+      ask: (message, timeoutMs, signal) => calls.submit(message, true, timeoutMs, signal),
+      tell: (message, timeoutMs, signal) => calls.submit(message, false, timeoutMs, signal),
+    };
+  }
+
+  /** Returns a reference; nothing is sent. Messages to one entity are handled in order. */
+  entity<Methods = AnyMethods>(type: string | EntityType<Methods>,
+                               id: EntityId): EntityRef<Methods> {
+    return new EntityRef(this.#route, type, id);
+  }
+
+  /**
+   * Waits until a node has accepted every earlier tell, not until they are handled. Rejects with
+   * an UndeliveredError if some are pending at the timeout or were lost since the last flush, and
+   * with the node's error if it refused one.
+   */
+  async flush({ timeoutMs = 30_000, signal }: WaitOptions = {}): Promise<void> {
+    await this.#calls.flush(check.duration("timeoutMs", timeoutMs), signal);
+  }
+
+  /** Flushes and disconnects, also if the flush rejects. Asks that are still open fail. */
+  close(options?: WaitOptions): Promise<void> {
+    this.#calls.stop();
+    return this.#closing ??= this.flush(options).finally(() => {
+      this.#dialer.close();
+      this.#calls.failQueued(new ClosedError());
+    });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

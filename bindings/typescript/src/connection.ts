@@ -1,0 +1,110 @@
+import { setImmediate } from "node:timers/promises";
+import { Dealer } from "zeromq";
+import { describe } from "./errors.js";
+import type { Curve } from "./keys.js";
+import { type Envelope, FrameReader } from "./wire.js";
+
+const FLUSH_BYTES = 64 << 10;
+// With smaller frames, the node works on one while the next is being filled.
+const FLUSH_ENVELOPES = 64;
+
+/** How ZeroMQ's own handshake failed (lib/wire/SECURITY.md). */
+export type HandshakeFault = "auth" | "unclear";
+
+export interface ConnectionEvents {
+  received(envelope: Envelope, size: number): void;
+  broken(why: string, fault?: HandshakeFault): void;
+}
+
+/** One TCP connection. What is sent during one task of the event loop shares frames. */
+export class Connection {
+  readonly #socket: Dealer;
+  #batch: Uint8Array[] = [];
+  #batchBytes = 0;
+  #maxEnvelopes = 1;
+  #maxBytes = FLUSH_BYTES;
+  #frames = 0;
+
+  constructor(endpoint: string, curve: Curve | undefined, readonly events: ConnectionEvents) {
+    this.#socket = new Dealer({
+      ...curve,
+      ipv6: endpoint.includes("["),
+      linger: 0,
+      maxMessageSize: 2 << 20,
+      reconnectInterval: 60_000, // never in practice: the next attempt has a new socket
+      sendHighWaterMark: 0, // credit bounds both directions
+      receiveHighWaterMark: 0,
+      sendTimeout: 0,
+    });
+    this.#watch().catch(this.#fail);
+    this.#socket.connect(endpoint);
+    this.#read().catch(this.#fail);
+  }
+
+  limitFrames(envelopes = FLUSH_ENVELOPES, bytes = FLUSH_BYTES): void {
+    this.#maxEnvelopes = Math.min(envelopes, FLUSH_ENVELOPES);
+    this.#maxBytes = Math.min(bytes, FLUSH_BYTES);
+  }
+
+  send(envelope: Uint8Array): void {
+    if (this.#batchBytes + envelope.length > this.#maxBytes) this.#flush();
+    // A tick follows all pending promise callbacks, each of which may send more.
+    if (this.#batch.push(envelope) === 1) process.nextTick(this.#flush);
+    this.#batchBytes += envelope.length;
+    if (this.#batch.length >= this.#maxEnvelopes) this.#flush();
+  }
+
+  close(graceful: boolean): void {
+    if (this.#socket.closed) return;
+    if (graceful) {
+      this.#flush();
+      this.#socket.linger = 1000;
+    }
+    this.#socket.close();
+  }
+
+  readonly #flush = (): void => {
+    if (this.#batch.length && !this.#socket.closed) {
+      this.#socket.send(Buffer.concat(this.#batch, this.#batchBytes)).catch(this.#fail);
+    }
+    this.#batch = [];
+    this.#batchBytes = 0;
+  };
+
+  readonly #fail = (error: unknown): void => {
+    if (!this.#socket.closed) this.events.broken(describe(error));
+  };
+
+  async #read(): Promise<void> {
+    for await (const [frame] of this.#socket) {
+      this.#frames++;
+      if (!frame) continue;
+      const reader = new FrameReader(frame);
+      while (reader.position < frame.length && !this.#socket.closed) {
+        const start = reader.position;
+        this.events.received(reader.read() as Envelope, reader.position - start);
+      }
+    }
+  }
+
+  /** Reads to the end, also after a failure: libzmq blocks on a monitor that nobody reads. */
+  async #watch(): Promise<void> {
+    let fault: HandshakeFault | undefined = "unclear";
+    for await (const { type } of this.#socket.events) {
+      if (type === "handshake") fault = undefined;
+      else if (type === "handshake:error:auth") fault = "auth";
+      else if (type === "connect:retry") await this.#report("the connection was refused");
+      else if (type === "disconnect") await this.#report("the connection was closed", fault);
+    }
+  }
+
+  /** The monitor's event may overtake the last frames, so let the reader finish first. */
+  async #report(why: string, fault?: HandshakeFault): Promise<void> {
+    for (let seen = -1; seen !== this.#frames;) {
+      seen = this.#frames;
+      await setImmediate();
+      await setImmediate();
+    }
+    if (!this.#socket.closed) this.events.broken(why, fault);
+  }
+}

@@ -1,0 +1,169 @@
+import { randomInt } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Address, endpointOf, mechanismOf, parseAddresses, resolve } from "./addresses.js";
+import * as check from "./checks.js";
+import { ClosedError, describe, ShardbusError } from "./errors.js";
+import { type Curve, loadKeys } from "./keys.js";
+import { type Ending, Session, type SessionEvents } from "./session.js";
+import { within } from "./waiting.js";
+
+export type Warn = (message: string, cause?: unknown) => void;
+
+export interface ConnectOptions {
+  /** How long to wait for the first handshake. Default: 5000. */
+  timeoutMs?: number;
+  /** Aborts that wait; it has no effect afterwards. */
+  signal?: AbortSignal;
+  /** The cluster's name, if nodes of another one should be refused. */
+  cluster?: string;
+  /** A label for the node's log. */
+  name?: string;
+  /** Path of this program's secret certificate. */
+  clientKey?: string;
+  /** Path of the nodes' public certificate, or of a folder of `*.key` files. */
+  serverKey?: string;
+  /** Gets lost sessions, failed handlers and refused tells. Default: `console.warn`. */
+  warn?: Warn;
+}
+
+export const warnOnConsole: Warn = (message, ...cause) =>
+  console.warn("shardbus: %s", message, ...cause);
+
+/** Keeps one session open, trying the addresses in turn. */
+export class Dialer {
+  readonly #addresses: Address[];
+  readonly #hello: object;
+  readonly #stopped = new AbortController();
+  #keys: Curve[];
+  #session?: Session;
+  #hadSession = false;
+  #started?: (error?: ShardbusError) => void;
+  /** Why there is no session, by address. */
+  readonly #failures = new Map<Address, ShardbusError>();
+
+  constructor(addresses: string | readonly string[], private readonly options: ConnectOptions,
+              hello: { role: string }, private readonly events: SessionEvents) {
+    this.#addresses = parseAddresses(addresses);
+    if (hello.role === "worker") { // so that workers with one list spread over the nodes
+      this.#addresses.push(...this.#addresses.splice(0, randomInt(this.#addresses.length)));
+    }
+    this.#keys = loadKeys(options.clientKey, options.serverKey);
+    this.#hello = {
+      ...hello, version: [1, 0], sender: randomInt(1, 2 ** 48), max_batch: 256,
+      cluster: check.text("cluster", options.cluster ?? "", 0, 64),
+      name: check.text("name", options.name ?? "", 0, 64),
+    };
+  }
+
+  /** Resolves at the first handshake. If it rejects, the dialer has stopped. */
+  async start(): Promise<void> {
+    const timeoutMs = check.duration("timeoutMs", this.options.timeoutMs ?? 5000);
+    const first = new Promise<ShardbusError | undefined>((done) => this.#started = done);
+    void this.#run();
+    try {
+      const error = await within(first, timeoutMs, this.options.signal, () => this.#whyNot());
+      if (error) throw error;
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  /** Lets the current session go on, but starts no other. */
+  stopReconnecting(): void {
+    this.#stopped.abort();
+    if (this.#session?.state === "handshake") this.close();
+  }
+
+  close(): void {
+    this.#stopped.abort();
+    this.#session?.leave(new ClosedError());
+  }
+
+  #whyNot(): ShardbusError {
+    const errors = [...this.#failures.values()];
+    const why = errors.map(({ text }) => text).join("; ") || "no answer to the handshake";
+    return errors.find(({ code }) => code !== "unreachable") ?? new ShardbusError("unreachable",
+      `no node at ${this.#addresses.map(endpointOf).join(", ")} (${why}); is shardbusd running?`);
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopped;
+    for (let backoff = 50; !signal.aborted; backoff = Math.min(2 * backoff, 1000)) {
+      let pause = 0;
+      for (const address of this.#addresses) {
+        const { error, opened, retryAfterMs } = await this.#tryAddress(address);
+        if (signal.aborted) return;
+        if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
+          (this.options.warn ?? warnOnConsole)(`reconnecting after ${error.message}`);
+        }
+        this.#failures.set(address, error);
+        if (opened) backoff = 50;
+        pause = Math.max(pause, retryAfterMs ?? 0);
+      }
+      if ([...this.#failures.values()].every(({ retry }) => retry === "no")) {
+        this.#started?.(this.#whyNot());
+      }
+      pause = Math.max(pause, backoff * (0.5 + Math.random() / 2));
+      await sleep(pause, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  async #tryAddress(address: Address): Promise<Ending> {
+    try {
+      const endings = [];
+      for (const record of await resolve(address)) {
+        const ending = await this.#tryKeys(record);
+        if (ending.opened) return ending;
+        endings.push(ending);
+      }
+      return endings.find(({ error }) => error.code !== "unreachable") ?? endings[0]!;
+    } catch (error) {
+      const text = `${endpointOf(address)}: ${describe(error)}`;
+      return { error: new ShardbusError("unreachable", text), opened: false };
+    }
+  }
+
+  /** A wrong server key looks like a lost connection, so each key gets two attempts. */
+  async #tryKeys(address: Address): Promise<Ending> {
+    const keyed = this.#keys.length > 0;
+    let ending!: Ending;
+    for (const curve of keyed ? [...this.#keys, ...this.#keys] : [undefined]) {
+      ending = await this.#trySession(address, curve);
+      if (ending.fault !== "unclear") break;
+    }
+    if (!ending.fault) return ending;
+    this.#reloadKeys();
+    const mechanism = ending.fault === "auth" ? "" : await mechanismOf(address);
+    const reason = ending.fault === "auth" ? "add the client's public key to the access file"
+      : mechanism === "CURVE" && keyed ? "serverKey does not have this node's key"
+      : mechanism === "CURVE" ? "the node needs clientKey and serverKey"
+      : mechanism === "NULL" && keyed ? "the node has no key; leave out clientKey and serverKey"
+      : undefined;
+    const text = `${endpointOf(address)}: authentication failed: ${reason}`;
+    return reason ? { error: new ShardbusError("not_authorised", text), opened: false } : ending;
+  }
+
+  /** The node's key may have been rotated. */
+  #reloadKeys(): void {
+    try {
+      this.#keys = loadKeys(this.options.clientKey, this.options.serverKey);
+    } catch (error) {
+      (this.options.warn ?? warnOnConsole)(`keeping the previous keys: ${describe(error)}`);
+    }
+  }
+
+  #trySession(address: Address, curve: Curve | undefined): Promise<Ending> {
+    this.#stopped.signal.throwIfAborted();
+    this.#session = new Session(endpointOf(address), curve, this.#hello, {
+      ...this.events,
+      opened: (session) => {
+        this.events.opened(session);
+        this.#hadSession = true;
+        this.#failures.clear();
+        this.#started?.();
+      },
+    });
+    return this.#session.ended;
+  }
+}

@@ -1,0 +1,141 @@
+import type { Message } from "./calls.js";
+import * as check from "./checks.js";
+import { ShardbusError } from "./errors.js";
+import { retrying, type RetryPolicy } from "./retry.js";
+import { pack, unpack } from "./values.js";
+import { type Headers, PAYLOAD_BYTES } from "./wire.js";
+
+/** A string stands for its UTF-8. At most 256 bytes. */
+export type EntityId = string | Uint8Array;
+
+/** W3C trace context. Malformed values are left out, so HTTP headers need no check. */
+export interface Trace {
+  traceparent?: string;
+  tracestate?: string;
+}
+
+export interface TellOptions extends Trace {
+  /** For an ask, the time until its reply (default 5000). For a tell, until it is sent (30000). */
+  timeoutMs?: number;
+  /** Rejects the call with the signal's reason. A message that was sent is not recalled. */
+  signal?: AbortSignal;
+  /** At most 64 bytes. The entity handles one message with this id; repeats get its reply. */
+  operation?: string | Uint8Array;
+}
+
+export interface AskOptions extends TellOptions {
+  /** Repeats the ask after transient errors, with a generated operation id if it has none. */
+  retry?: RetryPolicy | boolean;
+}
+
+/** Describes a type whose definition is not at hand: any method, with unknown values. */
+export type AnyMethods = Record<string, (payload?: unknown) => unknown>;
+
+type Arguments<Method, Options> = Method extends (payload: infer Payload) => unknown
+  ? undefined extends Payload
+    ? [payload?: Payload, options?: Options] : [payload: Payload, options?: Options]
+  : never;
+type Reply<Method> = Method extends (payload: never) => infer Result ? Awaited<Result> : never;
+
+/** Where a reference sends its messages: to a client's session, or through a handler's turn. */
+export interface Route {
+  readonly retry?: RetryPolicy | boolean;
+  readonly trace?: Trace;
+  /** On the clock of `performance.now`. */
+  readonly deadline?: number;
+  ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined>;
+  tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<unknown>;
+  /** Gets the failure of a tell, which then needs no other handler. */
+  readonly tellFailed?: (error: unknown) => void;
+}
+
+const PARENT = /^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}/;
+const STATE = /^[\t -~]{1,512}$/;
+
+export function traceOf(from: { [Key in keyof Trace]?: unknown } | null): Trace | undefined {
+  const parent = typeof from?.traceparent === "string" && PARENT.exec(from.traceparent.trim());
+  if (!parent) return undefined;
+  const state = from.tracestate;
+  return { traceparent: `00${parent[0].slice(2)}`, // later versions begin with the same fields
+    tracestate: typeof state === "string" && STATE.test(state) ? state : undefined };
+}
+
+export function packPayload(value: unknown): Uint8Array {
+  const payload = pack(value);
+  if (payload.length <= PAYLOAD_BYTES) return payload;
+  throw new ShardbusError("too_large",
+    `the payload has ${payload.length} bytes, limit ${PAYLOAD_BYTES}; send it in parts`);
+}
+
+/** The address of one entity. `Methods` maps each method to `(payload) => reply`. */
+export class EntityRef<Methods = AnyMethods> {
+  readonly type: string;
+  readonly #id: Uint8Array;
+  readonly #route: Route;
+
+  /** Use `Client.entity` or `Context.entity`. */
+  constructor(route: Route, type: string | { name: string }, id: EntityId) {
+    this.type = check.text("the type", typeof type === "object" ? type?.name : type, 1, 64);
+    this.#id = check.bytes("the id", id, 256);
+    this.#route = route;
+  }
+
+  /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
+  ask<Name extends keyof Methods & string>(
+    method: Name, ...rest: Arguments<Methods[Name], AskOptions>): Promise<Reply<Methods[Name]>>;
+  ask(method: string, payload?: unknown, options?: AskOptions): Promise<unknown> {
+    return this.#ask(method, payload, options);
+  }
+
+  /**
+   * Sends a message that gets no reply. Resolves once it is sent, so awaiting it applies
+   * backpressure. If it rejects, nothing was sent.
+   */
+  tell<Name extends keyof Methods & string>(
+    method: Name, ...rest: Arguments<Methods[Name], TellOptions>): Promise<void>;
+  tell(method: string, payload?: unknown, options?: TellOptions): Promise<void> {
+    const sent = this.#tell(method, payload, options);
+    if (this.#route.tellFailed) sent.catch(this.#route.tellFailed);
+    return sent;
+  }
+
+  /** Starts the entity. Resolves to true if it was not active. */
+  activate(options?: AskOptions): Promise<boolean> {
+    return this.#ask("$activate", null, options) as Promise<boolean>;
+  }
+
+  /** Stops the entity, keeping only durable state. Resolves to true if it was active. */
+  passivate(options?: AskOptions): Promise<boolean> {
+    return this.#ask("$passivate", null, options) as Promise<boolean>;
+  }
+
+  async #ask(method: string, payload: unknown, options: AskOptions = {}): Promise<unknown> {
+    const route = this.#route;
+    const { signal, retry = route.retry } = options;
+    const message = this.#message(method, payload, options);
+    let timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? 5000);
+    if (route.deadline !== undefined) {
+      timeoutMs = Math.min(timeoutMs, Math.floor(route.deadline - performance.now()));
+      if (timeoutMs <= 0) throw new ShardbusError("expired", "this handler's caller has given up");
+    }
+    return unpack(await (retry && !this.type.startsWith("$") // those are not deduplicated
+      ? retrying((again, left) => route.ask(again, left, signal), message,
+        retry === true ? {} : retry, timeoutMs, signal)
+      : route.ask(message, timeoutMs, signal)));
+  }
+
+  async #tell(method: string, payload: unknown, options: TellOptions = {}): Promise<void> {
+    await this.#route.tell(this.#message(method, payload, options),
+      check.duration("timeoutMs", options.timeoutMs ?? 30_000), options.signal);
+  }
+
+  #message(method: string, payload: unknown, options: TellOptions): Message {
+    const trace = traceOf(options) ?? this.#route.trace;
+    let headers: Headers | null = trace ? { ...trace } : null;
+    if (options.operation?.length !== 0 && options.operation !== undefined) {
+      headers = { ...headers, op: check.bytes("operation", options.operation, 64) };
+    }
+    return { type: this.type, id: this.#id, method: check.text("the method", method, 0, 128),
+      payload: packPayload(payload), headers };
+  }
+}

@@ -1,0 +1,133 @@
+import * as check from "./checks.js";
+import type { Context } from "./context.js";
+import type { EntityId } from "./entity-ref.js";
+
+export const REASONS = ["moved", "idle", "evicted", "requested", "failed"] as const;
+export type DeactivationReason = (typeof REASONS)[number];
+
+/** The payload's type is the handler's own claim; nothing checks it at run time. */
+export type Handlers<State, Event> =
+  Record<string, (context: Context<State, Event>, payload: never) => unknown>;
+
+export interface Definition<State, Event, Writes, Reads> {
+  /** Returns the state of a new entity. */
+  state?: () => State;
+  /** An entity runs one of these at a time, even while it awaits. The result is the reply. */
+  handlers?: Writes;
+  /** Handlers that change nothing. They may overlap with each other, and nothing is saved. */
+  queries?: Reads;
+  /** Applies an event by changing the state or returning a new one. Runs again at recovery. */
+  apply?: (state: NoInfer<State>, event: Event) => NoInfer<State> | void;
+  /** Convert the state to and from plain data, if it is not that already. */
+  save?: (state: NoInfer<State>) => unknown;
+  load?: (saved: never) => NoInfer<State>;
+  /** Return the current form of what an older `version` has stored. */
+  upgradeState?: (saved: never, version: number) => unknown;
+  upgradeEvent?: (event: never, version: number) => NoInfer<Event>;
+  onActivate?: (context: Context<NoInfer<State>, NoInfer<Event>>) => unknown;
+  onDeactivate?: (context: Context<NoInfer<State>, NoInfer<Event>>,
+                  reason: DeactivationReason) => unknown;
+
+  /** Fixed for the life of the cluster. Default: 256. */
+  shards?: number;
+  /** What the node stores. With `"none"` (default), state survives moves but not passivation. */
+  persistence?: "none" | "state" | "events";
+  /** Stored with each state and event. Default: 1. */
+  version?: number;
+  /** Events between snapshots; 0: none. Default: 100. */
+  snapshotEvery?: number;
+  /** How many of the events that a snapshot covers are kept. Default: all. */
+  keepEvents?: number;
+  /** `"leased"` answers queries without asking the store. Default: `"checked"`. */
+  reads?: "checked" | "leased";
+  /** Restarts active entities without a message after a move or crash. */
+  remember?: boolean;
+  /** Passivates an entity that got no message for this long. */
+  idleTimeoutMs?: number;
+  /** Passivates the least recently used entities beyond this number, on each node. */
+  maxActive?: number;
+  /** After a handler throws, keep the state (`"resume"`, default) or start anew. */
+  onFailure?: "resume" | "restart";
+  /** The queue length at which senders are slowed. Default: 1000. */
+  mailboxMessages?: number;
+  /** Up to 256 ids that start without a message and are kept alive. */
+  singletons?: readonly EntityId[];
+}
+
+type AnyHandlers = Handlers<unknown, unknown>;
+export type AnyDefinition = Definition<unknown, unknown, AnyHandlers, AnyHandlers>;
+export type MethodsOf<Table> = {
+  [Name in keyof Table]: Table[Name] extends (context: never, ...rest: infer Rest) => infer Result
+    ? (...rest: Rest) => Result : never;
+};
+
+/** The result of `defineEntity`. Pass it to a worker to host it, or to `entity` for typed calls. */
+export class EntityType<Methods = unknown> {
+  /** Exists only for the type checker. */
+  declare readonly methods?: Methods;
+  readonly shards: number;
+  readonly durable: boolean;
+  readonly version: number;
+  readonly snapshotEvery: number;
+  readonly handlers = new Map<string, { run: AnyHandlers[string]; readOnly: boolean }>();
+  /** The type's entry under `behaviours` in HELLO. */
+  readonly behaviour: object;
+
+  constructor(readonly name: string, readonly definition: AnyDefinition) {
+    check.text("the type", name, 1, 64);
+    if (name.startsWith("$")) throw check.invalid("the type", name, "names with $ are reserved");
+    const { persistence = "none" } = definition;
+    this.durable = persistence !== "none";
+    this.shards = check.integer("shards", definition.shards ?? 256, 1, 65_536);
+    this.version = check.integer("version", definition.version ?? 1, 1, 2 ** 31 - 1);
+    this.snapshotEvery = check.integer("snapshotEvery", definition.snapshotEvery ?? 100, 0, 1e9);
+    if (this.durable && !definition.state || persistence === "events" && !definition.apply) {
+      throw check.invalid("persistence", persistence, "define state, and apply for events");
+    }
+    this.#addHandlers(definition.handlers, false);
+    this.#addHandlers(definition.queries, true);
+    this.behaviour = behaviourOf(definition);
+  }
+
+  #addHandlers(table: AnyHandlers = {}, readOnly: boolean): void {
+    for (const [method, run] of Object.entries(table)) {
+      check.text("a method", method, 0, 128);
+      if (typeof run !== "function" || method.startsWith("$") || this.handlers.has(method)) {
+        throw check.invalid(`a method of ${this.name}`, method,
+          "each must be a function, with a name of its own that does not start with $");
+      }
+      this.handlers.set(method, { run: run.bind(table), readOnly });
+    }
+  }
+}
+
+function behaviourOf(given: AnyDefinition): object {
+  const count = (name: "keepEvents" | "maxActive" | "mailboxMessages", least: number) =>
+    given[name] === undefined ? undefined : check.integer(name, given[name], least, 1e9);
+  return {
+    persistence: check.choice("persistence", given.persistence ?? "none",
+      ["none", "state", "events"]),
+    reads: check.choice("reads", given.reads ?? "checked", ["checked", "leased"]),
+    on_failure: check.choice("onFailure", given.onFailure ?? "resume", ["resume", "restart"]),
+    idle_timeout_ms: check.duration("idleTimeoutMs", given.idleTimeoutMs ?? 0, 0, check.YEAR_MS),
+    keep_events: count("keepEvents", 0),
+    max_active: count("maxActive", 0),
+    mailbox_messages: count("mailboxMessages", 1),
+    remember: Boolean(given.remember),
+    singletons: given.singletons?.map((id) => check.bytes("a singleton's id", id, 256)),
+    methods: Object.keys(given.queries ?? {}).map((method) => [method, 1, 0]),
+  };
+}
+
+/** Defines an entity type. Throws `invalid_argument` for a definition that cannot work. */
+export function defineEntity<
+  State = undefined, Event = never,
+  Writes extends Handlers<State, Event> = Handlers<State, Event>,
+  Reads extends Handlers<State, Event> = Handlers<State, Event>,
+>(name: string, definition: Definition<State, Event, Writes, Reads>):
+    EntityType<MethodsOf<Known<Writes> & Known<Reads>>> {
+  return new EntityType(name, definition as unknown as AnyDefinition);
+}
+
+/** A table that was left out has no methods, rather than all. */
+type Known<Table> = string extends keyof Table ? unknown : Table;

@@ -1,0 +1,13 @@
+export { Client, type ClientOptions, type WaitOptions } from "./client.js";
+export type { Context, Schedule } from "./context.js";
+export type { ConnectOptions } from "./dialer.js";
+export type {
+  AnyMethods, AskOptions, EntityId, EntityRef, TellOptions, Trace,
+} from "./entity-ref.js";
+export {
+  type DeactivationReason, defineEntity, type Definition, type EntityType,
+} from "./entity-type.js";
+export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
+export type { RetryPolicy } from "./retry.js";
+export { pack, unpack } from "./values.js";
+export { Worker } from "./worker.js";

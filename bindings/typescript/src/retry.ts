@@ -1,0 +1,71 @@
+import { randomBytes } from "node:crypto";
+import type { Message } from "./calls.js";
+import * as check from "./checks.js";
+import { ClosedError, ShardbusError } from "./errors.js";
+import { pack, unpack } from "./values.js";
+import { within } from "./waiting.js";
+
+export interface RetryPolicy {
+  /** Including the first. Default: as many as fit the ask's timeout. */
+  maxAttempts?: number;
+  /** Default: all the time that is left. The handler's own asks inherit it. */
+  attemptTimeoutMs?: number;
+  /** The first pause between attempts; it doubles, with jitter. Default: 10. */
+  backoffMs?: number;
+  /** Default: 1000. */
+  maxBackoffMs?: number;
+}
+
+export type Attempt = (message: Message, timeoutMs: number) => Promise<Uint8Array | undefined>;
+
+export function completePolicy(policy: RetryPolicy): Required<RetryPolicy> {
+  const most = Number.MAX_SAFE_INTEGER;
+  return {
+    maxAttempts: check.integer("maxAttempts", policy.maxAttempts ?? most, 1, most),
+    attemptTimeoutMs: check.duration("attemptTimeoutMs", policy.attemptTimeoutMs ?? check.DAY_MS),
+    backoffMs: check.duration("backoffMs", policy.backoffMs ?? 10),
+    maxBackoffMs: check.duration("maxBackoffMs", policy.maxBackoffMs ?? 1000),
+  };
+}
+
+/** A repeat is safe only if every node that may have seen the first attempt deduplicates. */
+async function requireDeduplication(attempt: Attempt, type: string, sinceMs: number,
+                                    timeoutMs: number): Promise<void> {
+  const question = { type: "$node", id: new Uint8Array(), method: "deduplicates", headers: null,
+    payload: pack({ since_ms: Math.ceil(sinceMs), type }), repeats: true };
+  if (unpack(await attempt(question, timeoutMs)) !== true) {
+    throw new ShardbusError("config_mismatch", "a node cannot deduplicate; upgrade all nodes");
+  }
+}
+
+/** Repeats an ask under one operation id, so that it takes effect at most once. */
+export async function retrying(attempt: Attempt, first: Message, given: RetryPolicy,
+                               timeoutMs: number, signal?: AbortSignal): ReturnType<Attempt> {
+  const policy = completePolicy(given);
+  const headers = { ...first.headers, op: first.headers?.op ?? randomBytes(16) };
+  const began = performance.now();
+  const elapsed = () => performance.now() - began;
+  const left = () => Math.max(1, Math.min(policy.attemptTimeoutMs, timeoutMs - (elapsed() | 0)));
+  let uncertain: ShardbusError | undefined;
+  for (let number = 1; ; number++) {
+    try {
+      if (uncertain) await requireDeduplication(attempt, first.type, elapsed(), left());
+      return await attempt({ ...first, headers, repeats: uncertain !== undefined }, left());
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!(error instanceof ShardbusError)) throw error;
+      if (error.mayHaveHappened) uncertain = error;
+      const pause = Math.min(policy.backoffMs * 2 ** (number - 1), policy.maxBackoffMs)
+        * (0.5 + Math.random() / 2);
+      // `stopped` from a node is transient, since another may be up.
+      const transient = error.retry !== "no" || error.code === "stopped"
+        && !(error instanceof ClosedError);
+      if (!transient || number >= policy.maxAttempts || elapsed() + pause >= timeoutMs) {
+        if (!uncertain || error.mayHaveHappened) throw error;
+        throw new ShardbusError("unknown_outcome", `an attempt may have taken effect `
+          + `(${uncertain.message}), and retrying ended with ${error.message}`, { cause: error });
+      }
+      await within(new Promise(() => undefined), pause, signal, () => undefined);
+    }
+  }
+}

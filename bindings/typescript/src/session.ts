@@ -1,0 +1,170 @@
+import { Connection, type HandshakeFault } from "./connection.js";
+import { ShardbusError } from "./errors.js";
+import type { Curve } from "./keys.js";
+import { type Credit, encode, type Envelope, Kind, PAYLOAD_BYTES, type Welcome } from "./wire.js";
+
+const HELLO_INTERVAL_MS = 1000;
+const HELLO_ATTEMPTS = 3;
+
+export interface SessionEvents {
+  /** May throw a ShardbusError to decline the node. */
+  opened(session: Session): void;
+  /** Gets every envelope of an open session, after the session itself has acted on it. */
+  received(envelope: Envelope, size: number): void;
+  /** Only follows `opened`. */
+  closed(why: ShardbusError): void;
+}
+
+export interface Ending {
+  error: ShardbusError;
+  opened: boolean;
+  fault?: HandshakeFault;
+  retryAfterMs?: number;
+}
+
+/** One handshake and what lasts as long: liveness, the worker's lease and the credit to send. */
+export class Session {
+  readonly ended: Promise<Ending>;
+  state: "handshake" | "open" | "ended" = "handshake";
+  welcome: Welcome = { session: 0, credit: [0, 0] };
+  readonly #connection: Connection;
+  readonly #began = performance.now();
+  readonly #credit: Credit = [0, 0];
+  readonly #spent: Credit = [0, 0];
+  readonly #pings: { sent: number; answered?: () => void }[] = [];
+  #resolve!: (ending: Ending) => void;
+  #timer: NodeJS.Timeout;
+  #silentMs = 0;
+  #leasedAt = this.#began;
+
+  constructor(readonly endpoint: string, curve: Curve | undefined, hello: object,
+              private readonly events: SessionEvents) {
+    this.ended = new Promise((resolve) => this.#resolve = resolve);
+    this.#connection = new Connection(endpoint, curve, {
+      received: (envelope, size) => this.#receive(envelope, size),
+      broken: (why, fault) => this.end(this.#unreachable(why), { fault }),
+    });
+    let attempts = 0;
+    const sendHello = () => {
+      if (attempts++ < HELLO_ATTEMPTS) this.send(Kind.hello, hello);
+      else this.end(this.#unreachable("no answer to the handshake"));
+    };
+    this.#timer = setInterval(sendHello, HELLO_INTERVAL_MS);
+    sendHello();
+  }
+
+  get payloadLimit(): number {
+    return this.welcome.limits?.payload_bytes ?? PAYLOAD_BYTES;
+  }
+
+  /** Whether a worker may start a handler. */
+  get leased(): boolean {
+    return performance.now() - this.#leasedAt < (this.welcome.worker_lease_ms || Infinity);
+  }
+
+  get overdrawnBytes(): number {
+    return Math.max(0, this.#spent[1] - this.#credit[1]);
+  }
+
+  /** Sends an envelope that has no correlation and needs no credit. */
+  send(kind: number, ...body: unknown[]): void {
+    this.#connection.send(encode([kind, 0, null, ...body]));
+  }
+
+  /** Sends the envelope if there is credit for it, or regardless with `overdraw`. */
+  spend(envelope: Uint8Array, overdraw = false): boolean {
+    const [credit, spent] = [this.#credit, this.#spent];
+    if (!overdraw && (spent[0] >= credit[0] || spent[1] + envelope.length > credit[1])) {
+      return false;
+    }
+    spent[0]++;
+    spent[1] += envelope.length;
+    this.#connection.send(envelope);
+    return true;
+  }
+
+  /** Calls back once the node has accepted all that was sent before; never if the session ends. */
+  ping(answered?: () => void): void {
+    this.#pings.push({ sent: performance.now(), answered });
+    this.send(Kind.ping);
+  }
+
+  leave(why: ShardbusError): void {
+    const open = this.state === "open";
+    if (open) this.send(Kind.goodbye);
+    this.#connection.close(open);
+    this.end(why);
+  }
+
+  end(error: ShardbusError, details: Partial<Ending> = {}): void {
+    if (this.state === "ended") return;
+    const opened = details.opened ?? this.state === "open";
+    this.state = "ended";
+    clearInterval(this.#timer);
+    this.#connection.close(false);
+    if (opened) this.events.closed(error);
+    this.#resolve({ error, opened, ...details });
+  }
+
+  #unreachable(why: string): ShardbusError {
+    return new ShardbusError("unreachable", `${this.endpoint}: ${why}`);
+  }
+
+  #receive(envelope: Envelope, size: number): void {
+    const [kind, , , first, second] = envelope;
+    this.#silentMs = 0;
+    if (kind === Kind.welcome) return this.#open(first as Welcome);
+    if (kind === (this.state === "open" ? Kind.noSession : Kind.reject)) {
+      const { code, text, retry_after_ms: retryAfterMs } =
+        first as { code: number; text?: string; retry_after_ms?: number };
+      return this.end(new ShardbusError(code, `${this.endpoint}: ${text ?? ""}`), { retryAfterMs });
+    }
+    if (this.state !== "open") return;
+    if (kind === Kind.ping) this.send(Kind.pong);
+    else if (kind === Kind.credit) this.#grant([first, second] as Credit);
+    else if (kind === Kind.pong) {
+      const ping = this.#pings.shift();
+      this.#leasedAt = ping?.sent ?? this.#leasedAt;
+      ping?.answered?.();
+    }
+    if (this.state === "open") this.events.received(envelope, size);
+  }
+
+  #grant([envelopes, bytes]: Credit): void {
+    this.#credit[0] = Math.max(this.#credit[0], envelopes);
+    this.#credit[1] = Math.max(this.#credit[1], bytes);
+  }
+
+  #open(welcome: Welcome): void {
+    if (this.state === "open") {
+      if (welcome.session !== this.welcome.session) this.end(this.#unreachable("a new session"));
+      return;
+    }
+    this.state = "open";
+    this.welcome = welcome;
+    this.#grant(welcome.credit);
+    this.#connection.limitFrames(welcome.limits?.batch, welcome.limits?.frame_bytes);
+    clearInterval(this.#timer);
+    this.#keepAlive(welcome.ping_ms ?? 0, welcome.worker_lease_ms ?? 0);
+    try {
+      this.events.opened(this);
+    } catch (error) {
+      if (!(error instanceof ShardbusError)) throw error;
+      this.end(error, { opened: false });
+    }
+  }
+
+  /** Silence is counted in ticks, so that a pause of this process is not blamed on the node. */
+  #keepAlive(pingMs: number, leaseMs: number): void {
+    const period = Math.min(pingMs || Infinity, leaseMs / 4 || Infinity);
+    if (period === Infinity) return;
+    this.#timer = setInterval(() => {
+      if (pingMs && this.#silentMs >= Math.max(4 * pingMs, leaseMs)) {
+        this.end(this.#unreachable(`silent for ${this.#silentMs} ms`));
+      } else {
+        this.#silentMs += period;
+        this.ping();
+      }
+    }, period);
+  }
+}

@@ -1,0 +1,75 @@
+import type { Message } from "./calls.js";
+import { type Route, type Trace, traceOf } from "./entity-ref.js";
+import { describe, ShardbusError } from "./errors.js";
+import type { Turn } from "./turn.js";
+import type { Headers } from "./wire.js";
+
+const CHAIN_BYTES = 2048;
+
+type Link = [type: string, id: Uint8Array, turn: number];
+
+function isLink(link: unknown): link is Link {
+  return Array.isArray(link) && typeof link[0] === "string" && link[1] instanceof Uint8Array
+    && Number.isSafeInteger(link[2]);
+}
+
+/** Sends the messages of one handler (lib/wire/LIFECYCLE.md, "Messages from handlers"). */
+export class TurnRoute implements Route {
+  readonly trace?: Trace;
+
+  constructor(private readonly turn: Turn, private readonly headers: Headers | null = null,
+              private readonly callersDeadline?: number) {
+    this.trace = traceOf(headers);
+  }
+
+  /** Work that outlives its handler has no caller. */
+  get deadline(): number | undefined {
+    return this.turn.running ? this.callersDeadline : undefined;
+  }
+
+  get tellFailed(): (error: unknown) => void {
+    const { host, label } = this.turn.activation;
+    return (error) => host.warn(`${label}: a tell failed: ${describe(error)}`);
+  }
+
+  ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    const $chain = this.turn.running ? this.#chain() : undefined;
+    return this.turn.activation.host.sender.ask(
+      this.#stamped(message, { $chain }), $chain?.length ?? 0, timeoutMs, signal);
+  }
+
+  async tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const { activation, running, changes } = this.turn;
+    signal?.throwIfAborted();
+    if (running && changes && !message.type.startsWith("$")) {
+      const { type, id, method, headers, payload } = message;
+      changes.reserve(id.length + payload.length);
+      changes.tells.push([type, id, method, headers, payload]);
+    } else {
+      await activation.host.sender.tell(activation, this.#stamped(message), timeoutMs, signal);
+    }
+  }
+
+  /** With `$act`, the node holds a durable entity's message until its changes are committed. */
+  #stamped(message: Message, more?: Headers): Message {
+    const { activation, running } = this.turn;
+    if (activation.discarded || activation.rolledBack && !running) {
+      throw new ShardbusError("stale_owner",
+        `${activation.label} has been replaced; stop the work of this instance`);
+    }
+    const $act = running || activation.type.durable ? activation.number : undefined;
+    return { ...message, headers: { ...message.headers, ...more, $act } };
+  }
+
+  #chain(): Link[] {
+    const { activation, number } = this.turn;
+    const given = this.headers?.$chain;
+    const chain: Link[] = Array.isArray(given) && given.every(isLink)
+      ? given.map(([type, id, turn]) => [type, id, turn]) : [];
+    chain.push([activation.type.name, activation.id, number]);
+    let bytes = 0;
+    const tooOld = chain.findLastIndex(
+      ([type, id]) => (bytes += Buffer.byteLength(type) + id.length + 16) > CHAIN_BYTES);
+    return chain.slice(tooOld + 1);
+  }
+}

@@ -1,0 +1,246 @@
+import type { Activation } from "./activation.js";
+import { Changes, Effect, type EffectBody } from "./changes.js";
+import { Context } from "./context.js";
+import { REASONS } from "./entity-type.js";
+import { describe, Refusal, ShardbusError } from "./errors.js";
+import { Journal } from "./journal.js";
+import { TurnRoute } from "./turn-route.js";
+import { pack, unpack } from "./values.js";
+import { encode, type Headers, Kind } from "./wire.js";
+
+export const Outcome = { done: 0, failed: 1, skipped: 2, inactive: 3, expired: 4 } as const;
+export const Mode = { start: 0, load: 1, resume: 2 } as const;
+
+export type Report = [outcome: number, data: Uint8Array | null];
+export type Call = [correlation: unknown, method: string, timeLeftMs: number,
+  headers: Headers | null, payload: Uint8Array | null];
+export type Request =
+  | { kind: "invoke"; concurrent: boolean; calls: Call[]; size: number }
+  | { kind: "activate"; state: Uint8Array | null; mode: number }
+  | { kind: "deactivate"; reason: number; limit: number; keep: boolean };
+
+const DONE: Report = [Outcome.done, null];
+
+/** Runs the application's code for one request of the node (lib/wire/LIFECYCLE.md). */
+export class Turn {
+  readonly changes?: Changes;
+  readonly readOnly: boolean;
+  /** Until its handlers and hooks have returned. */
+  running = true;
+  /** A failure that must undo a durable turn even if nothing is thrown. */
+  spoiled?: { error: unknown };
+  journal!: Journal;
+  readonly #received = performance.now();
+  readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
+
+  constructor(readonly activation: Activation, readonly number: number, readonly request: Request) {
+    const { durable, handlers } = activation.type;
+    if (durable) this.changes = new Changes();
+    this.readOnly = request.kind === "invoke"
+      && request.calls.every(([, method]) => handlers.get(method)?.readOnly);
+  }
+
+  get expired(): boolean {
+    return this.request.kind === "invoke" && this.request.calls.every((call) => this.#late(call));
+  }
+
+  /** Never rejects. */
+  async run(): Promise<Report> {
+    const { request, activation } = this;
+    if (activation.journal) this.journal = activation.journal;
+    try {
+      if (request.kind === "deactivate") return await this.#deactivate(request);
+      const refused = request.kind === "activate" ? await this.#start(request.mode, request.state)
+        : activation.journal ? undefined : await this.#start(Mode.start, null);
+      if (request.kind === "activate" || refused) return refused ?? this.#started();
+      return await this.#invoke(request.calls);
+    } catch (error) {
+      return this.#failure(Outcome.failed, "saving", error);
+    } finally {
+      this.running = false;
+    }
+  }
+
+  changesFor(action: string, writes: boolean): Changes {
+    if (this.changes && this.running && !(writes && this.readOnly)) return this.changes;
+    const why = !this.changes ? "without persistence; set that in its definition"
+      : this.running ? "in a query; move it to handlers" : "after its handler has returned";
+    throw new TypeError(`${this.activation.label} cannot ${action} ${why}`);
+  }
+
+  effect(body: EffectBody): void {
+    if (this.changes && this.running) {
+      this.changes.reserve(body[1].length + body[5].length);
+      this.changes.effects.push(body);
+    } else if (!this.activation.rolledBack) {
+      this.activation.effect(body);
+    }
+  }
+
+  /** Returns a report if the entity could not start. */
+  async #start(mode: number, state: Uint8Array | null): Promise<Report | undefined> {
+    const { activation } = this;
+    const { durable, definition } = activation.type;
+    activation.unloaded = state ?? activation.unloaded;
+    let constructed = false;
+    try {
+      if (mode !== Mode.resume) {
+        activation.journal = undefined;
+        this.journal = new Journal(activation.type);
+        constructed = true;
+        if (activation.unloaded) this.journal.restore(activation.unloaded);
+        else if (durable) throw new Error("the node sent no stored data");
+      } else if (!activation.journal) {
+        throw new Error("the worker no longer has its state");
+      }
+      if (mode !== Mode.load) await definition.onActivate?.(this.#context());
+      if (durable && this.spoiled) throw this.spoiled.error;
+    } catch (error) {
+      const skip = mode === Mode.load && !constructed;
+      return this.#failure(skip ? Outcome.skipped : Outcome.inactive, "activation", error);
+    } finally {
+      if (durable) activation.unloaded = undefined;
+    }
+    activation.journal = this.journal;
+    activation.unloaded = undefined;
+    return undefined;
+  }
+
+  #started(): Report {
+    try {
+      return this.#commit(this.activation.type.definition.onActivate !== undefined);
+    } catch (error) {
+      this.activation.journal = undefined;
+      return this.#failure(Outcome.inactive, "activation", error);
+    }
+  }
+
+  async #invoke(calls: Call[]): Promise<Report> {
+    const { durable, handlers } = this.activation.type;
+    let report = DONE;
+    let ran = false;
+    for (const call of calls) {
+      const [correlation, method, timeLeftMs, headers] = call;
+      const argument = this.#admit(call);
+      if (!argument) continue;
+      try {
+        ran = true;
+        const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
+        const result = await handlers.get(method)?.run(
+          this.#context(headers, deadline), argument.value as never);
+        if (correlation !== null) this.#answer(correlation, this.#packReply(result));
+      } catch (error) {
+        const refused = error instanceof Refusal;
+        this.#answer(correlation,
+          new ShardbusError(refused ? error.number : "handler_failed", describe(error)));
+        if (refused && !durable) continue;
+        report = this.#failure(Outcome.failed, method, error);
+      }
+    }
+    return report === DONE ? this.#commit(ran && !this.readOnly) : report;
+  }
+
+  /** Returns the decoded payload, or refuses the call. */
+  #admit(call: Call): { value: unknown } | undefined {
+    const [correlation, method, , , payload] = call;
+    const { type, label, host } = this.activation;
+    try {
+      if (!type.handlers.has(method)) {
+        throw new ShardbusError("no_such_method", `${type.name} has no method "${method}"`);
+      }
+      if (this.#late(call)) throw new ShardbusError("expired", "the handler did not start in time");
+      // Nil becomes undefined, so that a parameter's default applies.
+      return { value: unpack(payload) ?? undefined };
+    } catch (error) {
+      if (correlation === null) host.warn(`${label}: a tell was dropped: ${describe(error)}`);
+      this.#answer(correlation, error as ShardbusError);
+      return undefined;
+    }
+  }
+
+  async #deactivate({ reason, limit }: Request & { kind: "deactivate" }): Promise<Report> {
+    const { activation } = this;
+    const { host, type: { durable, definition: { onDeactivate } } } = activation;
+    const name = REASONS[reason] ?? "requested";
+    try {
+      if (activation.journal) await onDeactivate?.(this.#context(), name);
+    } catch (error) {
+      const report = this.#failure(Outcome.failed, "onDeactivate", error);
+      if (durable) return report; // otherwise its state is still worth moving
+    }
+    // The next activation's messages must not overtake this one's.
+    await host.sender.tellsSent(activation);
+    if (name === "moved") await host.answers.sent();
+    if (durable) {
+      const saves = activation.journal && onDeactivate && !activation.rolledBack;
+      return saves ? this.#commit(true) : DONE;
+    }
+    if (name !== "moved") return DONE;
+    const state = activation.journal ? activation.journal.save() : activation.unloaded ?? null;
+    if (state && state.length > limit) {
+      throw new RangeError(`its state has ${state.length} bytes, more than ${limit}; `
+        + "raise max_state_bytes or shrink the state");
+    }
+    return [Outcome.done, state && await host.parts.sendState(this.number, state)];
+  }
+
+  /** Ends a turn that has succeeded so far. Throws if its state cannot be saved. */
+  #commit(saves: boolean): Report {
+    const { changes, activation } = this;
+    this.running = false;
+    if (!changes) return DONE;
+    if (this.spoiled) throw this.spoiled.error;
+    const state = saves && !changes.erase ? this.journal.saveIfNeeded() : null;
+    const data = changes.encode(activation.type.version, state);
+    for (const body of changes.effects) {
+      if (body[0] !== Effect.passivate || !changes.erase) activation.effect(body);
+    }
+    activation.interrupted ||= changes.erase;
+    this.#releaseAnswers();
+    return [Outcome.done, data && activation.host.parts.sendExcess(this.number, data)];
+  }
+
+  #failure(outcome: number, what: string, error: unknown): Report {
+    const { host, label } = this.activation;
+    if (!(error instanceof Refusal)) host.warn(`${label}: ${what} failed`, error);
+    this.#releaseAnswers(new ShardbusError("handler_failed", describe(error)));
+    return [outcome, Buffer.from(describe(error))];
+  }
+
+  #late([, , timeLeftMs]: Call): boolean {
+    return timeLeftMs > 0 && performance.now() - this.#received >= timeLeftMs;
+  }
+
+  #context(headers?: Headers | null, deadline?: number): Context<unknown, unknown> {
+    return new Context(this, new TurnRoute(this, headers, deadline));
+  }
+
+  #packReply(result: unknown): Uint8Array {
+    const reply = pack(result);
+    const limit = this.activation.host.session.payloadLimit;
+    if (reply.length <= limit) return reply;
+    throw new RangeError(`the reply has ${reply.length} bytes, limit ${limit}; return less`);
+  }
+
+  #answer(correlation: unknown, answer: Uint8Array | ShardbusError): void {
+    if (correlation === null || this.activation.discarded) return;
+    if (this.changes) this.#heldAnswers.push([correlation, answer]);
+    else this.activation.host.answers.send(envelopeOf(correlation, answer));
+  }
+
+  /** A durable turn's answers must precede its report, so they do not wait for credit. */
+  #releaseAnswers(instead?: ShardbusError): void {
+    for (const [correlation, answer] of this.#heldAnswers.splice(0)) {
+      const final = answer instanceof ShardbusError ? answer : instead ?? answer;
+      if (!this.activation.discarded) {
+        this.activation.host.session.spend(envelopeOf(correlation, final), true);
+      }
+    }
+  }
+}
+
+function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Uint8Array {
+  return encode(answer instanceof ShardbusError
+    ? [Kind.error, 0, correlation, answer.number, describe(answer.text)]
+    : [Kind.reply, 0, correlation, answer]);
+}

@@ -1,0 +1,67 @@
+"""The TypeScript package. It is built in a copy, so that the checkout gets no node_modules."""
+
+import pathlib
+import shutil
+
+from toolchain import ROOT, cached, readme_blocks, run
+
+HERE = pathlib.Path(__file__).parent
+PACKAGE = ROOT / "bindings/typescript"
+PARTS = ("src", "examples", "package.json", "tsconfig.json", "eslint.config.js")
+# zeromq ships its binaries, so it needs no install script.
+INSTALL = ("npm", "install", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund")
+
+
+def _copy(folder):
+    for part in PARTS:
+        (shutil.copytree if (PACKAGE / part).is_dir() else shutil.copy)(PACKAGE / part,
+                                                                        folder / part)
+
+
+def _dependencies():
+    def install(folder):
+        shutil.copy(PACKAGE / "package.json", folder)
+        run(*INSTALL, cwd=folder)
+
+    return cached("typescript-modules", [PACKAGE / "package.json"], install) / "node_modules"
+
+
+def compiled():
+    modules = _dependencies()
+
+    def compile_all(folder):
+        _copy(folder)
+        shutil.copytree(HERE, folder / "conformance")
+        (folder / "node_modules").symlink_to(modules)
+        for project in (".", "conformance"):
+            run(modules / ".bin/tsc", "--project", project, cwd=folder)
+
+    return cached("typescript", [*(PACKAGE / part for part in PARTS), HERE], compile_all)
+
+
+def build():
+    return ["node", compiled() / "dist/conformance/runner.js"]
+
+
+def lint():
+    """Building has run the type checker on all but the example."""
+    folder = compiled()
+    run(folder / "node_modules/.bin/tsc", "--project", "examples", cwd=folder)
+    run(folder / "node_modules/.bin/eslint", ".", cwd=folder)
+
+
+def run_example(folder, address):
+    example = readme_blocks(PACKAGE / "README.md", "ts")[0]
+    assert example == (PACKAGE / "examples/wallet.ts").read_text()
+    source, project = folder / "source", folder / "shop"
+    source.mkdir()
+    project.mkdir()
+    _copy(source)
+    (source / "node_modules").symlink_to(_dependencies())
+    archive = source / run("npm", "pack", "--silent", cwd=source).split()[-1]
+    (project / "package.json").write_text('{"type": "module"}')
+    (project / "wallet.ts").write_text(example)
+    run(*INSTALL, archive, "typescript@5", "@types/node@20", cwd=project)
+    run("node_modules/.bin/tsc", "--strict", "--module", "nodenext", "wallet.ts", cwd=project)
+    for total in (5, 10):
+        assert run("node", "wallet.js", address, cwd=project) == f"{total}\ninvalid_argument\n"

@@ -1,0 +1,114 @@
+// The conformance runner of the TypeScript package.
+
+import { createInterface } from "node:readline";
+import { Decoder, Encoder } from "@msgpack/msgpack";
+import { Client, pack, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
+import { Dealer } from "zeromq";
+import { TYPES, write } from "./entities.js";
+
+interface Command {
+  n: number; do: keyof typeof ACTIONS; client: string; worker: string; timeout_ms: number;
+  addresses: string[]; address: string; name?: string; client_key?: string; server_key?: string;
+  type: string; id?: string; id_hex: string; method: string; payload?: string;
+  operation?: string; retry?: boolean; traceparent?: string; tracestate?: string;
+  cancel_after_ms?: number; count: number; entities: number; in_flight: number;
+}
+
+const clients = new Map<string, Client>();
+const workers = new Map<string, Worker>();
+
+const payloadOf = (command: Command) => unpack(Buffer.from(command.payload ?? "c0", "hex"));
+const entityOf = (command: Command, id = command.id ?? Buffer.from(command.id_hex, "hex")) =>
+  clients.get(command.client)!.entity(command.type, id);
+const optionsOf = (command: Command) => ({
+  timeoutMs: command.timeout_ms, name: command.name, clientKey: command.client_key,
+  serverKey: command.server_key, operation: command.operation, retry: command.retry,
+  traceparent: command.traceparent, tracestate: command.tracestate,
+  signal: command.cancel_after_ms ? AbortSignal.timeout(command.cancel_after_ms) : undefined,
+});
+
+function failure(error: unknown): object {
+  const text = String(error);
+  if (error instanceof UndeliveredError) return { error: "undelivered", text };
+  if (error instanceof ShardbusError) {
+    const { code, number, mayHaveHappened } = error;
+    return { error: code, code: number, may_have_happened: mayHaveHappened, text };
+  }
+  return { error: error instanceof DOMException ? "cancelled" : "runner", text };
+}
+
+async function timed(work: () => Promise<unknown>): Promise<object> {
+  const began = performance.now();
+  await work();
+  return { seconds: (performance.now() - began) / 1000 };
+}
+
+const ACTIONS = {
+  async connect(command: Command) {
+    clients.set(command.client, await Client.connect(command.addresses, optionsOf(command)));
+  },
+  close: (command: Command) => clients.get(command.client)!.close(),
+  flush: (command: Command) => clients.get(command.client)!.flush(optionsOf(command)),
+  async ask(command: Command) {
+    const value = await entityOf(command).ask(command.method, payloadOf(command),
+      optionsOf(command));
+    return { value: Buffer.from(pack(value)).toString("hex") };
+  },
+  async tell(command: Command) {
+    const [entity, payload, options] = [entityOf(command), payloadOf(command), optionsOf(command)];
+    let accepted = 0;
+    try {
+      for (; accepted < command.count; accepted++) {
+        await entity.tell(command.method, payload, options);
+      }
+    } catch (error) {
+      return { accepted, ...failure(error) };
+    }
+    return { accepted };
+  },
+  load(command: Command) {
+    const entities = Array.from({ length: command.entities },
+      (_, index) => entityOf(command, `${command.id}${index}`));
+    const [payload, options] = [payloadOf(command), optionsOf(command)];
+    let next = 0;
+    return timed(() => Promise.all(Array.from({ length: command.in_flight }, async () => {
+      while (next < command.count) {
+        await entities[next++ % entities.length]!.ask(command.method, payload, options);
+      }
+    })));
+  },
+  bare(command: Command) {
+    const [encoder, decoder, socket] = [new Encoder(), new Decoder(), new Dealer()];
+    const [payload, id] = [payloadOf(command), Buffer.from("e")];
+    socket.connect(command.address);
+    return timed(async () => {
+      for (let number = 0; number < command.count + command.in_flight; number++) {
+        if (number >= command.in_flight) {
+          const [frame] = await socket.receive();
+          decoder.decode((decoder.decode(frame!) as Uint8Array[])[11]!);
+        }
+        if (number < command.count) {
+          await socket.send(encoder.encode([2, 1, number, "echo", id, "echo", null, null, 5000, 0,
+            null, encoder.encode(payload)]));
+        }
+      }
+    }).finally(() => socket.close());
+  },
+  async host(command: Command) {
+    workers.set(command.worker, await Worker.start(command.addresses, TYPES, optionsOf(command)));
+  },
+  stop: (command: Command) => workers.get(command.worker)!.stop({ timeoutMs: 30_000 }),
+};
+
+async function perform(command: Command): Promise<void> {
+  try {
+    write({ n: command.n, ...await ACTIONS[command.do](command) as object | undefined });
+  } catch (error) {
+    write({ n: command.n, ...failure(error) });
+  }
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  void perform(JSON.parse(line) as Command);
+}
+process.exit(0);
