@@ -23,7 +23,7 @@ export interface Definition<State, Event, Writes, Reads> {
   load?: (saved: never) => NoInfer<State>;
   /** Return the current form of what an older `version` has stored. */
   upgradeState?: (saved: never, version: number) => unknown;
-  upgradeEvent?: (event: never, version: number) => NoInfer<Event>;
+  upgradeEvent?: (event: never, version: number) => unknown;
   onActivate?: (context: Context<NoInfer<State>, NoInfer<Event>>) => unknown;
   onDeactivate?: (context: Context<NoInfer<State>, NoInfer<Event>>,
                   reason: DeactivationReason) => unknown;
