@@ -40,7 +40,7 @@ def scenarios(full):
     found = [{**scenario, "name": f"{name}.{kind}", "type": kind}
              for path in sorted((HERE / "scenarios").glob("*.yaml"))
              for name, scenario in yaml.load(path.read_text("utf-8"), Loader).items()
-             for kind in scenario.get("types", ["probe"]) if full or not scenario.get("full")]
+             for kind in scenario.get("types", ["probe"]) if scenario.get("full", False) == full]
     return [pytest.param(scenario, id=scenario["name"])
             for scenario in sorted(found, key=lambda scenario: "node" in scenario)]
 

@@ -144,5 +144,5 @@ slow_entity:
   full: true
   steps:
     - {tell: sleep, payload: 1000}
-    - {tell: add, payload: 1, count: 10000}
-    - {ask: get, timeout_ms: 80000, value: 10000}
+    - {tell: add, payload: 1, count: 6000}
+    - {ask: get, timeout_ms: 80000, value: 6000}

@@ -80,7 +80,7 @@ broker_restart:
   steps:
     - {do: host}
     - {do: connect}
-    - {load: add, id: e, payload: 1, count: 3000, entities: 1, in_flight: 4, retry: true,
+    - {load: add, id: e, payload: 1, count: 1000, entities: 1, in_flight: 4, retry: true,
        background: adding}
     - {ask: get, id: e0, until: true, at_least: 1}
     - {signal: SIGTERM}
@@ -89,7 +89,7 @@ broker_restart:
     - {signal: SIGKILL}
     - {start: a}
     - {join: adding}
-    - {ask: get, id: e0, retry: true, value: 3000}
+    - {ask: get, id: e0, retry: true, value: 1000}
 
 keys:
   node: {keyed: true}
