@@ -28,11 +28,11 @@ def run_example(folder, address):
     readme = PACKAGE / "README.md"
     (folder / "wallet.py").write_text(readme_blocks(readme, "python")[0])
     worker, ask = ([folder / "venv/bin/python", "-m", "shardbus", "--connect", address,
-                    "--timeout", "30", *words.split()]
+                    *words.split()]
                    for words in re.findall(r"^python3 -m shardbus (.*wallet.*)$",
                                            readme.read_text(), re.M))
     with subprocess.Popen(worker, cwd=folder) as process:
         try:
-            assert [run(*ask, cwd=folder) for _ in range(2)] == ["5\n", "10\n"]
+            assert [run(*ask, "--timeout", "60", cwd=folder) for _ in range(2)] == ["5\n", "10\n"]
         finally:
             process.kill()
