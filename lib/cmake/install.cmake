@@ -3,17 +3,20 @@
 
 include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/shardbus)
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME ${development_component})
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/include)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
           FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN "*.def" PATTERN "*.inc")
 endif()
-install(TARGETS shardbus EXPORT shardbusTargets)
+install(TARGETS shardbus EXPORT shardbusTargets
+        LIBRARY COMPONENT ${library_component} NAMELINK_COMPONENT ${development_component})
 install(TARGETS shardbus_static EXPORT shardbusStaticTargets)
 install(EXPORT shardbusTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 install(EXPORT shardbusStaticTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 if(TARGET shardbus_http)
-  install(TARGETS shardbus_http EXPORT shardbusHttpTargets)
+  install(TARGETS shardbus_http EXPORT shardbusHttpTargets
+          LIBRARY COMPONENT ${http_component} NAMELINK_COMPONENT ${development_component})
   install(EXPORT shardbusHttpTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 endif()
 
@@ -28,6 +31,9 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/shardbusConfig.cmake.in
 # Below 1.0 a minor version may break the interface, so only the same minor version is offered.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/shardbusConfigVersion.cmake
                                  COMPATIBILITY SameMinorVersion)
+# The library folder may be several levels below the prefix, as in lib/x86_64-linux-gnu.
+cmake_path(RELATIVE_PATH CMAKE_INSTALL_PREFIX BASE_DIRECTORY ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig
+           OUTPUT_VARIABLE SHARDBUS_PC_PREFIX)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/shardbus.pc.in ${CMAKE_CURRENT_BINARY_DIR}/shardbus.pc
                @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/shardbusConfig.cmake
