@@ -124,17 +124,27 @@ export class Dialer {
     }
   }
 
-  /** A wrong server key looks like a lost connection, so each key gets two attempts. */
-  async #tryKeys(address: Address): Promise<Ending> {
-    const keyed = this.#keys.length > 0;
+  async #tryEachKey(address: Address): Promise<Ending> {
     let ending!: Ending;
-    for (const curve of keyed ? [...this.#keys, ...this.#keys] : [undefined]) {
+    for (const curve of this.#keys.length ? this.#keys : [undefined]) {
       ending = await this.#trySession(address, curve);
       if (ending.fault !== "unclear") break;
     }
+    return ending;
+  }
+
+  /** A wrong server key looks like a lost connection or a paused node (lib/wire/SECURITY.md). */
+  async #tryKeys(address: Address): Promise<Ending> {
+    const keyed = this.#keys.length > 0;
+    let ending = await this.#tryEachKey(address);
     if (!ending.fault) return ending;
     this.#reloadKeys();
-    const mechanism = ending.fault === "auth" ? "" : await mechanismOf(address);
+    let mechanism = ending.fault === "auth" ? "" : await mechanismOf(address);
+    if (mechanism === "CURVE" && keyed) { // only a round between two answers proves anything
+      ending = await this.#tryEachKey(address);
+      if (!ending.fault) return ending;
+      mechanism = await mechanismOf(address);
+    }
     const reason = ending.fault === "auth" ? "add the client's public key to the access file"
       : mechanism === "CURVE" && keyed ? "serverKey does not have this node's key"
       : mechanism === "CURVE" ? "the node needs clientKey and serverKey"
