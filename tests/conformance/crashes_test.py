@@ -59,7 +59,11 @@ def test_clients_of_one_name_do_not_disturb_each_other(name, tmp_path):
         assert value_of(runner.call("ask", client=label, type="echo", id="e", method="echo",
                                     payload=msgpack.packb(label).hex(), timeout_ms=30000)) == label
 
-    with Site(tmp_path) as site, Runner(name) as staying, contextlib.ExitStack() as stack:
+    with contextlib.ExitStack() as stack:
+        # The session of a killed client may last for four ping intervals.
+        site = stack.enter_context(Site(tmp_path, ping="2s"))
+        staying = stack.enter_context(Runner(name))
+
         def sessions():
             return ctl_json("status", node=site.addresses["a"])["sessions"]
 

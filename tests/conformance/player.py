@@ -121,7 +121,7 @@ class Player:
         if until:
             wait_until(lambda: value_of(runner.call(do, **fields)) >= expected.get(
                 "at_least", expected.get("value")), f"{expected}", PATIENCE)
-        result = runner.start(do, **fields).result(PATIENCE)
+        result = runner.start(do, **fields).result(PATIENCE + fields["timeout_ms"] / 1000)
         self._check(result, expected)
         if do == "tell":
             self._variables["$accepted"] = result["accepted"]

@@ -8,16 +8,17 @@ from keyed import Keys
 from runners import Runner
 
 # A loaded machine may stall a process for seconds; no scenario relies on these timeouts.
-PATIENT = ("--ping-interval", "15s", "--handoff-timeout", "30s", "--store-timeout", "30s")
+PATIENT = ("--handoff-timeout", "30s", "--store-timeout", "30s")
 
 
 class Site:
     """One store and two addresses, `a` and `b`. A node runs at one of them at a time."""
 
-    def __init__(self, folder, options=(), keyed=False):
+    def __init__(self, folder, options=(), keyed=False, ping="15s"):
         self.addresses = {name: f"tcp://127.0.0.1:{free_port()}" for name in "ab"}
         self.keys = {}
-        self._options = ("--store", f"sqlite:{folder}/store.db", *PATIENT, *options)
+        self._options = ("--store", f"sqlite:{folder}/store.db", "--ping-interval", ping,
+                         *PATIENT, *options)
         if keyed:
             self._options += self._make_keys(Keys(folder / "keys"))
         self._stack = contextlib.ExitStack()

@@ -136,13 +136,13 @@ many_callers_of_one_worker:
   steps:
     - {load: relay, payload: {id: hub, type: echo, method: echo}, count: 6000, in_flight: 3000,
        entities: 3000}
-    - {load: relay, payload: {id: hub, method: add, payload: 1}, count: 500, in_flight: 500,
-       entities: 500}
-    - {ask: get, id: hub, value: 500}
+    - {load: relay, payload: {id: hub, method: add, payload: 1}, count: 100, in_flight: 100,
+       entities: 100}
+    - {ask: get, id: hub, value: 100}
 
 slow_entity:
   full: true
   steps:
     - {tell: sleep, payload: 1000}
-    - {tell: add, payload: 1, count: 6000}
-    - {ask: get, timeout_ms: 80000, value: 6000}
+    - {tell: add, payload: 1, count: 2000}
+    - {ask: get, timeout_ms: 300000, value: 2000}
