@@ -1,0 +1,96 @@
+package shardbus
+
+import (
+	"context"
+	"io"
+	"net"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const lookupPatience = 250 * time.Millisecond
+
+// address is one configured node address. Names are resolved here, because libzmq would block its
+// only thread and try only the first record.
+type address struct {
+	host, port string
+	last       lookup
+	pending    chan lookup
+}
+
+type lookup struct {
+	endpoints []string
+	err       error
+}
+
+func parseAddresses(texts []string) ([]*address, *Error) {
+	var addresses []*address
+	for _, text := range strings.Split(strings.Join(texts, ","), ",") {
+		if text = strings.TrimSpace(text); text == "" {
+			continue
+		}
+		rest := text
+		if scheme, after, _ := strings.Cut(text, "://"); strings.EqualFold(scheme, "tcp") {
+			rest = after
+		}
+		host, port, err := net.SplitHostPort(rest)
+		number, badPort := strconv.ParseUint(port, 10, 16)
+		if err != nil || badPort != nil || number == 0 || host == "" ||
+			strings.ContainsAny(host, "/;* ") {
+			return nil, fail(ErrBadAddress, "%q is not an address; write tcp://HOST:PORT", text)
+		}
+		addresses = append(addresses, &address{host: host, port: port})
+	}
+	if len(addresses) == 0 {
+		return nil, fail(ErrBadAddress, "no address is given; write tcp://HOST:PORT")
+	}
+	return addresses, nil
+}
+
+// resolve returns the previous records while the resolver is slow or failing.
+func (a *address) resolve(ctx context.Context) lookup {
+	if a.pending == nil {
+		a.pending = make(chan lookup, 1)
+		go func(result chan<- lookup) { result <- lookUp(ctx, a.host, a.port) }(a.pending)
+	}
+	select {
+	case found := <-a.pending:
+		a.pending, a.last.err = nil, found.err
+		if found.err == nil {
+			a.last = found
+		}
+	case <-time.After(lookupPatience):
+		a.last.err = &net.DNSError{Name: a.host, Err: "no answer yet"}
+	}
+	return a.last
+}
+
+func lookUp(ctx context.Context, host, port string) (found lookup) {
+	records, err := net.DefaultResolver.LookupIPAddr(ctx, host)
+	sort.SliceStable(records, func(i, j int) bool { // nodes listen on IPv4 by default
+		return records[i].IP.To4() != nil && records[j].IP.To4() == nil
+	})
+	for _, record := range records {
+		found.endpoints = append(found.endpoints, net.JoinHostPort(record.String(), port))
+	}
+	found.err = err
+	return found
+}
+
+// mechanismOf reads "CURVE" or "NULL" from a node's ZMTP greeting. It returns "" on failure.
+func mechanismOf(ctx context.Context, endpoint string) string {
+	connection, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", endpoint)
+	if err != nil {
+		return ""
+	}
+	defer connection.Close()
+	_ = connection.SetDeadline(time.Now().Add(time.Second))
+	_, _ = connection.Write([]byte{0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 3})
+	greeting := make([]byte, 32)
+	if _, err = io.ReadFull(connection, greeting); err != nil {
+		return ""
+	}
+	return strings.TrimRight(string(greeting[12:]), "\x00")
+}

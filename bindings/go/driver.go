@@ -1,0 +1,192 @@
+package shardbus
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	zmq "github.com/pebbe/zmq4"
+)
+
+const (
+	helloInterval  = time.Second
+	helloPatience  = 3 * time.Second
+	reconnectPause = 100 * time.Millisecond
+	rejectedPause  = 5 * time.Second
+	tickInterval   = 50 * time.Millisecond
+	framesPerPass  = 64
+)
+
+// driver is the goroutine that owns a peer's sockets. It tries the addresses in turn, and moves
+// frames between the socket and the peer.
+type driver struct {
+	peer      *peer
+	zmq       *zmq.Context
+	addresses []*address
+	keys      keyring
+	hello     []byte
+}
+
+// ending says how a connection, or the attempt to make one, has ended.
+type ending struct {
+	refusal
+	breakage breakage
+	served   bool // there was a session
+}
+
+func (e ending) permanent() bool { return !e.served && !e.err.Code.Retryable() }
+
+// run returns when ctx ends.
+func (d *driver) run(ctx context.Context, next int) {
+	defer d.zmq.Term()
+	for backoff := reconnectPause; ctx.Err() == nil; {
+		var round []ending
+		for range d.addresses {
+			round = append(round, d.tryAddress(ctx, d.addresses[next%len(d.addresses)])...)
+			next++
+			if round[len(round)-1].served {
+				round, backoff = []ending{{}}, reconnectPause
+				break
+			}
+		}
+		pause := d.afterRound(round, backoff)
+		backoff = least(2*backoff, 5*reconnectPause)
+		sleep(ctx, pause)
+	}
+}
+
+// afterRound tells the peer why it has no session, and returns the pause before the next round.
+func (d *driver) afterRound(round []ending, backoff time.Duration) time.Duration {
+	pause, allPermanent := rejectedPause, true
+	var problem *Error
+	for _, end := range round {
+		if end.err == nil {
+			return backoff
+		}
+		if problem == nil || problem.Code == ErrUnreachable || end.permanent() {
+			problem = end.err
+		}
+		allPermanent = allPermanent && end.permanent()
+		if end.retryAfter > 0 {
+			pause = least(pause, end.retryAfter)
+		} else if !end.permanent() {
+			pause = least(pause, backoff)
+		}
+	}
+	d.peer.cannotConnect(problem, allPermanent)
+	return pause
+}
+
+func sleep(ctx context.Context, duration time.Duration) bool {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// tryAddress returns at least one ending, and stops at the first record that gave a session.
+func (d *driver) tryAddress(ctx context.Context, a *address) (ends []ending) {
+	found := a.resolve(ctx)
+	for _, endpoint := range found.endpoints {
+		if ends = append(ends, d.tryKeys(ctx, endpoint)); ends[len(ends)-1].served {
+			break
+		}
+	}
+	if len(ends) == 0 {
+		return []ending{{refusal: refusal{err: fail(ErrUnreachable, "%v", found.err)}}}
+	}
+	return ends
+}
+
+// tryKeys tries each server key twice, since a wrong one looks like a lost connection.
+func (d *driver) tryKeys(ctx context.Context, endpoint string) (end ending) {
+	for pass := 0; pass < 2; pass++ {
+		for _, server := range d.keys.servers {
+			if end = d.connect(ctx, endpoint, server); end.breakage == keyRefused {
+				return authenticationFailed(endpoint, "its access file does not list ClientKey")
+			} else if end.breakage != handshakeFailed {
+				return end
+			}
+		}
+		d.keys.reload()
+	}
+	switch mechanism, keyed := mechanismOf(ctx, endpoint), d.keys.path != ""; {
+	case mechanism == "CURVE" && keyed:
+		return authenticationFailed(endpoint, "wrong server key; set ServerKey to the node's key")
+	case mechanism == "CURVE":
+		return authenticationFailed(endpoint, "it requires a key; set ClientKey and ServerKey")
+	case mechanism == "NULL" && keyed:
+		return authenticationFailed(endpoint, "it has no key; unset ClientKey and ServerKey")
+	}
+	return end
+}
+
+func authenticationFailed(endpoint, reason string) ending {
+	err := fail(ErrNotAuthorised, "authentication failed: node %s: %s", endpoint, reason)
+	return ending{refusal: refusal{err, time.Second}}
+}
+
+// connect makes one connection and serves it until it ends.
+func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending {
+	if ctx.Err() != nil {
+		return ending{refusal: refusal{err: fail(ErrStopped, "closed")}}
+	}
+	socket, err := dial(d.zmq, endpoint, d.keys.own, serverKey)
+	if err != nil {
+		return ending{refusal: refusal{err: fail(ErrUnreachable, "%s: %v", endpoint, err)}}
+	}
+	session := newSession(d.peer, endpoint, d.hello)
+	breakage := d.pump(ctx, socket, session)
+	linger := time.Duration(0)
+	if frames := session.finish(breakage); len(frames) > 0 {
+		for _, frame := range frames {
+			socket.send(frame)
+		}
+		linger = time.Second
+	}
+	socket.close(linger)
+	return ending{session.ended, breakage, session.served}
+}
+
+// pump returns when the session or the connection has ended.
+func (d *driver) pump(ctx context.Context, socket *socket, session *session) breakage {
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	for broken := socket.status(); ; {
+		frames, alive := session.step(time.Now())
+		if !alive {
+			return intact
+		}
+		for _, frame := range frames {
+			socket.send(frame)
+		}
+		received := 0
+		for ; received < framesPerPass; received++ {
+			frame, ok := socket.receive()
+			if !ok {
+				break
+			}
+			session.receive(frame)
+		}
+		if received == framesPerPass {
+			continue
+		}
+		if broken != intact { // only now: its last frames may explain why
+			return broken
+		}
+		select {
+		case <-ctx.Done():
+			return intact
+		case <-socket.changed:
+			broken = socket.status()
+		case <-d.peer.wake:
+			runtime.Gosched() // other goroutines that are ready to send get into the same frame
+		case <-socket.readable:
+		case <-ticker.C:
+		}
+	}
+}

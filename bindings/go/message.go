@@ -1,0 +1,94 @@
+package shardbus
+
+import (
+	"container/list"
+	"time"
+	"unicode/utf8"
+)
+
+// message is an outgoing tell or ask, or a report that must not overtake them.
+type message struct {
+	typeName, id, method string
+	headers              map[string]any
+	payload              []byte
+	sender               *activation // if the node should check that it still exists
+	report               []byte
+
+	// For asks only.
+	done        chan answer
+	deadline    time.Time
+	repeat      bool // an earlier attempt may have taken effect
+	correlation uint64
+	tellsBefore uint64
+	queued      *list.Element
+}
+
+func checkText(what, text string, shortest, longest int) *Error {
+	if len(text) < shortest || len(text) > longest || !utf8.ValidString(text) {
+		return fail(ErrInvalidArgument, "%s %.80q must be %d to %d bytes of UTF-8",
+			what, text, shortest, longest)
+	}
+	return nil
+}
+
+func newMessage(typeName, id, method string, value any) (*message, *Error) {
+	if err := checkText("type", typeName, 1, maxName); err != nil {
+		return nil, err
+	}
+	if err := checkText("method", method, 0, maxMethod); err != nil {
+		return nil, err
+	}
+	if len(id) > maxID {
+		return nil, fail(ErrInvalidArgument, "the id has %d bytes; use at most %d", len(id), maxID)
+	}
+	payload, err := encode(value)
+	if err != nil {
+		return nil, fail(ErrInvalidArgument, "cannot encode the payload: %v", err).because(err)
+	}
+	m := &message{typeName: typeName, id: id, method: method, payload: payload}
+	return m, m.fits(welcome{id: maxID, payload: maxPayload})
+}
+
+func (m *message) fits(limits welcome) *Error {
+	if len(m.payload) > limits.payload || len(m.id) > limits.id {
+		return fail(ErrTooLarge, "the payload has %d bytes and the id %d; the limits are %d and %d",
+			len(m.payload), len(m.id), limits.payload, limits.id)
+	}
+	return nil
+}
+
+func (m *message) setHeader(name string, value any) {
+	if m.headers == nil {
+		m.headers = map[string]any{}
+	}
+	m.headers[name] = value
+}
+
+// objection says why a session must not carry the message.
+func (m *message) objection(s *session) *Error {
+	if a := m.sender; a != nil && a.kind.durable() && (a.discarded || a.session != s) {
+		return a.staleError()
+	}
+	if m.repeat && !s.welcome.lifecycle {
+		return errCannotDeduplicate()
+	}
+	return m.fits(s.welcome)
+}
+
+func (m *message) pack(s *session, correlation uint64) []byte {
+	const greeted = 1
+	if m.sender != nil && m.sender.session == s {
+		m.setHeader("$act", m.sender.number)
+	} else {
+		delete(m.headers, "$act") // the number means something else in another session
+	}
+	kind, address, left := kindTell, any(nil), int64(0)
+	if m.done != nil {
+		kind, address = kindAsk, correlation
+		if left = millis(least(time.Until(m.deadline), maxTimeLeft)); left < 1 {
+			left = 1
+		}
+	}
+	return pack(kind, greeted, address, m.typeName, []byte(m.id), m.method, nil, nil, left, 0,
+		m.headers, m.payload)
+}

@@ -1,0 +1,140 @@
+package shardbus
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+)
+
+// object is an entity's state, and what the node knows of it.
+type object struct {
+	kind   *kind
+	id     string
+	state  any // nil until it is loaded
+	active bool
+	// Durable: the stored state, which need not be written again. Otherwise: a moved state, kept
+	// until the activation succeeds.
+	saved                   []byte
+	revision, stateRevision uint64
+	startError              error
+}
+
+// changes is what one turn of a durable entity commits.
+type changes struct {
+	state            []byte
+	events           [][]byte
+	erase            bool
+	tells, reminders []any
+}
+
+func (c *changes) pack(version int) []byte {
+	if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
+		return nil
+	}
+	return pack(version, c.state, append([][]byte{}, c.events...), c.erase,
+		append([]any{}, c.tells...), append([]any{}, c.reminders...), []any{})
+}
+
+func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id) }
+
+// load makes the state from its encoding, or a new one from nil.
+func (o *object) load(data []byte) error {
+	if data == nil {
+		o.state = o.kind.newState(o.id)
+		return nil
+	}
+	state := reflect.New(o.kind.stateType).Interface()
+	if err := decode(data, state); err != nil {
+		return fmt.Errorf("cannot load the state: %w", err)
+	}
+	o.state = state
+	return nil
+}
+
+func (o *object) save() ([]byte, error) {
+	data, err := encode(o.state)
+	if err == nil && o.kind.dynamicState { // better to fail now than at every later load
+		err = decode(data, reflect.New(o.kind.stateType).Interface())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot save the state: %w", err)
+	}
+	return data, nil
+}
+
+// recover rebuilds a durable entity from the node's recovery record.
+func (o *object) recover(record []byte) error {
+	var p parser
+	tree, err := newTreeReader(record).read(maxDepth)
+	items := p.array(tree, 5, 5)
+	o.revision, o.stateRevision = p.integer(items[0]), p.integer(items[1])
+	version, state, events := p.integer(items[2]), p.bytes(items[3]), p.list(items[4])
+	if err != nil || p.bad {
+		return errors.New("the node sent no readable stored data")
+	}
+	if o.kind.persistence == PersistState && version == uint64(o.kind.version) && len(events) == 0 {
+		o.saved = state
+	}
+	if state != nil {
+		state, err = o.upgrade("State", o.kind.upgradeState, version, state)
+	}
+	if err == nil {
+		err = o.load(state)
+	}
+	for i := 0; i < len(events) && err == nil; i++ {
+		event := p.array(events[i], 2, 2)
+		version, data := p.integer(event[0]), p.bytes(event[1])
+		if p.bad || o.kind.events == nil {
+			return errors.New("cannot replay the stored events; set a function with Apply")
+		}
+		if data, err = o.upgrade("Event", o.kind.upgradeEvent, version, data); err == nil {
+			err = o.kind.events.apply(o.state, data)
+		}
+	}
+	return err
+}
+
+func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byte) ([]byte, error) {
+	current := uint64(o.kind.version)
+	if stored == current {
+		return data, nil
+	}
+	if stored > current || convert == nil {
+		return nil, fmt.Errorf("the stored data has version %d and the type has version %d; "+
+			"run newer code, or set Upgrade%s for older data", stored, current, what)
+	}
+	value, err := convert(int(stored), func(old any) error { return decode(data, old) })
+	if err == nil && value == nil { // the next save would make the loss permanent
+		err = fmt.Errorf("the result of Upgrade%s is nil for version %d", what, stored)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return encode(value)
+}
+
+// commit adds the state to a writing turn's changes if it has to be stored.
+func (o *object) commit(c *changes) error {
+	k := o.kind
+	snapshot := k.snapshotEvery > 0 && o.revision-o.stateRevision >= uint64(k.snapshotEvery)
+	if c.erase {
+		o.revision++
+		return nil
+	}
+	if k.persistence == PersistEvents && !snapshot {
+		return nil
+	}
+	data, err := o.save()
+	if err != nil {
+		return err
+	}
+	if k.persistence == PersistState {
+		if sameValue(data, o.saved) {
+			return nil
+		}
+		o.saved = data
+		o.revision++
+	}
+	c.state, o.stateRevision = data, o.revision
+	return nil
+}

@@ -1,0 +1,295 @@
+package shardbus
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"sync"
+)
+
+// Tells wait for capacity beyond this. A queued ask belongs to a goroutine that is blocked in it.
+var queueLimit = amount{4096, 64 << 20}
+
+// peer holds what outlives a session in a client or worker: the send queue and the open calls.
+// Its mutex also guards its sessions, schedulers and activations.
+type peer struct {
+	config Config
+	hosted catalog // nil in a client
+	wake   chan struct{}
+	stop   func() // ends the driver and waits for it
+
+	mu              sync.Mutex
+	changed         chan struct{}
+	session         *session // the latest one that was open
+	problem         *Error   // why there is no open one
+	refused         bool     // by every address, permanently
+	leaving, closed bool
+	queue           list.List // of *message, waiting for a session or credit
+	queuedTells     amount
+	asks            map[uint64]*message // sent and unanswered
+	correlation     uint64
+	tells           ledger
+}
+
+// await unlocks the mutex until `ready` is true. It returns false if ctx ends first.
+func (p *peer) await(ctx context.Context, ready func() bool) bool {
+	for !ready() {
+		if ctx.Err() != nil {
+			return false
+		}
+		if p.changed == nil {
+			p.changed = make(chan struct{})
+		}
+		changed := p.changed
+		p.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		p.mu.Lock()
+	}
+	return true
+}
+
+func (p *peer) notify() {
+	if p.changed != nil {
+		close(p.changed)
+		p.changed = nil
+	}
+}
+
+func (p *peer) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, p.config.Timeout)
+}
+
+func (p *peer) sessionOpened(s *session) {
+	if p.leaving { // it has handed its entities back, or lost them
+		s.send(control(kindOffer, []any{}))
+	}
+	p.session, p.problem, p.refused = s, nil, false
+	p.drain()
+}
+
+func (p *peer) sessionLost(reason *Error) {
+	if p.problem = reason; !p.closed {
+		p.config.Logf("shardbus: session lost: %v", reason)
+	}
+	unknown := fail(ErrUnknownOutcome, "the session ended: %v", reason)
+	for correlation, ask := range p.asks {
+		ask.done <- answer{err: unknown}
+		delete(p.asks, correlation)
+	}
+	p.tells.loseUnconfirmed(unknown)
+	p.notify()
+}
+
+func (p *peer) cannotConnect(problem *Error, refused bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.session != nil && !p.closed && problem.Code != p.problem.Code {
+		p.config.Logf("shardbus: still reconnecting: %v", problem)
+	}
+	p.problem, p.refused = problem, refused
+	p.notify()
+}
+
+// submit needs the mutex.
+func (p *peer) submit(m *message) {
+	if m.done == nil && m.report == nil {
+		p.tells.accepted++
+		p.queuedTells = p.queuedTells.plus(len(m.payload))
+	}
+	if p.queue.Len() > 0 || !p.transmit(m) {
+		m.queued = p.queue.PushBack(m)
+	}
+}
+
+func (p *peer) drain() {
+	for first := p.queue.Front(); first != nil; first = p.queue.Front() {
+		m := first.Value.(*message)
+		if !p.transmit(m) {
+			return
+		}
+		p.queue.Remove(first)
+		m.queued = nil
+	}
+}
+
+// transmit returns false if the message has to wait.
+func (p *peer) transmit(m *message) bool {
+	s := p.session
+	if m.report != nil {
+		m.sender.session.send(m.report)
+		return true
+	}
+	if !s.takesCalls() || !s.affords(len(m.payload)) {
+		return false
+	}
+	objection := m.objection(s)
+	if objection == nil {
+		envelope := m.pack(s, p.correlation+1)
+		if !s.affords(len(envelope)) {
+			return false
+		}
+		s.spend(envelope)
+	}
+	switch {
+	case m.done == nil:
+		p.tells.sent++
+		p.queuedTells.envelopes--
+		p.queuedTells.bytes -= uint64(len(m.payload))
+		if objection != nil {
+			p.tells.lose(1, objection)
+		}
+	case objection != nil:
+		m.done <- answer{err: objection}
+	default:
+		p.correlation++
+		m.correlation, m.tellsBefore = p.correlation, p.tells.sent
+		p.asks[m.correlation] = m
+	}
+	return true
+}
+
+func (p *peer) answered(a answer) {
+	correlation, _ := a.correlation.(uint64)
+	if ask := p.asks[correlation]; ask != nil {
+		delete(p.asks, correlation)
+		p.tells.confirm(ask.tellsBefore)
+		ask.done <- a
+	} else if a.correlation == nil && a.err != nil {
+		if p.tells.lost == p.tells.reported {
+			p.config.Logf("shardbus: the node refused a tell: %v", a.err)
+		}
+		p.tells.lose(1, a.err)
+	}
+}
+
+// ask makes one attempt with a copy of the message. ctx must have a deadline.
+func (p *peer) ask(ctx context.Context, m message) ([]byte, *Error) {
+	m.done = make(chan answer, 1)
+	m.deadline, _ = ctx.Deadline()
+	p.mu.Lock()
+	if p.closed {
+		m.done <- answer{err: errClosed()}
+	} else if ctx.Err() == nil {
+		p.submit(&m)
+	}
+	p.mu.Unlock()
+	select {
+	case a := <-m.done:
+		return a.payload, a.err
+	case <-ctx.Done():
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(m.done) > 0 {
+		a := <-m.done
+		return a.payload, a.err
+	}
+	return nil, p.abandon(&m, ctx.Err())
+}
+
+func (p *peer) abandon(m *message, cause error) *Error {
+	delete(p.asks, m.correlation)
+	if m.queued != nil {
+		p.queue.Remove(m.queued)
+		p.drain()
+		p.notify()
+	}
+	switch sent, cancelled := m.correlation != 0, errors.Is(cause, context.Canceled); {
+	case sent && cancelled:
+		return fail(ErrUnknownOutcome, "the ask was cancelled after it was sent").because(cause)
+	case sent:
+		return fail(ErrTimeout, "no reply to %s.%s before the deadline", m.typeName, m.method)
+	case cancelled:
+		return fail(ErrStopped, "the ask was cancelled before it was sent").because(cause)
+	case p.refused:
+		return fail(p.problem.Code, "%s", p.problem.Text).because(cause)
+	case p.problem != nil:
+		return fail(ErrExpired, "not sent before the deadline: %v", p.problem)
+	}
+	return fail(ErrExpired, "not sent before the deadline")
+}
+
+// tell uses ctx only to wait for capacity.
+func (p *peer) tell(ctx context.Context, m *message) *Error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	ready := func() bool {
+		return p.closed || p.queuedTells.plus(len(m.payload)).within(queueLimit) &&
+			(p.session.turns == nil || !p.session.turns.pauses(m))
+	}
+	if !ready() {
+		ctx, cancel := p.withDeadline(ctx)
+		defer cancel()
+		if !p.await(ctx, ready) {
+			return fail(ErrOverloaded, "no capacity for a tell to %s %q; send more slowly",
+				m.typeName, m.id).because(ctx.Err())
+		}
+	}
+	if p.closed {
+		return errClosed()
+	}
+	if err := m.fits(p.session.welcome); err != nil {
+		return err
+	}
+	p.submit(m)
+	return nil
+}
+
+func (p *peer) flush(ctx context.Context) error {
+	ctx, cancel := p.withDeadline(ctx)
+	defer cancel()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	tells := &p.tells
+	last, known := tells.accepted, tells.reported
+	settled := p.await(ctx, func() bool { return tells.settled >= last })
+	lost := tells.lost - known
+	tells.reported = tells.lost
+	if !settled {
+		return &UndeliveredError{lost + last - tells.settled,
+			fail(ErrTimeout, "the node has not confirmed them yet").because(ctx.Err())}
+	}
+	if lost > 0 {
+		return &UndeliveredError{lost, tells.reason}
+	}
+	return nil
+}
+
+func (p *peer) close(ctx context.Context) error {
+	err := p.flush(ctx)
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	p.stop()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.queue.Len() > 0 {
+		m := p.queue.Remove(p.queue.Front()).(*message)
+		if m.queued = nil; m.done != nil {
+			m.done <- answer{err: errClosed()}
+		}
+	}
+	tells := &p.tells
+	tells.sent = tells.accepted
+	tells.loseUnconfirmed(errClosed())
+	if lost := tells.lost - tells.reported; err == nil && lost > 0 { // told during the flush
+		err = &UndeliveredError{lost, tells.reason}
+	}
+	tells.reported = tells.lost
+	p.notify()
+	return err
+}
+
+func errClosed() *Error { return fail(ErrStopped, "the client or worker is closed") }
+
+func (p *peer) isClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closed
+}

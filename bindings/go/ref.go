@@ -1,0 +1,112 @@
+package shardbus
+
+import "context"
+
+// Ref addresses one entity. It is a cheap value that is safe for concurrent use.
+type Ref struct {
+	peer         *peer
+	turn         *turn // of the handler that made it
+	typeName, id string
+	operation    string
+	retry        *RetryPolicy
+}
+
+// WithOperation returns a Ref whose messages carry this operation id, of at most 64 bytes. The
+// entity handles one message per id, and answers repeats with the first reply.
+func (r Ref) WithOperation(id string) Ref {
+	r.operation = id
+	return r
+}
+
+// WithRetry returns a Ref whose asks are retried. Each ask takes effect at most once: it gets a
+// random operation id unless the Ref has one.
+func (r Ref) WithRetry(policy RetryPolicy) Ref {
+	r.retry = &policy
+	return r
+}
+
+// Tell queues a message that gets no answer; Client.Flush confirms it. While the queue is full it
+// waits, and fails with ErrOverloaded when ctx ends. Otherwise an ended ctx does not prevent it.
+// The payload is encoded before Tell returns.
+func (r Ref) Tell(ctx context.Context, method string, payload any) error {
+	m, sender, err := r.message(ctx, method, payload)
+	stored := false
+	if err == nil && sender != nil {
+		stored, err = sender.addTell(m)
+	}
+	if err == nil && !stored {
+		err = r.peer.tell(ctx, m)
+	}
+	if err != nil {
+		return err
+	}
+	return nil
+}
+
+// Ask sends a message and decodes the reply as an R. Every error is an *Error. Cancelling ctx ends
+// the wait, but does not stop a handler. The deadline covers all attempts of a retried ask.
+func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, error) {
+	var reply, none R
+	data, err := to.ask(ctx, method, payload)
+	if err != nil {
+		return none, err
+	}
+	if err := decode(data, &reply); err != nil {
+		return none, fail(ErrDecodeFailed, "the reply of %s.%s is not a %T: %v",
+			to.typeName, method, none, err).because(err)
+	}
+	return reply, nil
+}
+
+func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Error) {
+	m, sender, err := r.message(ctx, method, payload)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := r.peer.withDeadline(ctx)
+	defer cancel()
+	handler := handlerOf(ctx)
+	if handler != nil {
+		m.setHeader("$chain", handler.extendedChain())
+	}
+	if sender != nil {
+		if err := sender.stamp(m); err != nil {
+			return nil, err
+		}
+	}
+	if r.peer.hosted != nil {
+		release, err := r.peer.askSlot(ctx, sender)
+		if err != nil {
+			return nil, err
+		}
+		defer release()
+	}
+	if r.retry != nil {
+		return r.retry.ask(ctx, r.peer, m)
+	}
+	return r.peer.ask(ctx, *m)
+}
+
+// message also returns the turn that sends it, if that runs in the Ref's own worker.
+func (r Ref) message(ctx context.Context, method string, payload any) (*message, *turn, *Error) {
+	if r.peer == nil {
+		return nil, nil, fail(ErrInvalidArgument, "the Ref is empty; get one from Entity")
+	}
+	if len(r.operation) > maxOperation {
+		return nil, nil, fail(ErrInvalidArgument, "the operation id has %d bytes; use at most %d",
+			len(r.operation), maxOperation)
+	}
+	m, err := newMessage(r.typeName, r.id, method, payload)
+	if err != nil {
+		return nil, nil, err
+	}
+	if r.operation != "" {
+		m.setHeader("op", []byte(r.operation))
+	}
+	TraceFrom(ctx).addTo(m)
+	// The context comes first: an entity may keep a Ref from an earlier turn in its state.
+	if handler := handlerOf(ctx); handler != nil && handler.turn.peer == r.peer {
+		return m, handler.turn, nil
+	}
+	return m, r.turn, nil
+}

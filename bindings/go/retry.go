@@ -1,0 +1,79 @@
+package shardbus
+
+import (
+	"context"
+	"time"
+)
+
+// RetryPolicy says how Ask repeats after a retryable error. The zero value is a good default.
+type RetryPolicy struct {
+	MaxAttempts    int           // including the first; 0: as many as fit the deadline
+	AttemptTimeout time.Duration // 0: all the time that is left
+	Backoff        time.Duration // doubles after each attempt, with jitter; default 10 ms
+	MaxBackoff     time.Duration // default 1 s
+}
+
+func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Error) {
+	if r.Backoff <= 0 {
+		r.Backoff = 10 * time.Millisecond
+	}
+	if r.MaxBackoff <= 0 {
+		r.MaxBackoff = time.Second
+	}
+	if m.headers["op"] == nil {
+		m.setHeader("op", pack(random(), random()))
+	}
+	began := time.Now()
+	deadline, _ := ctx.Deadline()
+	var uncertain *Error // of an attempt that may have taken effect
+	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
+		m.repeat = uncertain != nil
+		reply, err := r.attempt(ctx, p, m, began)
+		if err == nil {
+			return reply, nil
+		}
+		pause := backoff/2 + time.Duration(random()%uint64(backoff/2+1))
+		backoff = least(2*backoff, r.MaxBackoff)
+		transient := err.Code.Retryable() || err.Code == ErrStopped // another node may be up
+		again := transient && attempts != r.MaxAttempts && time.Until(deadline) > pause &&
+			ctx.Err() == nil && !p.isClosed()
+		if again && !sleep(ctx, pause) {
+			again, err = false, fail(err.Code, "%s", err.Text).because(ctx.Err())
+		}
+		switch {
+		case !again && uncertain != nil && !err.Code.MayHaveHappened():
+			return nil, fail(ErrUnknownOutcome, "an attempt may have taken effect (%v), and "+
+				"retrying ended with %v", uncertain, err).because(ctx.Err())
+		case !again:
+			return nil, err
+		case err.Code.MayHaveHappened():
+			uncertain = err
+		}
+	}
+}
+
+func (r RetryPolicy) attempt(ctx context.Context, p *peer, m *message, began time.Time) (
+	[]byte, *Error) {
+	if r.AttemptTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.AttemptTimeout)
+		defer cancel()
+	}
+	if m.repeat {
+		query, _ := encode(map[string]any{"since_ms": millis(time.Since(began)), "type": m.typeName})
+		reply, err := p.ask(ctx,
+			message{typeName: "$node", method: "deduplicates", payload: query, repeat: true})
+		if err != nil && err.Code != ErrNoSuchMethod {
+			return nil, err
+		}
+		if safe := false; decode(reply, &safe) != nil || !safe {
+			return nil, errCannotDeduplicate()
+		}
+	}
+	return p.ask(ctx, *m)
+}
+
+func errCannotDeduplicate() *Error {
+	return fail(ErrConfigMismatch,
+		"a node lacks the lifecycle feature and could apply the ask twice; upgrade all nodes")
+}

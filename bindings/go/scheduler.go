@@ -1,0 +1,292 @@
+package shardbus
+
+import (
+	"context"
+	"time"
+)
+
+// The node may send one window ahead while unfinished invokes stay within the backlog. It has one
+// queue per worker, so reading past a busy entity's messages is the only way to reach the others.
+var (
+	workerWindow  = amount{256, 4 << 20}
+	workerBacklog = amount{32768, 32 << 20}
+)
+
+// Outcomes of turns.
+const (
+	outcomeDone = iota
+	outcomeFailed
+	outcomeSkipped
+	outcomeInactive
+	outcomeExpired
+)
+
+// Modes of ACTIVATE.
+const (
+	modeLoadOnly = 1
+	modeResume   = 2
+)
+
+// activation is one object of an entity, with its unreported turns.
+type activation struct {
+	object // belongs to the running turns; the peer's mutex guards the rest
+
+	number  uint64
+	session *session
+	ctx     context.Context
+	cancel  context.CancelFunc
+
+	queue                           []*turn
+	running                         int
+	shared                          bool // only reads are running, and the object exists
+	interrupted, discarded, dormant bool
+	rolledBack                      bool // a durable turn has failed
+}
+
+func (a *activation) staleError() *Error {
+	return fail(ErrStaleOwner, "this activation of %v was discarded; stop its work", &a.object)
+}
+
+// scheduler decides when the turns of one session run, and reports them. Its methods need the
+// peer's mutex.
+type scheduler struct {
+	session     *session
+	activations map[uint64]*activation
+	stalled     map[*activation]bool // waiting for the lease
+	overflowing map[target]bool
+	askSlots    []chan struct{}
+	parts       parts
+	returning   bool   // the worker is stopping, and returns what it has not started
+	loss        *Error // the first one during a graceful stop
+
+	received, finished, granted amount
+}
+
+func newScheduler(s *session) *scheduler {
+	return &scheduler{session: s, activations: map[uint64]*activation{}, granted: workerWindow,
+		stalled: map[*activation]bool{}, askSlots: newAskSlots(s.welcome.credit.envelopes),
+		parts: parts{session: s, incoming: map[uint64][]byte{}}}
+}
+
+func (s *scheduler) take(e envelope) {
+	if e.kind == kindInvoke || e.kind == kindReply || e.kind == kindError {
+		s.received = s.received.plus(e.size)
+		defer s.grant()
+	}
+	switch body := e.body.(type) {
+	case answer:
+		s.finished = s.finished.plus(e.size)
+	case request:
+		s.enqueue(body, e.size)
+	case cancellation:
+		s.interrupt(body)
+	case part:
+		s.parts.receive(body)
+	case uint64:
+		s.parts.acknowledged(body)
+	case map[target]bool:
+		s.overflowing = body
+	}
+}
+
+func (s *scheduler) grant() {
+	window, backlog := workerWindow, workerBacklog
+	next := amount{
+		least(s.received.envelopes+window.envelopes, s.finished.envelopes+backlog.envelopes),
+		least(s.received.bytes+window.bytes, s.finished.bytes+backlog.bytes)}
+	if next.envelopes >= s.granted.envelopes+window.envelopes/4 ||
+		next.bytes >= s.granted.bytes+window.bytes/4 {
+		s.granted = next
+		s.session.send(control(kindCredit, next.envelopes, next.bytes))
+	}
+}
+
+// pauses is true if a tell has to wait for its receiver's mailbox. A handoff never waits for that.
+func (s *scheduler) pauses(m *message) bool {
+	if s.session.peer.leaving || m.sender != nil && m.sender.interrupted {
+		return false
+	}
+	return s.overflowing[target{m.typeName, m.id, false}] ||
+		s.overflowing[target{m.typeName, "", true}]
+}
+
+func (s *scheduler) enqueue(r request, size int) {
+	r.state = s.parts.complete(r.turn, r.state)
+	a, p := s.activations[r.activation], s.session.peer
+	if a == nil {
+		if p.hosted[r.typeName] == nil {
+			s.session.lose("the node sent a turn of the unknown type " + r.typeName)
+			return
+		}
+		a = &activation{object: object{kind: p.hosted[r.typeName], id: r.id},
+			number: r.activation, session: s.session}
+		a.ctx, a.cancel = context.WithCancel(context.Background())
+		s.activations[r.activation] = a
+	}
+	if r.mode == modeResume {
+		a.dormant, a.interrupted = false, false
+	}
+	t := &turn{request: r, peer: p, owner: a, size: size, received: time.Now(), open: true}
+	t.readOnly = len(r.calls) > 0 && a.kind.handlers[r.calls[0].method].readOnly
+	a.queue = append(a.queue, t)
+	s.advance(a)
+}
+
+func (s *scheduler) interrupt(c cancellation) {
+	a := s.activations[c.activation]
+	if a == nil {
+		return
+	}
+	if c.discard {
+		if !a.dormant {
+			s.discard(a, "the node discarded it; finish handlers within its handoff_timeout")
+		}
+		s.forget(a)
+	}
+	a.interrupted = true
+	s.advance(a)
+}
+
+func (s *scheduler) discard(a *activation, reason string) {
+	a.discarded = true
+	if a.running > 0 || !a.kind.durable() {
+		s.noteLoss(a, reason)
+	}
+}
+
+func (s *scheduler) noteLoss(a *activation, reason string) {
+	if s.loss == nil && s.session.peer.leaving {
+		s.loss = fail(ErrUnknownOutcome, "%v was not handed over: %s", &a.object, reason)
+	}
+}
+
+func (s *scheduler) forget(a *activation) {
+	a.cancel()
+	delete(s.activations, a.number)
+}
+
+func (s *scheduler) discardAll() {
+	for _, a := range s.activations {
+		if !a.dormant || s.session.goodbyeAt.IsZero() {
+			s.discard(a, "the session ended")
+		}
+		a.queue = nil
+		s.forget(a)
+	}
+	s.overflowing, s.stalled = nil, map[*activation]bool{}
+}
+
+func (s *scheduler) returnUnstarted() {
+	s.returning = true
+	s.resume()
+}
+
+func (s *scheduler) resume() {
+	if len(s.stalled) > 0 {
+		stalled := s.stalled
+		s.stalled = map[*activation]bool{}
+		for a := range stalled {
+			s.advance(a)
+		}
+	}
+}
+
+// advance starts the turns that may run now.
+func (s *scheduler) advance(a *activation) {
+	if a.interrupted {
+		s.skipUnstarted(a)
+	}
+	for len(a.queue) > 0 {
+		t := a.queue[0]
+		if a.running > 0 && !(a.shared && t.readOnly && t.concurrent) {
+			return
+		}
+		if s.returning && t.kind == kindInvoke && !t.chained() {
+			a.interrupted = true
+			s.skipUnstarted(a)
+			continue
+		}
+		if !t.handsOver() && !s.session.leased() {
+			s.stalled[a] = true
+			return
+		}
+		a.queue[0], a.queue = nil, a.queue[1:]
+		a.shared = a.running > 0
+		a.running++
+		go t.run()
+	}
+}
+
+func (s *scheduler) skipUnstarted(a *activation) {
+	var kept []*turn
+	for _, t := range a.queue {
+		// A running handler may be waiting for a chained call.
+		if !a.discarded && (t.kind == kindDeactivate || t.concurrent && t.chained()) {
+			kept = append(kept, t)
+		} else {
+			t.outcome = outcomeSkipped
+			s.report(t)
+		}
+	}
+	a.queue = kept
+}
+
+// finish sends a turn's output, and starts the next turn.
+func (s *scheduler) finish(t *turn) {
+	a, durable := t.owner, t.owner.kind.durable()
+	a.running--
+	if !a.discarded {
+		// Answers overdraw the credit if necessary. The node holds those of a durable turn until
+		// its report, and may be withholding credit until a mailbox drains.
+		for _, envelope := range t.answers {
+			s.session.spend(envelope)
+		}
+	}
+	if !a.discarded && (t.outcome == outcomeDone || !durable && t.outcome == outcomeFailed) {
+		for _, envelope := range t.effects {
+			s.session.send(envelope)
+		}
+		a.interrupted = a.interrupted || t.passivates || t.changes.erase
+	}
+	s.report(t)
+	failed := t.outcome == outcomeFailed
+	switch {
+	case t.kind == kindDeactivate:
+		if failed && t.handsOver() {
+			s.noteLoss(a, string(t.data))
+		}
+		if a.dormant = t.keep && !durable && t.data != nil; !a.dormant {
+			s.forget(a)
+		}
+	case t.mode == modeLoadOnly:
+		a.dormant = t.outcome == outcomeDone
+	case t.mode == modeResume:
+		a.dormant = t.outcome != outcomeDone
+	case failed && durable && !t.readOnly:
+		a.interrupted, a.rolledBack = true, true
+	case failed && a.kind.restarts:
+		a.interrupted = true
+	}
+	s.advance(a)
+}
+
+func (s *scheduler) report(t *turn) {
+	send := func(data []byte) {
+		envelope := control(kindCompleted, [][]any{{t.turn, t.outcome, data}})
+		if t.handsOver() { // behind its tells, or those of its next host could overtake them
+			t.peer.submit(&message{report: envelope, sender: t.owner})
+		} else {
+			s.session.send(envelope)
+		}
+	}
+	if t.outcome == outcomeDone && t.stateLimit > 0 && !t.owner.kind.durable() &&
+		len(t.data) > inlineStateBytes {
+		s.parts.sendState(t.turn, t.data, func() { send([]byte{}) })
+	} else {
+		send(s.parts.sendExcess(t.turn, t.data))
+	}
+	if t.kind == kindInvoke {
+		s.finished = s.finished.plus(t.size)
+		s.grant()
+	}
+}

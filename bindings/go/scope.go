@@ -1,0 +1,93 @@
+package shardbus
+
+import "context"
+
+const (
+	maxChainBytes     = 2048
+	chainLinkOverhead = 16
+)
+
+// scope is what the messages of a running handler or hook inherit from it.
+type scope struct {
+	turn  *turn
+	chain any // the $chain of its call
+}
+
+type scopeKey struct{}
+
+func handlerOf(ctx context.Context) *scope {
+	s, _ := ctx.Value(scopeKey{}).(*scope)
+	return s
+}
+
+func (t *turn) context(call incoming) (context.Context, context.CancelFunc) {
+	ctx := context.WithValue(t.owner.ctx, scopeKey{}, &scope{t, call.headers["$chain"]})
+	if parent := call.headers["traceparent"]; parent != nil {
+		var p parser
+		ctx = WithTrace(ctx, Trace{p.text(parent), p.text(call.headers["tracestate"])})
+	}
+	if call.timeLeft > 0 {
+		return context.WithDeadline(ctx, t.received.Add(call.timeLeft))
+	}
+	return context.WithCancel(ctx)
+}
+
+func (t *turn) chained() bool { return len(t.calls) > 0 && t.calls[0].headers["$chain"] != nil }
+
+// depth counts this turn and those that wait for it.
+func (t *turn) depth() int {
+	if !t.chained() {
+		return 1
+	}
+	links, _ := t.calls[0].headers["$chain"].([]any)
+	return 1 + len(links)
+}
+
+// extendedChain returns the newest links that fit, ending with this turn.
+func (s *scope) extendedChain() []any {
+	t := s.turn
+	var p parser
+	links := p.list(s.chain)
+	chain := make([]any, len(links)+1)
+	first, size := len(links), len(t.typeName)+len(t.id)+chainLinkOverhead
+	chain[first] = []any{t.typeName, []byte(t.id), t.turn}
+	for ; first > 0; first-- {
+		link := p.array(links[first-1], 3, 3)
+		typeName, id, number := p.text(link[0]), p.bytes(link[1]), p.integer(link[2])
+		if size += len(typeName) + len(id) + chainLinkOverhead; p.bad || size > maxChainBytes {
+			break
+		}
+		chain[first-1] = []any{typeName, id, number}
+	}
+	return chain[first:]
+}
+
+// stamp marks a message as the entity's, so that the node can hold or refuse it.
+func (t *turn) stamp(m *message) *Error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.peer.mu.Lock()
+	defer t.peer.mu.Unlock()
+	if a := t.owner; t.open || a.kind.durable() {
+		if a.discarded || !t.open && a.rolledBack {
+			return a.staleError()
+		}
+		m.sender = a
+	}
+	return nil
+}
+
+// addTell returns true if the tell is committed with the turn, instead of being sent.
+func (t *turn) addTell(m *message) (bool, *Error) {
+	t.mu.Lock()
+	stored := t.open && t.owner.kind.durable() && m.typeName[0] != '$'
+	if stored {
+		t.changes.tells = append(t.changes.tells,
+			[]any{m.typeName, []byte(m.id), m.method, m.headers, m.payload})
+	}
+	t.mu.Unlock()
+	if stored {
+		return true, nil
+	}
+	return false, t.stamp(m)
+}

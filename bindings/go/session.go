@@ -1,0 +1,239 @@
+package shardbus
+
+import "time"
+
+const (
+	silentPings     = 4
+	pingsPerLease   = 4
+	goodbyePatience = 2 * time.Second
+)
+
+// session is the state of one connection: handshake, liveness, credit and outgoing frames.
+// The driver calls step, receive and finish, which lock the peer. All else needs that lock held.
+type session struct {
+	peer     *peer
+	endpoint string
+	hello    []byte
+	welcome  welcome
+	turns    *scheduler // only in a worker
+	served   bool       // the node has sent WELCOME
+	ended    refusal
+
+	granted, spent amount
+	frames         [][]byte
+	inLastFrame    int
+	pings          []ping // unanswered, oldest first
+
+	began, stepped, heard, sent, pinged time.Time
+	leaseEnd, goodbyeAt                 time.Time
+}
+
+type ping struct {
+	at    time.Time
+	tells uint64 // sent before it
+}
+
+func newSession(p *peer, endpoint string, hello []byte) *session {
+	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
+}
+
+func (s *session) open() bool { return s.served && s.ended.err == nil }
+
+// send adds an envelope to the next frame, and takes ownership of it.
+func (s *session) send(envelope []byte) {
+	if s.ended.err != nil {
+		return
+	}
+	last := len(s.frames) - 1
+	if last >= 0 && s.inLastFrame < s.welcome.batch &&
+		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
+		s.frames[last] = append(s.frames[last], envelope...)
+		s.inLastFrame++
+		return
+	}
+	s.frames, s.inLastFrame = append(s.frames, envelope), 1
+	signal(s.peer.wake)
+}
+
+func (s *session) affords(size int) bool { return s.spent.plus(size).within(s.granted) }
+
+func (s *session) spend(envelope []byte) {
+	s.spent = s.spent.plus(len(envelope))
+	s.send(envelope)
+}
+
+// takesCalls is false once the node has announced its shutdown. To a worker that is leaving, the
+// same GOODBYE only says that the handoff is complete.
+func (s *session) takesCalls() bool {
+	return s.open() && (s.goodbyeAt.IsZero() || s.peer.leaving)
+}
+
+func (s *session) leased() bool { return s.welcome.lease == 0 || time.Now().Before(s.leaseEnd) }
+
+func (s *session) end(why refusal) {
+	if s.ended.err != nil {
+		return
+	}
+	s.ended = why
+	signal(s.peer.wake)
+	if s.served {
+		s.peer.sessionLost(why.err)
+	}
+	if s.turns != nil {
+		s.turns.discardAll()
+	}
+}
+
+func (s *session) lose(reason string) {
+	s.end(refusal{err: fail(ErrUnreachable, "%s: %s", s.endpoint, reason)})
+}
+
+// step runs the timers, and returns the frames to send.
+func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
+	s.peer.mu.Lock()
+	defer s.peer.mu.Unlock()
+	switch {
+	case s.open():
+		s.watch(now)
+	case now.Sub(s.began) >= helloPatience:
+		s.lose("no answer to the handshake")
+	case now.Sub(s.sent) >= helloInterval:
+		s.send(s.hello)
+	}
+	s.stepped = now
+	if s.ended.err != nil {
+		return nil, false
+	}
+	if frames, s.frames = s.frames, nil; len(frames) > 0 {
+		s.sent = now
+	}
+	return frames, true
+}
+
+func (s *session) watch(now time.Time) {
+	interval, lease, tells := s.welcome.ping, s.welcome.lease, &s.peer.tells
+	if now.Sub(s.stepped) > 2*interval+2*tickInterval {
+		s.heard = now // this process was paused
+	}
+	silence := now.Sub(s.heard)
+	quiet := interval > 0 && (silence >= interval || now.Sub(s.sent) >= interval)
+	if quiet && now.Sub(s.pinged) >= interval ||
+		lease > 0 && now.Sub(s.pinged) >= lease/pingsPerLease ||
+		len(s.pings) == 0 && tells.settled < tells.sent {
+		s.pinged, s.pings = now, append(s.pings, ping{now, tells.sent})
+		s.send(control(kindPing))
+	}
+	if interval > 0 && silence >= silentPings*interval && silence >= lease {
+		s.lose("the node is silent")
+	}
+	if s.open() && !s.takesCalls() && (now.Sub(s.goodbyeAt) >= goodbyePatience ||
+		len(s.peer.asks) == 0 && tells.settled == tells.sent) {
+		s.lose("the node is shutting down")
+	}
+}
+
+// finish ends the session, and returns the frames that a graceful close still has to send.
+func (s *session) finish(why breakage) (frames [][]byte) {
+	s.peer.mu.Lock()
+	defer s.peer.mu.Unlock()
+	if s.open() && why == intact {
+		s.send(control(kindGoodbye))
+		frames = s.frames
+	}
+	if why == notAccepted {
+		s.lose("cannot connect; check the address and that the node is running")
+	}
+	s.lose("the connection was closed")
+	return frames
+}
+
+func (s *session) receive(frame []byte) {
+	var envelopes []envelope
+	var bad *Error
+	for reader := newTreeReader(frame); reader.rest.Len() > 0 && bad == nil; {
+		var next envelope
+		if next, bad = readEnvelope(reader); bad == nil {
+			envelopes = append(envelopes, next)
+		}
+	}
+	s.peer.mu.Lock()
+	defer s.peer.mu.Unlock()
+	s.heard = time.Now()
+	for _, next := range envelopes {
+		if s.open() {
+			s.take(next)
+		} else if s.ended.err == nil {
+			s.handshake(next)
+		}
+	}
+	if bad != nil { // credit and turns can no longer be counted
+		s.end(refusal{err: bad})
+	}
+	s.peer.notify()
+}
+
+func (s *session) handshake(e envelope) {
+	switch body := e.body.(type) {
+	case welcome:
+		if err := s.peer.hosted.check(body); err != nil {
+			s.end(refusal{err: err})
+			return
+		}
+		s.welcome, s.granted, s.served = body, body.credit, true
+		s.leaseEnd, s.stepped = s.began.Add(body.lease), s.heard
+		if s.peer.hosted != nil {
+			s.turns = newScheduler(s)
+		}
+		s.peer.sessionOpened(s)
+	case refusal:
+		if e.kind == kindReject {
+			s.end(body)
+		}
+	}
+}
+
+func (s *session) take(e envelope) {
+	if s.turns != nil {
+		s.turns.take(e)
+	}
+	switch e.kind {
+	case kindReply, kindError:
+		s.peer.answered(e.body.(answer))
+	case kindCredit:
+		grant := e.body.(amount)
+		if grant.envelopes > s.granted.envelopes {
+			s.granted.envelopes = grant.envelopes
+		}
+		if grant.bytes > s.granted.bytes {
+			s.granted.bytes = grant.bytes
+		}
+		s.peer.drain()
+	case kindPing:
+		s.send(control(kindPong))
+	case kindPong:
+		s.pong()
+	case kindGoodbye:
+		if s.goodbyeAt.IsZero() {
+			s.goodbyeAt = s.heard
+		}
+	case kindNoSession, kindReject:
+		s.end(e.body.(refusal))
+	case kindWelcome:
+		if e.body.(welcome).session != s.welcome.session {
+			s.lose("the node started another session")
+		}
+	}
+}
+
+func (s *session) pong() {
+	if len(s.pings) == 0 {
+		return
+	}
+	s.leaseEnd = s.pings[0].at.Add(s.welcome.lease)
+	s.peer.tells.confirm(s.pings[0].tells)
+	s.pings = s.pings[1:]
+	signal(s.peer.wake) // later tells need the next PING
+	if s.turns != nil {
+		s.turns.resume()
+	}
+}

@@ -1,0 +1,298 @@
+package shardbus
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+var goexitText = []byte("the handler called runtime.Goexit")
+
+// turn runs one INVOKE, ACTIVATE or DEACTIVATE on a goroutine of its own.
+type turn struct {
+	request
+	peer     *peer
+	owner    *activation
+	size     int
+	received time.Time
+	readOnly bool
+
+	// The application adds to these while the turn is open. Lock this mutex before the peer's.
+	mu         sync.Mutex
+	open       bool
+	changes    changes
+	effects    [][]byte
+	passivates bool
+	spoiled    error // fails the turn even if the handler ignores it
+
+	outcome int
+	data    []byte
+	answers [][]byte
+}
+
+func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason == ReasonMoved }
+
+func (t *turn) run() {
+	t.outcome, t.data = outcomeFailed, goexitText
+	defer func() {
+		t.close()
+		t.peer.mu.Lock()
+		defer t.peer.mu.Unlock()
+		t.owner.session.turns.finish(t)
+		t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
+	}()
+	switch t.kind {
+	case kindInvoke:
+		t.invoke()
+	case kindActivate:
+		t.activate()
+	default:
+		t.deactivate()
+	}
+}
+
+func (t *turn) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open = false
+}
+
+func (t *turn) end(outcome int, err error) {
+	t.outcome, t.data = outcome, nil
+	if err != nil {
+		t.data = []byte(clip(err.Error()))
+	}
+}
+
+// guard runs code of the application, and logs how it failed.
+func (t *turn) guard(what string, run func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v", cause)
+			t.peer.config.Logf("shardbus: %v: %s: %v\n%s", t.owner, what, err, debug.Stack())
+		}
+	}()
+	if err = run(); err != nil {
+		if _, refusal := forCaller(err); !refusal {
+			t.peer.config.Logf("shardbus: %v: %s failed: %v", t.owner, what, err)
+		}
+	}
+	return err
+}
+
+func (t *turn) hook(what string, run func(context.Context, *turn) error) error {
+	if run == nil {
+		return nil
+	}
+	ctx, cancel := t.context(incoming{})
+	defer cancel()
+	return t.guard(what, func() error { return run(ctx, t) })
+}
+
+// seal closes a durable turn to further changes, and makes them its data.
+func (t *turn) seal(saves bool) error {
+	t.close()
+	err := t.spoiled
+	if err == nil && saves {
+		err = t.guard("saving", func() error { return t.owner.commit(&t.changes) })
+	}
+	if err == nil {
+		t.outcome, t.data = outcomeDone, t.changes.pack(t.owner.kind.version)
+	}
+	return err
+}
+
+// start loads and activates an entity that is not durable.
+func (t *turn) start() error {
+	o := &t.owner.object
+	if o.state == nil {
+		if err := t.guard("loading", func() error { return o.load(o.saved) }); err != nil {
+			return err
+		}
+	}
+	if t.mode == modeLoadOnly {
+		return nil
+	}
+	if err := t.hook("OnActivate", o.kind.onActivate); err != nil {
+		if t.mode != modeResume {
+			o.state = nil
+		}
+		return err
+	}
+	o.active, o.saved = true, nil
+	return nil
+}
+
+func (t *turn) activate() {
+	o := &t.owner.object
+	var err error
+	if o.kind.durable() {
+		if err = t.guard("recovery", func() error { return o.recover(t.state) }); err == nil {
+			err = t.hook("OnActivate", o.kind.onActivate)
+		}
+		if err == nil {
+			err = t.seal(o.kind.onActivate != nil)
+		}
+		o.active, o.startError = err == nil, err
+	} else {
+		if t.state != nil {
+			o.state, o.active, o.saved = nil, false, t.state
+		}
+		if !o.active {
+			err = t.start()
+		}
+		t.end(outcomeDone, nil)
+	}
+	if err != nil {
+		t.end(outcomeInactive, err)
+	}
+}
+
+func (t *turn) deactivate() {
+	o := &t.owner.object
+	var err error
+	wasActive := o.active
+	if o.active = false; wasActive {
+		err = t.hook("OnDeactivate", o.kind.onDeactivate)
+	}
+	t.end(outcomeDone, nil)
+	switch {
+	case o.kind.durable():
+		if err == nil && wasActive && !t.owner.rolledBack {
+			err = t.seal(o.kind.onDeactivate != nil)
+		}
+	case t.handsOver(): // even after a failed hook
+		err = t.guard("saving", t.saveForMove)
+	default:
+		err = nil
+	}
+	if err != nil {
+		t.end(outcomeFailed, err)
+	}
+}
+
+func (t *turn) saveForMove() (err error) {
+	o := &t.owner.object
+	if t.data = o.saved; o.state != nil {
+		t.data, err = o.save()
+	}
+	if limit := orDefault(t.stateLimit, t.owner.session.welcome.payload); len(t.data) > limit {
+		return fmt.Errorf("its state has %d bytes, more than %d; raise the node's "+
+			"max_state_bytes or shrink the state", len(t.data), limit)
+	}
+	return err
+}
+
+func (t *turn) expired(call incoming) bool {
+	return call.timeLeft > 0 && time.Since(t.received) >= call.timeLeft
+}
+
+// prepare returns false if the turn ends before any call.
+func (t *turn) prepare() bool {
+	a, late := t.owner, true
+	for _, call := range t.calls {
+		late = late && t.expired(call)
+	}
+	var err error
+	switch {
+	case late:
+		t.end(outcomeExpired, nil)
+		return false
+	case !a.active && a.kind.durable(): // it must never start empty
+		err = fmt.Errorf("it was not recovered: %v", a.startError)
+	case !a.active:
+		err = t.start()
+	}
+	if err != nil {
+		t.end(outcomeInactive, err)
+		return false
+	}
+	if t.readOnly {
+		t.peer.mu.Lock()
+		defer t.peer.mu.Unlock()
+		a.shared = true
+		a.session.turns.advance(a)
+	}
+	return true
+}
+
+// invoke handles several calls only if another worker has declared a batch method for the type.
+func (t *turn) invoke() {
+	if !t.prepare() {
+		return
+	}
+	durable := t.owner.kind.durable()
+	answers := make([]answer, len(t.calls))
+	var failure error
+	ran := false
+	for i, call := range t.calls {
+		if failure == nil || !durable {
+			var err error
+			var started bool
+			if answers[i], started, err = t.call(call); err != nil {
+				failure = err
+			}
+			ran = ran || started
+		}
+	}
+	t.end(outcomeDone, nil)
+	if durable && failure == nil {
+		failure = t.seal(ran && !t.readOnly)
+	}
+	if failure != nil {
+		t.end(outcomeFailed, failure)
+	}
+	for i, call := range t.calls {
+		if durable && failure != nil && answers[i].err == nil {
+			answers[i].err = fail(ErrHandlerFailed, "%v", failure)
+		}
+		if answers[i].correlation = call.correlation; call.correlation != nil {
+			t.answers = append(t.answers, answers[i].pack())
+		}
+	}
+}
+
+// call returns the answer, whether the handler ran, and the error that fails the turn.
+func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
+	k := t.owner.kind
+	handler, known := k.handlers[call.method]
+	if !known {
+		return answer{err: fail(ErrNoSuchMethod, "%s", call.method)}, false, nil
+	}
+	if t.expired(call) {
+		return answer{err: fail(ErrExpired, "the handler did not start in time")}, false, nil
+	}
+	ctx, cancel := t.context(call)
+	defer cancel()
+	err := t.guard(call.method, func() error {
+		run, err := handler.bind(call.payload)
+		if err != nil {
+			return &Error{Code: ErrDecodeFailed, Text: call.method + ": " + err.Error()}
+		}
+		ran = true
+		reply, err := run(ctx, t)
+		if err == nil && call.correlation != nil {
+			result.payload, err = t.encodeReply(reply)
+		}
+		return err
+	})
+	if err == nil {
+		return result, ran, nil
+	}
+	reason, refusal := forCaller(err)
+	if ran && (k.durable() || !refusal) {
+		failure = err
+	}
+	return answer{err: reason}, ran, failure
+}
+
+func (t *turn) encodeReply(reply any) ([]byte, error) {
+	data, err := encode(reply)
+	if limit := t.owner.session.welcome.payload; err == nil && len(data) > limit {
+		err = fmt.Errorf("the handler ran, but its reply of %d bytes exceeds the limit of %d "+
+			"bytes; return less data per ask", len(data), limit)
+	}
+	return data, err
+}

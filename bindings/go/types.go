@@ -1,0 +1,244 @@
+package shardbus
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// Persistence says what the node stores for an entity.
+type Persistence int
+
+const (
+	// PersistNone keeps the state in memory. It survives moves, but not passivation or a crash.
+	PersistNone Persistence = iota
+	// PersistState stores the state after each handler that changed it.
+	PersistState
+	// PersistEvents stores what Entity.Emit is given, and snapshots of the state.
+	PersistEvents
+)
+
+// Reason says why an entity is deactivated.
+type Reason int
+
+// The reasons of a deactivation.
+const (
+	ReasonMoved Reason = iota
+	ReasonIdle
+	ReasonEvicted
+	ReasonRequested
+	ReasonFailed
+)
+
+func (r Reason) String() string {
+	if r < ReasonMoved || r > ReasonFailed {
+		return fmt.Sprintf("reason %d", int(r))
+	}
+	return [...]string{"moved", "idle", "evicted", "requested", "failed"}[r]
+}
+
+// Upgrade converts a stored state or event of an older version. It decodes the old value into a
+// variable of its choice, and returns the current form.
+type Upgrade func(version int, decode func(old any) error) (any, error)
+
+// Type describes an entity type whose state is an S. Only Name is required. Add methods with Handle
+// and HandleRead; changes after StartWorker have no effect.
+//
+// All of S is saved, so its fields must be exported or tagged `msgpack:"-"`.
+type Type[S any] struct {
+	Name   string
+	Shards int // fixed for the life of a cluster; default 256
+
+	// New returns the state of an entity that has none. The default is the zero S.
+	New func(id string) S
+	// OnActivate runs before the first message. An error fails that message.
+	OnActivate func(ctx context.Context, e *Entity[S]) error
+	// OnDeactivate runs before the state is saved or dropped, but not after a crash or lost session.
+	OnDeactivate func(ctx context.Context, e *Entity[S], reason Reason) error
+
+	IdleTimeout      time.Duration // passivate an entity after this long without messages; 0: never
+	MaxActive        int           // entities per node; 0: no limit
+	MailboxMessages  int           // queue length at which senders are slowed; default 1000
+	RestartOnFailure bool          // drop an entity whose handler failed; durable ones always are
+	Remember         bool          // reactivate entities after a move or restart; needs a store
+	Singletons       []string      // ids that are always active
+
+	Persistence   Persistence
+	SnapshotEvery int     // events between snapshots; default 100; negative: no snapshots
+	Version       int     // stored with each state and event; default 1
+	UpgradeState  Upgrade // needed to load an older state
+	UpgradeEvent  Upgrade // needed to replay an older event
+
+	handlers map[string]handler
+	events   *eventCodec
+}
+
+// Hosted is a *Type of any state.
+type Hosted interface{ compile() (*kind, *Error) }
+
+// Handle sets the handler of a method. An entity runs one at a time, on a goroutine that may block.
+//
+// ctx has the caller's deadline and trace, and ends when the handler returns. Pass it to Ask and
+// Tell, so that a call cycle fails at once. An error that wraps a Code reaches the caller with that
+// code; other errors and panics become ErrHandlerFailed. Any error rolls a durable entity back.
+func Handle[S, P, R any](t *Type[S], method string,
+	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
+	if t.handlers == nil {
+		t.handlers = map[string]handler{}
+	}
+	t.handlers[method] = handler{bind: func(data []byte) (boundHandler, error) {
+		var payload P
+		err := decode(data, &payload)
+		return func(ctx context.Context, turn *turn) (any, error) {
+			return handle(ctx, entityOf[S](turn), payload)
+		}, err
+	}}
+}
+
+// HandleRead is Handle for a method that changes nothing. No state is saved after it, and such
+// handlers of one entity may run in parallel.
+func HandleRead[S, P, R any](t *Type[S], method string,
+	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
+	Handle(t, method, handle)
+	t.handlers[method] = handler{t.handlers[method].bind, true}
+}
+
+// Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
+// It must be deterministic. For several kinds of events, use a struct with a field for each.
+func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
+	t.events = &eventCodec{
+		invalid: storabilityOf[E]().err,
+		accepts: func(event any) bool { _, ok := event.(E); return ok },
+		apply: func(state any, data []byte) error {
+			var event E
+			err := decode(data, &event)
+			if err == nil {
+				apply(state.(*S), event)
+			}
+			return err
+		},
+	}
+}
+
+type boundHandler func(context.Context, *turn) (any, error)
+
+type handler struct {
+	bind     func(payload []byte) (boundHandler, error)
+	readOnly bool
+}
+
+type eventCodec struct {
+	invalid error
+	accepts func(event any) bool
+	apply   func(state any, data []byte) error
+}
+
+// kind is a validated Type without its type parameter. Its states are pointers.
+type kind struct {
+	name                           string
+	shards, version, snapshotEvery int
+	persistence                    Persistence
+	restarts, needsStore           bool
+	dynamicState                   bool
+	behaviour                      map[string]any
+	handlers                       map[string]handler
+	events                         *eventCodec
+	upgradeState, upgradeEvent     Upgrade
+	newState                       func(id string) any
+	stateType                      reflect.Type
+	onActivate, onDeactivate       func(context.Context, *turn) error
+}
+
+func (k *kind) durable() bool { return k.persistence != PersistNone }
+
+func orDefault(value, fallback int) int {
+	if value == 0 {
+		return fallback
+	}
+	return value
+}
+
+func (t *Type[S]) compile() (*kind, *Error) {
+	own, stored := *t, storabilityOf[S]()
+	if err := t.validate(stored.err); err != nil {
+		return nil, err
+	}
+	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
+		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
+		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
+		dynamicState: stored.dynamic, behaviour: t.behaviour(), handlers: map[string]handler{},
+		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
+		stateType: reflect.TypeOf((*S)(nil)).Elem()}
+	for name, handler := range t.handlers {
+		k.handlers[name] = handler
+	}
+	k.newState = func(id string) any {
+		var state S
+		if own.New != nil {
+			state = own.New(id)
+		}
+		return &state
+	}
+	if own.OnActivate != nil {
+		k.onActivate = func(ctx context.Context, turn *turn) error {
+			return own.OnActivate(ctx, entityOf[S](turn))
+		}
+	}
+	if own.OnDeactivate != nil {
+		k.onDeactivate = func(ctx context.Context, turn *turn) error {
+			return own.OnDeactivate(ctx, entityOf[S](turn), turn.reason)
+		}
+	}
+	return k, nil
+}
+
+func (t *Type[S]) validate(problem error) *Error {
+	if err := checkText("the type's Name", t.Name, 1, maxName); err != nil {
+		return err
+	}
+	for name := range t.handlers {
+		if err := checkText("method", name, 0, maxMethod); err != nil {
+			return err
+		}
+	}
+	var text string
+	switch {
+	case problem != nil:
+		text = problem.Error()
+	case t.Name[0] == '$':
+		text = "names that start with $ are reserved"
+	case t.Shards < 0 || t.Shards > 65536:
+		text = fmt.Sprintf("Shards is %d; use 1 to 65536", t.Shards)
+	case t.IdleTimeout < 0 || t.MaxActive < 0 || t.MailboxMessages < 0 || t.Version < 0:
+		text = "IdleTimeout, MaxActive, MailboxMessages and Version must not be negative"
+	case t.Persistence < PersistNone || t.Persistence > PersistEvents:
+		text = fmt.Sprintf("Persistence is %d; use one of the Persist constants", t.Persistence)
+	case t.Persistence == PersistEvents && t.events == nil:
+		text = "PersistEvents needs a function for its events; call Apply"
+	case t.events != nil && t.events.invalid != nil:
+		text = t.events.invalid.Error()
+	default:
+		return nil
+	}
+	return fail(ErrInvalidArgument, "type %s: %s", t.Name, text)
+}
+
+func (t *Type[S]) behaviour() map[string]any {
+	reads, singletons := []any{}, [][]byte{}
+	for name, handler := range t.handlers {
+		if handler.readOnly {
+			reads = append(reads, []any{name, 1, 0})
+		}
+	}
+	for _, id := range t.Singletons {
+		singletons = append(singletons, []byte(id))
+	}
+	keys := map[string]any{"idle_timeout_ms": millis(t.IdleTimeout), "max_active": t.MaxActive,
+		"mailbox_messages": orDefault(t.MailboxMessages, 1000), "remember": t.Remember,
+		"singletons": singletons, "methods": reads, "persistence": int(t.Persistence)}
+	if t.RestartOnFailure {
+		keys["on_failure"] = 1
+	}
+	return keys
+}

@@ -1,0 +1,322 @@
+package shardbus
+
+import (
+	"math"
+	"time"
+	"unicode/utf8"
+)
+
+// Kinds of envelopes.
+const (
+	kindTell       = 1
+	kindAsk        = 2
+	kindReply      = 3
+	kindError      = 4
+	kindHello      = 10
+	kindWelcome    = 11
+	kindReject     = 12
+	kindNoSession  = 13
+	kindGoodbye    = 14
+	kindPing       = 15
+	kindPong       = 16
+	kindCredit     = 17
+	kindPressure   = 21
+	kindOffer      = 73
+	kindInvoke     = 74
+	kindActivate   = 75
+	kindDeactivate = 76
+	kindCancel     = 77
+	kindCompleted  = 78
+	kindEffect     = 79
+	kindPart       = 80
+	kindPartAck    = 81
+)
+
+// Limits of the protocol; sizes are in bytes.
+const (
+	maxPayload   = 1044480
+	maxID        = 256
+	maxName      = 64
+	maxMethod    = 128
+	maxOperation = 64
+	maxText      = 1024
+	maxDepth     = 32
+	maxBatch     = 1024
+	maxInteger   = 1<<53 - 1
+	maxTimeLeft  = 24 * time.Hour
+	flushBytes   = 64 << 10
+)
+
+// amount is credit, granted or used.
+type amount struct{ envelopes, bytes uint64 }
+
+func (a amount) plus(size int) amount { return amount{a.envelopes + 1, a.bytes + uint64(size)} }
+
+func (a amount) within(limit amount) bool {
+	return a.envelopes <= limit.envelopes && a.bytes <= limit.bytes
+}
+
+// envelope is what a node has sent. The body is nil for kinds that have none or are unknown.
+type envelope struct {
+	kind uint64
+	size int
+	body any
+}
+
+type answer struct {
+	correlation any
+	payload     []byte
+	err         *Error
+}
+
+type welcome struct {
+	session                      uint64
+	node                         string
+	credit                       amount
+	batch, frame, id, payload    int
+	ping, lease                  time.Duration
+	lifecycle, durable, transfer bool
+}
+
+// refusal is the body of REJECT and NO_SESSION.
+type refusal struct {
+	err        *Error
+	retryAfter time.Duration
+}
+
+// target names an entity, or with `all` every entity of a type.
+type target struct {
+	typeName, id string
+	all          bool
+}
+
+// request is the body of INVOKE, ACTIVATE and DEACTIVATE.
+type request struct {
+	kind, turn, activation uint64
+	typeName, id           string
+	concurrent             bool
+	calls                  []incoming
+	state                  []byte
+	mode                   uint64
+	reason                 Reason
+	stateLimit             int // 0 without the transfer feature
+	keep                   bool
+}
+
+type incoming struct {
+	correlation any
+	method      string
+	timeLeft    time.Duration
+	headers     map[string]any
+	payload     []byte
+}
+
+type cancellation struct {
+	activation uint64
+	discard    bool
+}
+
+type part struct {
+	turn uint64
+	data []byte
+}
+
+// pack encodes an array of values that cannot fail to encode.
+func pack(elements ...any) []byte {
+	data, err := encode(elements)
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
+
+func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, nil}, body...)...) }
+
+func (a answer) pack() []byte {
+	if a.err != nil {
+		return pack(kindError, 0, a.correlation, uint16(a.err.Code), clip(a.err.Text))
+	}
+	return pack(kindReply, 0, a.correlation, a.payload)
+}
+
+// millis rounds up, because 0 usually means "never".
+func millis(d time.Duration) int64 { return int64((d + time.Millisecond - 1) / time.Millisecond) }
+
+// parser reads typed values from a tree. It remembers a mismatch and goes on with zero values.
+type parser struct{ bad bool }
+
+func (p *parser) require(ok bool) { p.bad = p.bad || !ok }
+
+// array returns at least `padded` elements, of which `required` must have been sent.
+func (p *parser) array(tree any, required, padded int) []any {
+	items, ok := tree.([]any)
+	p.require(ok && len(items) >= required)
+	for len(items) < padded {
+		items = append(items, nil)
+	}
+	return items
+}
+
+func (p *parser) list(tree any) []any { return p.array(or(tree, []any{}), 0, 0) }
+
+func (p *parser) fields(tree any) map[string]any {
+	fields, ok := tree.(map[string]any)
+	p.require(ok || tree == nil)
+	return fields
+}
+
+func (p *parser) integer(tree any) uint64 {
+	number, ok := tree.(uint64)
+	if float, is := tree.(float64); is && float >= 0 && float == math.Trunc(float) {
+		number, ok = uint64(math.Min(float, maxInteger+1)), true
+	}
+	p.require(ok && number <= maxInteger)
+	return number
+}
+
+func (p *parser) optional(tree any, fallback uint64) uint64 {
+	if tree == nil {
+		return fallback
+	}
+	return p.integer(tree)
+}
+
+func (p *parser) duration(tree any) time.Duration {
+	return time.Duration(p.optional(tree, 0)) * time.Millisecond
+}
+
+func (p *parser) boolean(tree any) bool {
+	value, ok := tree.(bool)
+	p.require(ok || tree == nil)
+	return value
+}
+
+func (p *parser) bytes(tree any) []byte {
+	if text, ok := tree.(str); ok {
+		return text
+	}
+	data, ok := tree.([]byte)
+	p.require(ok || tree == nil)
+	return data
+}
+
+func (p *parser) text(tree any) string {
+	data := p.bytes(tree)
+	p.require(utf8.Valid(data))
+	return string(data)
+}
+
+func (p *parser) failure(code, text any) *Error {
+	number := p.integer(code)
+	p.require(number > 0 && number <= math.MaxUint16)
+	return fail(Code(number), "%s", p.text(text))
+}
+
+func or(tree, fallback any) any {
+	if tree == nil {
+		return fallback
+	}
+	return tree
+}
+
+func readEnvelope(reader *treeReader) (envelope, *Error) {
+	start := reader.offset()
+	tree, err := reader.read(maxDepth)
+	if err != nil {
+		return envelope{}, fail(ErrMalformed, "the node sent invalid MessagePack: %v", err)
+	}
+	var p parser
+	items := p.array(tree, 3, 4)
+	result := envelope{kind: p.integer(items[0]), size: reader.offset() - start}
+	p.require(p.integer(items[1]) <= math.MaxUint32)
+	result.body = p.body(result.kind, items)
+	if p.bad {
+		return result, fail(ErrMalformed, "the node sent an invalid envelope of kind %d",
+			result.kind)
+	}
+	return result, nil
+}
+
+func (p *parser) body(kind uint64, items []any) any {
+	switch kind {
+	case kindReply:
+		return answer{correlation: items[2], payload: p.bytes(items[3])}
+	case kindError:
+		return answer{correlation: items[2], err: p.failure(items[3], p.array(items, 4, 5)[4])}
+	case kindWelcome:
+		return p.welcome(p.fields(items[3]))
+	case kindReject, kindNoSession:
+		body := p.fields(items[3])
+		return refusal{p.failure(body["code"], body["text"]), p.duration(body["retry_after_ms"])}
+	case kindCredit:
+		return p.amount(items[3:])
+	case kindPressure:
+		return p.overflowing(items[3])
+	case kindInvoke, kindActivate, kindDeactivate:
+		return p.request(kind, p.array(items, 8, 10)[3:])
+	case kindCancel:
+		return cancellation{p.integer(items[3]), p.boolean(p.array(items, 5, 5)[4])}
+	case kindPart:
+		return part{p.integer(items[3]), p.bytes(p.array(items, 5, 5)[4])}
+	case kindPartAck:
+		return p.integer(items[3])
+	}
+	return nil
+}
+
+func (p *parser) amount(tree any) amount {
+	items := p.array(tree, 2, 2)
+	return amount{p.integer(items[0]), p.integer(items[1])}
+}
+
+func (p *parser) welcome(body map[string]any) welcome {
+	limits, features := p.fields(body["limits"]), map[string]bool{}
+	for _, feature := range p.list(body["features"]) {
+		features[p.text(feature)] = true
+	}
+	return welcome{
+		session:   p.integer(body["session"]),
+		node:      p.text(p.array(body["node"], 6, 6)[0]),
+		credit:    p.amount(body["credit"]),
+		batch:     int(p.optional(limits["batch"], maxBatch)),
+		frame:     int(p.optional(limits["frame_bytes"], 1<<20)),
+		id:        int(p.optional(limits["id_bytes"], maxID)),
+		payload:   int(p.optional(limits["payload_bytes"], maxPayload)),
+		ping:      p.duration(body["ping_ms"]),
+		lease:     p.duration(body["worker_lease_ms"]),
+		lifecycle: features["lifecycle"],
+		durable:   features["durable"],
+		transfer:  features["transfer"],
+	}
+}
+
+func (p *parser) overflowing(notices any) map[target]bool {
+	const overflow = 4
+	targets := map[target]bool{}
+	for _, item := range p.list(notices) {
+		if notice := p.array(item, 3, 3); p.integer(notice[2]) >= overflow {
+			targets[target{p.text(notice[0]), string(p.bytes(notice[1])), notice[1] == nil}] = true
+		}
+	}
+	return targets
+}
+
+func (p *parser) request(kind uint64, body []any) request {
+	r := request{kind: kind, turn: p.integer(body[0]), activation: p.integer(body[1]),
+		typeName: p.text(body[2]), id: string(p.bytes(body[3]))}
+	switch kind {
+	case kindActivate:
+		r.state, r.mode = p.bytes(body[4]), p.optional(body[5], 0)
+	case kindDeactivate:
+		r.reason, r.keep = Reason(p.integer(body[4])), p.boolean(body[6])
+		r.stateLimit = int(p.optional(body[5], 0))
+	default:
+		r.concurrent = p.boolean(body[4])
+		for _, item := range p.array(body[5], 1, 0) {
+			call := p.array(item, 5, 5)
+			r.calls = append(r.calls, incoming{call[0], p.text(call[1]), p.duration(call[2]),
+				p.fields(call[3]), p.bytes(call[4])})
+		}
+	}
+	return r
+}
