@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -11,6 +12,8 @@ var (
 	workerWindow  = amount{256, 4 << 20}
 	workerBacklog = amount{32768, 32 << 20}
 )
+
+const maxStarting = 8
 
 // Outcomes of turns.
 const (
@@ -40,6 +43,7 @@ type activation struct {
 	running                         int
 	shared                          bool // only reads are running, and the object exists
 	interrupted, discarded, dormant bool
+	stalled                         bool
 	rolledBack                      bool // a durable turn has failed
 }
 
@@ -52,7 +56,8 @@ func (a *activation) staleError() *Error {
 type scheduler struct {
 	session     *session
 	activations map[uint64]*activation
-	stalled     map[*activation]bool // waiting for the lease
+	stalled     []*activation // waiting for the lease, or for others to start
+	starting    int
 	overflowing map[target]bool
 	askSlots    []chan struct{}
 	parts       parts
@@ -64,8 +69,8 @@ type scheduler struct {
 
 func newScheduler(s *session) *scheduler {
 	return &scheduler{session: s, activations: map[uint64]*activation{}, granted: workerWindow,
-		stalled: map[*activation]bool{}, askSlots: newAskSlots(s.welcome.credit.envelopes),
-		parts: parts{session: s, incoming: map[uint64][]byte{}}}
+		askSlots: newAskSlots(s.welcome.credit.envelopes),
+		parts:    parts{session: s, incoming: map[uint64][]byte{}}}
 }
 
 func (s *scheduler) take(e envelope) {
@@ -173,7 +178,7 @@ func (s *scheduler) discardAll() {
 		a.queue = nil
 		s.forget(a)
 	}
-	s.overflowing, s.stalled = nil, map[*activation]bool{}
+	s.overflowing, s.stalled = nil, nil
 }
 
 func (s *scheduler) returnUnstarted() {
@@ -182,13 +187,22 @@ func (s *scheduler) returnUnstarted() {
 }
 
 func (s *scheduler) resume() {
-	if len(s.stalled) > 0 {
-		stalled := s.stalled
-		s.stalled = map[*activation]bool{}
-		for a := range stalled {
-			s.advance(a)
-		}
+	for left := len(s.stalled); left > 0 && s.starting < maxStarting; left-- {
+		a := s.stalled[0]
+		s.stalled[0], s.stalled, a.stalled = nil, s.stalled[1:], false
+		s.advance(a)
 	}
+}
+
+// start yields first, so that few turns start for each round of Go's run queue. Thousands of
+// handlers that compute would otherwise delay the driver's PINGs until the session is lost.
+func (s *scheduler) start(t *turn) {
+	runtime.Gosched()
+	t.peer.mu.Lock()
+	s.starting--
+	s.resume()
+	t.peer.mu.Unlock()
+	t.run()
 }
 
 // advance starts the turns that may run now.
@@ -206,14 +220,17 @@ func (s *scheduler) advance(a *activation) {
 			s.skipUnstarted(a)
 			continue
 		}
-		if !t.handsOver() && !s.session.leased() {
-			s.stalled[a] = true
+		if s.starting >= maxStarting || !t.handsOver() && !s.session.leased() {
+			if !a.stalled {
+				s.stalled, a.stalled = append(s.stalled, a), true
+			}
 			return
 		}
 		a.queue[0], a.queue = nil, a.queue[1:]
 		a.shared = a.running > 0
 		a.running++
-		go t.run()
+		s.starting++
+		go s.start(t)
 	}
 }
 

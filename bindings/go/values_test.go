@@ -1,0 +1,106 @@
+package shardbus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+)
+
+func roundTrip[T any](value any) (result T, err error) {
+	data, _ := encode(value)
+	err = decode(data, &result)
+	return result, err
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func TestIntegersAreNeverTruncated(t *testing.T) {
+	type item struct {
+		Count *uint8 `json:"count,omitempty"`
+	}
+	for i, err := range []error{
+		errorOf(roundTrip[int64](uint64(math.MaxUint64))),
+		errorOf(roundTrip[uint64](-1)),
+		errorOf(roundTrip[int8](-129)),
+		errorOf(roundTrip[map[string][]item](map[string]any{"a": []any{
+			map[string]int{"count": 256}}})),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "does not fit") {
+			t.Errorf("case %d: %v", i, err)
+		}
+	}
+	if got, err := roundTrip[item](map[string]int{"count": 255}); err != nil || *got.Count != 255 {
+		t.Error(got, err)
+	}
+}
+
+func TestHostilePayloadsFail(t *testing.T) {
+	for _, data := range []string{"\xdd\xff\xff\xff\xff", strings.Repeat("\x91", maxPayload)} {
+		if err := decode([]byte(data), new(any)); err == nil {
+			t.Errorf("%.10x was accepted", data)
+		}
+	}
+}
+
+func TestMapOrderIsNoChange(t *testing.T) {
+	first := []byte{0x82, 1, 1, 2, 2}
+	if !sameValue(first, []byte{0x82, 2, 2, 1, 1}) || sameValue(first, []byte{0x82, 1, 2, 2, 1}) {
+		t.Error("maps must compare by content")
+	}
+}
+
+func TestStatesThatWouldLoseDataAreRejected(t *testing.T) {
+	type hidden struct{ count int }
+	type good struct {
+		At    time.Time
+		Next  *good
+		cache hidden `msgpack:"-"`
+	}
+	_ = good{}.cache.count
+	if _, err := (&Type[good]{Name: "t"}).compile(); err != nil {
+		t.Error(err)
+	}
+	for _, bad := range []Hosted{&Type[map[string][]hidden]{Name: "t"},
+		&Type[struct{ Shape fmt.Stringer }]{Name: "t"}} {
+		if _, err := bad.compile(); err == nil || !strings.Contains(err.Text, `msgpack:"-"`) {
+			t.Errorf("%T: %v", bad, err)
+		}
+	}
+}
+
+func TestErrorsOfHandlers(t *testing.T) {
+	for err, want := range map[error]string{
+		errors.New("bad \xff"):                            "handler_failed: bad ?",
+		fmt.Errorf("%w: no", ErrRevisionConflict):         "revision_conflict: no",
+		&Error{Code: 999, Text: "own"}:                    "error_999: own",
+		fmt.Errorf("nested: %w", fail(ErrOverloaded, "")): "handler_failed: nested: overloaded",
+	} {
+		if got, _ := forCaller(err); got.Error() != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if err := fail(ErrTimeout, ""); !errors.Is(err, ErrTimeout) ||
+		!errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		t.Error("a timeout must match its code and the context's error")
+	}
+}
+
+func TestBadConfigurations(t *testing.T) {
+	for _, text := range []string{"", "host", "udp://h:1", "h:0", "h:65536", "::1:7400", "*:1"} {
+		if _, err := parseAddresses([]string{text}); err == nil || err.Code != ErrBadAddress {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+	if got, err := parseAddresses([]string{"TCP://[::1]:1, h:2", "h:3"}); len(got) != 3 {
+		t.Error(got, err)
+	}
+	for _, keys := range [][2]string{{"go.mod", ""}, {"go.mod", "go.mod"}, {"missing", "."}} {
+		if _, err := loadKeyring(keys[0], keys[1]); err == nil || err.Code != ErrInvalidArgument {
+			t.Errorf("%v: %v", keys, err)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+"""The Go package. Go keeps its own build and module caches outside the source tree."""
+
+import os
+import pathlib
+import re
+
+from toolchain import ROOT, cached, readme_blocks, run
+
+HERE = pathlib.Path(__file__).parent
+PACKAGE = ROOT / "bindings/go"
+# A release of staticcheck reads only the Go versions of its time. Keyed by the oldest minor.
+STATICCHECK = {26: "v0.8.2", 25: "v0.7.0", 23: "v0.6.1", 22: "v0.5.1", 19: "v0.4.7"}
+
+
+def build():
+    def compile_runner(folder):
+        run("go", "build", "-buildvcs=false", "-o", folder / "runner", ".", cwd=HERE)
+
+    sources = [PACKAGE, *sorted(HERE.glob("*.go")), HERE / "go.mod"]
+    return [cached("go", sources, compile_runner) / "runner"]
+
+
+def _staticcheck():
+    minor = int(re.search(r"go1\.(\d+)", run("go", "version"))[1])
+    version = next(release for oldest, release in STATICCHECK.items() if minor >= oldest)
+
+    def install(folder):
+        run("go", "install", f"honnef.co/go/tools/cmd/staticcheck@{version}", cwd=folder,
+            env={**os.environ, "GOBIN": str(folder)})
+
+    return cached(f"staticcheck-{version}-go{minor}", [], install) / "staticcheck"
+
+
+def lint():
+    for module in (PACKAGE, HERE):
+        assert run("gofmt", "-d", module) == ""
+        run("go", "vet", "./...", cwd=module)
+        run(_staticcheck(), "./...", cwd=module)
+    run("go", "test", ".", cwd=PACKAGE)  # needs no node, and takes milliseconds
+
+
+def run_example(folder, address):
+    readme = PACKAGE / "README.md"
+    example = readme_blocks(readme, "go")[0]
+    assert (PACKAGE / "example/main.go").read_text().endswith(example)
+    (folder / "main.go").write_text(example)
+    commands = readme_blocks(readme, "sh")[0].replace("127.0.0.1:7400", address)
+    environment = {**os.environ, "SHARDBUS": str(ROOT)}
+    assert run("sh", "-ec", commands, cwd=folder, env=environment) == "5 true\n"
+    assert run("go", "run", ".", address, cwd=folder) == "10 true\n"
