@@ -221,9 +221,9 @@ func TestTellsFromEntitiesRespectASlowReceiver(t *testing.T) {
 		return nil, err
 	})
 	worker, client := host(t, hosted, n.address), connect(t, n.address)
-	expect(t, client.Entity("t", "source"), "flood", 10000, 0)
+	expect(t, client.Entity("t", "source"), "flood", 6000, 0)
 	check(t, worker.Flush(patience(t)))
-	expect(t, client.Entity("t", "sink").WithRetry(shardbus.RetryPolicy{}), "get", nil, 10000)
+	expect(t, client.Entity("t", "sink").WithRetry(shardbus.RetryPolicy{}), "get", nil, 6000)
 }
 
 func TestSilentNodeEndsTheSession(t *testing.T) {

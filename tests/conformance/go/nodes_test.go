@@ -37,7 +37,7 @@ func storeFlag(t *testing.T) string { return "--store=sqlite:" + t.TempDir() + "
 func startNode(t *testing.T, flags ...string) node {
 	process := exec.Command(filepath.Join(os.Getenv("SHARDBUS_BIN_DIR"), "shardbusd"),
 		append(flags, "--listen=tcp://127.0.0.1:0", "--log-level=warn", "--store-timeout=30s")...)
-	process.Stderr = os.Stderr
+	process.Env, process.Stderr = []string{}, os.Stderr // it rejects unknown SHARDBUS_ variables
 	stdout, err := process.StdoutPipe()
 	check(t, err)
 	check(t, process.Start())
