@@ -75,20 +75,35 @@ func (m *message) objection(s *session) *Error {
 	return m.fits(s.welcome)
 }
 
+// pack runs for every call with the peer locked, so it avoids reflection and allocation. The result
+// is valid until the session packs the next message.
 func (m *message) pack(s *session, correlation uint64) []byte {
-	const greeted = 1
+	const elements, greeted = 12, 1
 	if m.sender != nil && m.sender.session == s {
 		m.setHeader("$act", m.sender.number)
 	} else {
 		delete(m.headers, "$act") // the number means something else in another session
 	}
-	kind, address, left := kindTell, any(nil), int64(0)
-	if m.done != nil {
-		kind, address = kindAsk, correlation
-		if left = millis(least(time.Until(m.deadline), maxTimeLeft)); left < 1 {
-			left = 1
+	s.scratch.Reset()
+	e, left := s.encoder, time.Duration(0) // writing to a buffer cannot fail
+	e.EncodeArrayLen(elements)
+	if m.done == nil {
+		e.EncodeMulti(kindTell, greeted, nil)
+	} else {
+		e.EncodeMulti(kindAsk, greeted)
+		e.EncodeUint(correlation)
+		if left = least(time.Until(m.deadline), maxTimeLeft); left <= 0 {
+			left = time.Millisecond
 		}
 	}
-	return pack(kind, greeted, address, m.typeName, []byte(m.id), m.method, nil, nil, left, 0,
-		m.headers, m.payload)
+	e.EncodeString(m.typeName)
+	e.EncodeBytesLen(len(m.id))
+	s.scratch.WriteString(m.id)
+	e.EncodeString(m.method)
+	e.EncodeMulti(nil, nil) // generations
+	e.EncodeInt(millis(left))
+	e.EncodeUint(0)
+	e.EncodeMap(m.headers)
+	e.EncodeBytes(m.payload)
+	return s.scratch.Bytes()
 }

@@ -168,15 +168,15 @@ func (p *peer) answered(a answer) {
 	}
 }
 
-// ask makes one attempt with a copy of the message. ctx must have a deadline.
-func (p *peer) ask(ctx context.Context, m message) ([]byte, *Error) {
+// ask makes one attempt with a message that was never sent. ctx must have a deadline.
+func (p *peer) ask(ctx context.Context, m *message) ([]byte, *Error) {
 	m.done = make(chan answer, 1)
 	m.deadline, _ = ctx.Deadline()
 	p.mu.Lock()
 	if p.closed {
 		m.done <- answer{err: errClosed()}
 	} else if ctx.Err() == nil {
-		p.submit(&m)
+		p.submit(m)
 	}
 	p.mu.Unlock()
 	select {
@@ -190,7 +190,7 @@ func (p *peer) ask(ctx context.Context, m message) ([]byte, *Error) {
 		a := <-m.done
 		return a.payload, a.err
 	}
-	return nil, p.abandon(&m, ctx.Err())
+	return nil, p.abandon(m, ctx.Err())
 }
 
 func (p *peer) abandon(m *message, cause error) *Error {

@@ -84,7 +84,7 @@ func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Erro
 	if r.retry != nil {
 		return r.retry.ask(ctx, r.peer, m)
 	}
-	return r.peer.ask(ctx, *m)
+	return r.peer.ask(ctx, m)
 }
 
 // message also returns the turn that sends it, if that runs in the Ref's own worker.

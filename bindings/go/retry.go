@@ -62,7 +62,7 @@ func (r RetryPolicy) attempt(ctx context.Context, p *peer, m *message, began tim
 	if m.repeat {
 		query, _ := encode(map[string]any{"since_ms": millis(time.Since(began)), "type": m.typeName})
 		reply, err := p.ask(ctx,
-			message{typeName: "$node", method: "deduplicates", payload: query, repeat: true})
+			&message{typeName: "$node", method: "deduplicates", payload: query, repeat: true})
 		if err != nil && err.Code != ErrNoSuchMethod {
 			return nil, err
 		}
@@ -70,7 +70,8 @@ func (r RetryPolicy) attempt(ctx context.Context, p *peer, m *message, began tim
 			return nil, errCannotDeduplicate()
 		}
 	}
-	return p.ask(ctx, *m)
+	fresh := *m
+	return p.ask(ctx, &fresh)
 }
 
 func errCannotDeduplicate() *Error {

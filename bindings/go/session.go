@@ -1,6 +1,11 @@
 package shardbus
 
-import "time"
+import (
+	"bytes"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+)
 
 const (
 	silentPings     = 4
@@ -22,7 +27,9 @@ type session struct {
 	granted, spent amount
 	frames         [][]byte
 	inLastFrame    int
-	pings          []ping // unanswered, oldest first
+	scratch        bytes.Buffer
+	encoder        *msgpack.Encoder // writes to scratch
+	pings          []ping           // unanswered, oldest first
 
 	began, stepped, heard, sent, pinged time.Time
 	leaseEnd, goodbyeAt                 time.Time
@@ -34,12 +41,15 @@ type ping struct {
 }
 
 func newSession(p *peer, endpoint string, hello []byte) *session {
-	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
+	s := &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
+	s.encoder = msgpack.NewEncoder(&s.scratch)
+	s.encoder.UseCompactInts(true)
+	return s
 }
 
 func (s *session) open() bool { return s.served && s.ended.err == nil }
 
-// send adds an envelope to the next frame, and takes ownership of it.
+// send copies an envelope into the next frame.
 func (s *session) send(envelope []byte) {
 	if s.ended.err != nil {
 		return
@@ -51,7 +61,7 @@ func (s *session) send(envelope []byte) {
 		s.inLastFrame++
 		return
 	}
-	s.frames, s.inLastFrame = append(s.frames, envelope), 1
+	s.frames, s.inLastFrame = append(s.frames, append([]byte(nil), envelope...)), 1
 	signal(s.peer.wake)
 }
 
@@ -150,7 +160,9 @@ func (s *session) finish(why breakage) (frames [][]byte) {
 func (s *session) receive(frame []byte) {
 	var envelopes []envelope
 	var bad *Error
-	for reader := newTreeReader(frame); reader.rest.Len() > 0 && bad == nil; {
+	reader := newTreeReader(frame)
+	defer reader.release()
+	for reader.rest.Len() > 0 && bad == nil {
 		var next envelope
 		if next, bad = readEnvelope(reader); bad == nil {
 			envelopes = append(envelopes, next)

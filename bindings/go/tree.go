@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
@@ -25,11 +26,27 @@ type (
 	extension []byte
 )
 
-func newTreeReader(data []byte) *treeReader {
-	r := &treeReader{data: data}
-	r.rest.Reset(data)
+var treeReaders = sync.Pool{New: func() any {
+	r := &treeReader{}
 	r.decoder = msgpack.NewDecoder(&r.rest)
+	r.decoder.SetCustomStructTag("json")
 	return r
+}}
+
+func newTreeReader(data []byte) *treeReader {
+	r := treeReaders.Get().(*treeReader)
+	r.data = data
+	r.rest.Reset(data)
+	return r
+}
+
+// release is optional. Trees stay valid.
+func (r *treeReader) release() {
+	if len(r.data) <= flushBytes { // otherwise the decoder may keep a large buffer
+		r.data = nil
+		r.rest.Reset(nil)
+		treeReaders.Put(r)
+	}
 }
 
 func (r *treeReader) offset() int { return len(r.data) - r.rest.Len() }

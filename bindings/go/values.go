@@ -40,8 +40,10 @@ func decode(data []byte, target any) error {
 		return err
 	}
 	reader.rest.Reset(data)
-	reader.decoder.SetCustomStructTag("json")
-	return reader.decoder.Decode(target)
+	if err = reader.decoder.Decode(target); err == nil { // a failure can leave state behind
+		reader.release()
+	}
+	return err
 }
 
 // sameValue ignores the order of map keys, which is random in Go.

@@ -86,7 +86,7 @@ func TestOutputEqualsVectors(t *testing.T) {
 	timer, _ := Timer{"expiry", time.Second, 2 * time.Second, "expire", nil}.fields(effectSet,
 		&kind{name: "cart", handlers: map[string]handler{"expire": {}}})
 	for name, got := range map[string][]byte{
-		"tell: headers":    tell.pack(nil, 0),
+		"tell: headers":    tell.pack(newSession(nil, "", nil), 0),
 		"reply: to a port": answer{[]any{3238988543385071, 17}, []byte{0xc0}, nil}.pack(),
 		"error":            answer{7, nil, fail(ErrNoSuchMethod, "gett")}.pack(),
 		"ping":             control(kindPing),

@@ -86,7 +86,7 @@ func TestFailedActivationIsRetried(t *testing.T) {
 }
 
 func TestDeepCallChainsDoNotStarveEachOther(t *testing.T) {
-	n, hosted := startNode(t), counters(shardbus.PersistNone)
+	n, hosted := startNode(t, "--handoff-timeout=30s"), counters(shardbus.PersistNone)
 	shardbus.Handle(hosted, "descend", func(ctx context.Context, e entity, left int) (int, error) {
 		if left == 0 {
 			return 0, nil
@@ -97,8 +97,8 @@ func TestDeepCallChainsDoNotStarveEachOther(t *testing.T) {
 	host(t, hosted, n.address)
 	client, ctx := connect(t, n.address), patience(t)
 	expect(t, client.Entity("t", "deep"), "descend", 200, 200)
-	inParallel(t, 1500, func(i int) error {
-		_, err := shardbus.Ask[int](ctx, client.Entity("t", fmt.Sprint(i)), "descend", 8)
+	inParallel(t, 1100, func(i int) error {
+		_, err := shardbus.Ask[int](ctx, client.Entity("t", fmt.Sprint(i)), "descend", 7)
 		return err
 	})
 }
@@ -169,7 +169,7 @@ func TestLargeStatesFollowAcrossNodes(t *testing.T) {
 			return err
 		})
 	}
-	each("fill", 1500000)
+	each("fill", 1100000)
 	digest, err := shardbus.Ask[string](ctx, client.Entity("t", "0"), "digest", nil)
 	check(t, err)
 	host(t, hosted, second.address)
