@@ -102,8 +102,10 @@ func (d *driver) tryAddress(ctx context.Context, a *address) (ends []ending) {
 	return ends
 }
 
-// tryKeys tries each server key twice, since a wrong one looks like a lost connection.
+// tryKeys tries each server key twice. A wrong one looks like a paused node or a lost connection,
+// so the second pass counts only if the node answers a probe before and after it.
 func (d *driver) tryKeys(ctx context.Context, endpoint string) (end ending) {
+	var mechanism string
 	for pass := 0; pass < 2; pass++ {
 		for _, server := range d.keys.servers {
 			if end = d.connect(ctx, endpoint, server); end.breakage == keyRefused {
@@ -113,8 +115,11 @@ func (d *driver) tryKeys(ctx context.Context, endpoint string) (end ending) {
 			}
 		}
 		d.keys.reload()
+		if mechanism = mechanismOf(ctx, endpoint); mechanism == "" {
+			return end
+		}
 	}
-	switch mechanism, keyed := mechanismOf(ctx, endpoint), d.keys.path != ""; {
+	switch keyed := d.keys.path != ""; {
 	case mechanism == "CURVE" && keyed:
 		return authenticationFailed(endpoint, "wrong server key; set ServerKey to the node's key")
 	case mechanism == "CURVE":
