@@ -1,0 +1,27 @@
+package io.shardbus;
+
+import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
+
+/**
+ * A message on its way to a node. The other components are for asks only.
+ *
+ * @param deadline on the {@link Clock}
+ * @param repeat whether an earlier attempt may have taken effect
+ * @param result the application's future; once it is done, the ask need not be sent
+ * @param done gets the reply or the error, once, usually on the I/O thread
+ */
+record Call(Message message, long deadline, boolean repeat, Future<?> result,
+    BiConsumer<byte[], ShardbusException> done) {
+  static Call tell(Message message) {
+    return new Call(message, Clock.NEVER, false, null, null);
+  }
+
+  boolean isTell() {
+    return done == null;
+  }
+
+  void fail(ErrorCode code, String text) {
+    done.accept(null, new ShardbusException(code, text));
+  }
+}

@@ -1,0 +1,170 @@
+package io.shardbus;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.nio.channels.Selector;
+import java.security.SecureRandom;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.zeromq.ZMQ;
+import org.zeromq.ZMQException;
+import zmq.ZError;
+
+/** Opens sessions: connects to the dialer's targets until one sends WELCOME. I/O thread only. */
+final class Connector {
+  private static final long HELLO_INTERVAL_MS = 1000;
+  private static final long PATIENCE_MS = 3000;
+
+  private final ZMQ.Context context;
+  private final Selector selector;
+  private final Role role;
+  private final Keys keys;
+  private final Dialer dialer;
+  private final byte[] hello;
+  private final ExecutorService dialing = new ThreadPoolExecutor(0, 1, 1, TimeUnit.SECONDS,
+      new LinkedBlockingQueue<>(), task -> Threads.daemon("shardbus-dialer", task));
+  private CompletableFuture<Dialer.Target> nextTarget;
+  private Dialer.Target target;
+  private Dealer dealer;
+  private long giveUpAt;
+  private long firstHelloAt;
+  private long nextHelloAt;
+  private volatile ShardbusException error;
+  private volatile boolean allRefuse;
+
+  Connector(ZMQ.Context context, Selector selector, Options options, Keys keys, Role role) {
+    this.context = context;
+    this.selector = selector;
+    this.role = role;
+    this.keys = keys;
+    long sender = new SecureRandom().nextLong(1, 1L << 53);
+    Map<String, Object> fields = new HashMap<>(role.hello());
+    fields.putAll(Map.of("version", List.of(1, 0), "sender", sender, "cluster", options.cluster,
+        "name", options.name, "max_batch", Wire.BATCH));
+    hello = Wire.envelope(Wire.HELLO, fields);
+    // Workers with the same list would otherwise all go to its first node.
+    dialer = new Dialer(options.addresses, keys, role.isWorker() ? (int) (sender % 65_536) : 0);
+  }
+
+  /** Says why there is no session. Any thread may ask. */
+  ShardbusException error() {
+    ShardbusException known = error;
+    return known != null ? known
+        : new ShardbusException(ErrorCode.UNREACHABLE, "no node has answered; check the addresses");
+  }
+
+  boolean allRefuse() {
+    return allRefuse;
+  }
+
+  /** Advances the current attempt, and returns its session once there is one. */
+  Session poll(long now) {
+    if (dealer == null && nextTarget == null) {
+      Dialer.Target last = target;
+      dial(() -> {
+        if (last != null) {
+          dialer.succeeded(last);
+        }
+      });
+    }
+    try {
+      if (dealer == null && nextTarget.isDone()) {
+        target = nextTarget.join();
+        nextTarget = null;
+        dealer = new Dealer(context, selector, target, keys);
+        giveUpAt = now + PATIENCE_MS;
+        firstHelloAt = now;
+        nextHelloAt = now;
+      }
+      return dealer == null ? null : handshake(now);
+    } catch (ShardbusException e) {
+      reject(e, 0);
+    } catch (IOException | ZMQException | ZError.IOException e) {
+      reject(new ShardbusException(ErrorCode.UNREACHABLE, "cannot use a socket: " + e, e), 0);
+    }
+    return null;
+  }
+
+  private Session handshake(long now) {
+    final Dealer.Failure failure = dealer.failure();
+    if (dealer.isConnected() && now >= nextHelloAt) {
+      nextHelloAt = now + HELLO_INTERVAL_MS;
+      dealer.send(hello);
+      dealer.flush();
+    }
+    for (Envelope answer = dealer.receive(); answer != null; answer = dealer.receive()) {
+      if (answer.kind() == Wire.WELCOME) {
+        Welcome welcome = Welcome.of(answer.body(0));
+        role.check(welcome);
+        Session session = new Session(dealer, welcome, firstHelloAt);
+        dealer = null;
+        error = null;
+        allRefuse = false;
+        return session;
+      }
+      if (answer.kind() == Wire.REJECT) {
+        reject(answer.error(), answer.body(0).get("retry_after_ms").number(0));
+        return null;
+      }
+    }
+    if (failure != null || now >= giveUpAt) {
+      Dialer.Target failed = target;
+      dial(() -> dialer.failed(failed, failure == null ? Dealer.Failure.UNREACHABLE : failure));
+    }
+    return null;
+  }
+
+  private void reject(ShardbusException reason, long retryAfterMs) {
+    Dialer.Target failed = target;
+    dial(() -> dialer.rejected(failed, reason, retryAfterMs));
+  }
+
+  /** Ends the current attempt, tells the dialer its outcome and waits for the next target. */
+  private void dial(Runnable outcome) {
+    closeDealer();
+    nextTarget = CompletableFuture.supplyAsync(() -> {
+      outcome.run();
+      Dialer.Target next = null;
+      while (next == null) {
+        publishError();
+        try {
+          Thread.sleep(dialer.pauseMs());
+        } catch (InterruptedException closed) {
+          return null;
+        }
+        next = dialer.next();
+      }
+      return next;
+    }, dialing);
+    nextTarget.thenRun(selector::wakeup);
+  }
+
+  private void publishError() {
+    ShardbusException latest = dialer.error();
+    if (latest != null && latest.code().retry() == ErrorCode.Retry.NO
+        && (error == null || error.code() != latest.code())) {
+      Link.LOG.log(Level.WARNING, "cannot connect: " + latest.getMessage());
+    }
+    error = latest;
+    allRefuse = dialer.allRefuse();
+    selector.wakeup();
+  }
+
+  private void closeDealer() {
+    if (dealer != null) {
+      dealer.close(0);
+      dealer = null;
+    }
+  }
+
+  void close() {
+    dialing.shutdownNow();
+    closeDealer();
+  }
+}

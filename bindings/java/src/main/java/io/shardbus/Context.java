@@ -1,0 +1,219 @@
+package io.shardbus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import org.msgpack.value.Value;
+
+/**
+ * What a handler or hook can do besides changing its entity. Each call gets its own context, valid
+ * on any thread until it returns or its CompletionStage completes. After that only references still
+ * work, and other changes throw IllegalStateException.
+ */
+public final class Context {
+  private static final int PASSIVATE = 0;
+  private static final int SET = 1;
+  private static final int CANCEL = 2;
+  private static final int CHAIN_BYTES = 2048;
+
+  final Changes changes = new Changes();
+  private final Link link;
+  private final Turn turn;
+  private final Definition<?> type;
+  private final Journal<?> journal;
+  private final BooleanSupplier discarded;
+  private boolean ended;
+
+  Context(Link link, Turn turn, Definition<?> type, Journal<?> journal, BooleanSupplier discarded) {
+    this.link = link;
+    this.turn = turn;
+    this.type = type;
+    this.journal = journal;
+    this.discarded = discarded;
+  }
+
+  /** Returns the name of this entity's type. */
+  public String type() {
+    return type.name;
+  }
+
+  /** Returns this entity's id, read as UTF-8. */
+  public String id() {
+    return new String(turn.id, UTF_8);
+  }
+
+  /** Returns this entity's exact id. */
+  public byte[] idBytes() {
+    return turn.id.clone();
+  }
+
+  /** Returns the trace context of the message, which calls through this context continue. */
+  public Optional<Trace> trace() {
+    return Optional.ofNullable(Trace.parse(header("traceparent"), header("tracestate")));
+  }
+
+  private String header(String name) {
+    Value value = turn.header(name);
+    return value.isRawValue() ? new Field(value).text() : null;
+  }
+
+  /**
+   * Returns a reference for calls from this handler. An ask counts as awaited: it inherits the
+   * caller's deadline, and fails with CALL_CYCLE if it would deadlock. A durable entity's tells are
+   * committed with its changes.
+   */
+  public EntityRef entity(String typeName, String id) {
+    return entity(typeName, Checks.text("the entity id", id, 0, Wire.ID_BYTES));
+  }
+
+  /** As {@link #entity(String, String)}, with a binary id. */
+  public EntityRef entity(String typeName, byte[] id) {
+    return new EntityRef(link, this, typeName, id);
+  }
+
+  /** Stops the entity after this handler. The next message starts a new object. */
+  public synchronized void passivate() {
+    effect(PASSIVATE, new byte[0], 0, 0, "", new byte[0]);
+    changes.passivate = true;
+  }
+
+  /** Tells this entity a message after a delay. Timers move with it and end with passivation. */
+  public void setTimer(String name, Duration delay, String method, Object payload) {
+    schedule(false, name, Checks.millis("delay", delay, 0), 0, method, payload);
+  }
+
+  /** As {@link #setTimer}, once every period. Either replaces a timer of the same name. */
+  public void setPeriodicTimer(String name, Duration period, String method, Object payload) {
+    long periodMs = Checks.millis("period", period, 1);
+    schedule(false, name, periodMs, periodMs, method, payload);
+  }
+
+  /** Removes the timer, if there is one. */
+  public synchronized void cancelTimer(String name) {
+    effect(CANCEL, Checks.text("the timer name", name, 0, 128), 0, 0, "", new byte[0]);
+  }
+
+  /** Sets a durable entity's timer that is stored, and wakes it after passivation or a crash. */
+  public void setReminder(String name, Duration delay, String method, Object payload) {
+    schedule(true, name, Checks.millis("delay", delay, 0), 0, method, payload);
+  }
+
+  /** As {@link #setReminder}, once every period. */
+  public void setPeriodicReminder(String name, Duration period, String method, Object payload) {
+    long periodMs = Checks.millis("period", period, 1);
+    schedule(true, name, periodMs, periodMs, method, payload);
+  }
+
+  /** Removes the reminder, if there is one. */
+  public synchronized void cancelReminder(String name) {
+    reminder(CANCEL, Checks.text("the timer name", name, 0, 128), 0, 0, "", new byte[0]);
+  }
+
+  /** Applies an event to the entity now. A durable type stores it when the handler succeeds. */
+  public synchronized void emit(Object event) {
+    check(!type.onlyReads(turn), "a reader cannot emit; register it with handler(...)");
+    journal.emit(event, changes);
+  }
+
+  /** Returns how many events or state changes a durable entity has had; an erase is one. */
+  public synchronized long revision() {
+    return journal.revision();
+  }
+
+  /** Deletes a durable entity's state, events and reminders after this handler, and stops it. */
+  public synchronized void erase() {
+    check(type.durable, "only a durable type can erase; use passivate");
+    check(!type.onlyReads(turn), "a reader cannot erase; register it with handler(...)");
+    changes.erase = true;
+  }
+
+  @Override
+  public String toString() {
+    return type() + "/" + id();
+  }
+
+  private synchronized void schedule(
+      boolean stored, String name, long delayMs, long periodMs, String method, Object payload) {
+    byte[] key = Checks.text("the timer name", name, 0, 128);
+    if (!type.methods.containsKey(method)) {
+      throw Checks.invalid(type.name + " has no method " + method + " for its timer; add it");
+    }
+    byte[] data = link.codec.encode(payload, link.payloadLimit());
+    if (stored) {
+      reminder(SET, key, delayMs, periodMs, method, data);
+    } else {
+      effect(SET, key, delayMs, periodMs, method, data);
+    }
+  }
+
+  private void effect(int what, byte[] name, long delay, long period, String method, byte[] data) {
+    checkOpen();
+    byte[] effect =
+        Wire.envelope(Wire.EFFECT, turn.activation, what, name, delay, period, method, data);
+    changes.add(changes.effects, effect, effect.length);
+  }
+
+  private void reminder(
+      int what, byte[] name, long delay, long period, String method, byte[] data) {
+    check(type.durable, "only a durable type has reminders; use a timer");
+    changes.add(changes.reminders, new Object[] {what, name, delay, period, method, data},
+        name.length + method.length() + data.length);
+  }
+
+  private void check(boolean allowed, String problem) {
+    checkOpen();
+    if (!allowed) {
+      throw new IllegalStateException(this + ": " + problem);
+    }
+  }
+
+  private void checkOpen() {
+    if (ended) {
+      throw new IllegalStateException(this + ": this context has ended; use the current one");
+    }
+  }
+
+  synchronized void end() {
+    ended = true;
+  }
+
+  /** Returns false if the tell is to be sent directly. */
+  synchronized boolean addToOutbox(Message tell) {
+    if (ended || !type.durable) {
+      return false;
+    }
+    Map<String, Object> headers = tell.headers().isEmpty() ? null : tell.headers();
+    changes.add(changes.tells,
+        new Object[] {tell.type(), tell.id(), tell.method(), headers, tell.payload()}, tell.size());
+    return true;
+  }
+
+  /** Adds the headers of a message from this handler, and returns its latest deadline. */
+  synchronized long stamp(Map<String, Object> headers, boolean ask) {
+    if (ended && (!type.durable || discarded.getAsBoolean())) {
+      return Clock.NEVER;
+    }
+    if (discarded.getAsBoolean()) {
+      throw new ShardbusException(ErrorCode.STALE_OWNER, this + " was discarded while this handler"
+          + " ran; finish handlers within the node's handoff_timeout");
+    }
+    headers.put("$act", turn.activation);
+    if (ended || !ask) {
+      return Clock.NEVER;
+    }
+    Value inherited = turn.header("$chain");
+    List<Object> chain = new ArrayList<>(
+        inherited.isArrayValue() ? inherited.asArrayValue().list() : List.of());
+    chain.add(List.of(type.name, turn.id, turn.number));
+    while (Wire.array(chain.toArray()).length > CHAIN_BYTES) {
+      chain.remove(0);
+    }
+    headers.put("$chain", chain);
+    return turn.deadline();
+  }
+}

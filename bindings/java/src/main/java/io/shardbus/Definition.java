@@ -1,0 +1,64 @@
+package io.shardbus;
+
+import java.lang.reflect.Type;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** The content of an {@link EntityType}, which fills it. It is fixed once a worker has it. */
+final class Definition<E> {
+  record Method<E>(Type payloadType, EntityType.Handler<E, Object> handler, boolean readOnly) {}
+
+  final String name;
+  final Supplier<E> factory;
+  final Map<String, Method<E>> methods = new TreeMap<>();
+  final Map<String, Object> options = new HashMap<>(); // that only the node uses
+  int shards = 256;
+  String placement = "least-shards";
+  boolean durable;
+  boolean restarts;
+  int version = 1;
+  int snapshotEvery = 100;
+  Class<?> stateType;
+  Function<E, ?> save;
+  BiConsumer<E, Object> load;
+  Class<?> eventType;
+  BiConsumer<E, Object> apply;
+  EntityType.Upgrade upgradeState;
+  EntityType.Upgrade upgradeEvent;
+  EntityType.Handler<E, Void> onActivate;
+  EntityType.Handler<E, StopReason> onDeactivate;
+
+  Definition(String name, Supplier<E> factory) {
+    this.name = name;
+    this.factory = factory;
+  }
+
+  boolean needsStore() {
+    return durable || options.containsKey("remember");
+  }
+
+  boolean onlyReads(Turn turn) {
+    Method<E> method = turn.calls.isEmpty() ? null : methods.get(turn.calls.get(0).method());
+    return method != null && method.readOnly();
+  }
+
+  List<Object> hosted() {
+    return List.of(name, shards, placement);
+  }
+
+  Map<String, Object> behaviour() {
+    Map<String, Object> keys = new HashMap<>(options);
+    keys.put("on_failure", restarts ? 1 : 0);
+    if (durable) {
+      keys.put("persistence", eventType == null ? 1 : 2);
+    }
+    keys.put("methods", methods.entrySet().stream().filter(entry -> entry.getValue().readOnly())
+        .map(entry -> List.of(entry.getKey(), 1, 0)).toList());
+    return keys;
+  }
+}

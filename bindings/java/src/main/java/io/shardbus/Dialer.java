@@ -1,0 +1,158 @@
+package io.shardbus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Chooses the next address, DNS record and server key, and explains failed attempts. Its methods
+ * block, so they run off the I/O thread, one at a time.
+ */
+final class Dialer {
+  /** The server key is null without CURVE. */
+  record Target(Address address, InetAddress host, String serverKey) {}
+
+  private static final int PROBE_MS = 1000;
+
+  private final List<Address> addresses;
+  private final Keys keys;
+  private final Deque<Target> targets = new ArrayDeque<>();
+  private final Set<Address> refusing = new HashSet<>();
+  private int index;
+  private int tried; // addresses since the last session
+  private long retryAfterMs;
+  private String lastGoodKey;
+  private ShardbusException error;
+
+  Dialer(List<Address> addresses, Keys keys, int first) {
+    this.addresses = addresses.stream().distinct().toList();
+    this.keys = keys;
+    this.index = first % this.addresses.size();
+  }
+
+  /** Returns null if the next address cannot be resolved; {@link #error} says why. */
+  Target next() {
+    if (targets.isEmpty()) {
+      Address address = addresses.get(index);
+      index = (index + 1) % addresses.size();
+      tried++;
+      try {
+        List<String> serverKeys = serverKeys();
+        for (InetAddress host : InetAddress.getAllByName(address.host())) {
+          serverKeys.forEach(key -> targets.add(new Target(address, host, key)));
+        }
+      } catch (UnknownHostException | ShardbusException e) {
+        note(new ShardbusException(ErrorCode.UNREACHABLE, address + ": " + e.getMessage(), e));
+      }
+    }
+    return targets.poll();
+  }
+
+  // Twice each: a wrong key looks the same as a lost connection.
+  private List<String> serverKeys() {
+    if (keys == null) {
+      return Collections.singletonList(null);
+    }
+    List<String> known = new ArrayList<>(keys.serverKeys());
+    known.sort(Comparator.comparing(key -> !key.equals(lastGoodKey)));
+    known.addAll(List.copyOf(known));
+    return known;
+  }
+
+  void succeeded(Target target) {
+    lastGoodKey = target.serverKey();
+    targets.clear();
+    refusing.clear();
+    tried = 0;
+    error = null;
+  }
+
+  void failed(Target target, Dealer.Failure failure) {
+    String problem = null;
+    if (failure == Dealer.Failure.KEY_REFUSED) {
+      problem = "the node does not admit this client key; add it to the access file";
+    } else if (failure == Dealer.Failure.DISCONNECTED) {
+      if (!targets.isEmpty() && targets.peek().host().equals(target.host())) {
+        return;
+      }
+      problem = diagnose(mechanism(target));
+    }
+    rejected(target, problem == null
+        ? new ShardbusException(ErrorCode.UNREACHABLE, "no node answers; check that it is running")
+        : new ShardbusException(ErrorCode.NOT_AUTHORISED, "authentication failed: " + problem), 0);
+  }
+
+  void rejected(Target target, ShardbusException reason, long retryAfter) {
+    targets.removeIf(other -> other.host().equals(target.host()));
+    retryAfterMs = Math.max(retryAfterMs, retryAfter);
+    if (reason.code().retry() == ErrorCode.Retry.NO) {
+      refusing.add(target.address());
+    }
+    note(new ShardbusException(reason.number(), target.address() + ": " + reason.text()));
+  }
+
+  // A node's own answer says more than another node's silence.
+  private void note(ShardbusException latest) {
+    if (error == null || error.code() == ErrorCode.UNREACHABLE
+        || latest.code() != ErrorCode.UNREACHABLE) {
+      error = latest;
+    }
+  }
+
+  /** Returns the best explanation for having no session, or null. */
+  ShardbusException error() {
+    return error;
+  }
+
+  /** Returns whether every address has given an answer that only new configuration changes. */
+  boolean allRefuse() {
+    return targets.isEmpty() && refusing.size() == addresses.size();
+  }
+
+  /** Returns the delay before the next attempt: none until every address has had its turn. */
+  long pauseMs() {
+    if (!targets.isEmpty() || tried == 0 || tried % addresses.size() != 0) {
+      return 0;
+    }
+    long backoff = Math.min(50L << Math.min(tried / addresses.size() - 1, 6),
+        allRefuse() ? 3000 : 500);
+    long pause = Math.max(retryAfterMs, backoff);
+    retryAfterMs = 0;
+    return pause;
+  }
+
+  private String diagnose(String mechanism) {
+    if (mechanism.equals("CURVE")) {
+      return keys == null ? "the node requires a key; set Options.keys"
+          : "wrong server key; use the node's public certificate";
+    }
+    return mechanism.equals("NULL") && keys != null
+        ? "the node has no key; remove Options.keys or give the node one" : null;
+  }
+
+  /** Reads the mechanism from the node's ZMTP greeting (lib/wire/SECURITY.md). */
+  private static String mechanism(Target target) {
+    try (Socket socket = new Socket(Proxy.NO_PROXY)) {
+      socket.connect(new InetSocketAddress(target.host(), target.address().port()), PROBE_MS);
+      socket.setSoTimeout(PROBE_MS);
+      socket.getOutputStream().write(new byte[] {-1, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 3});
+      byte[] greeting = socket.getInputStream().readNBytes(32);
+      return greeting.length < 32 ? "" : new String(greeting, 12, 20, UTF_8).trim();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}

@@ -1,0 +1,188 @@
+package io.shardbus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.type.TypeReference;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The address of an entity, with settings for calls to it. Immutable and thread-safe.
+ *
+ * <p>A payload is anything that Jackson can write, such as a record, or null. Messages to one
+ * entity are handled in order, at most once.
+ */
+public final class EntityRef {
+  private record Settings(long timeoutMs, RetryPolicy retry, byte[] operation, Trace trace) {}
+
+  private final Link link;
+  private final Context sender; // null outside handlers
+  private final String type;
+  private final byte[] id;
+  private final Settings settings;
+
+  EntityRef(Link link, Context sender, String type, byte[] id) {
+    Checks.text("the entity type", type, 1, Wire.TYPE_BYTES);
+    this.link = link;
+    this.sender = sender;
+    this.type = type;
+    this.id = Checks.bytes("the entity id", id, 0, Wire.ID_BYTES);
+    this.settings = new Settings(
+        link.timeoutMs, link.retry, null, sender == null ? null : sender.trace().orElse(null));
+  }
+
+  private EntityRef(EntityRef base, Settings settings) {
+    this.link = base.link;
+    this.sender = base.sender;
+    this.type = base.type;
+    this.id = base.id;
+    this.settings = settings;
+  }
+
+  /** Returns a reference whose asks, and {@link #tellWait}, have this timeout. */
+  public EntityRef withTimeout(Duration timeout) {
+    return new EntityRef(this, new Settings(Checks.millis("timeout", timeout, 1),
+        settings.retry(), settings.operation(), settings.trace()));
+  }
+
+  /** Returns a reference whose asks are retried, or with null are not. Tells never are. */
+  public EntityRef withRetry(RetryPolicy policy) {
+    return new EntityRef(
+        this, new Settings(settings.timeoutMs(), policy, settings.operation(), settings.trace()));
+  }
+
+  /**
+   * Returns a reference for one operation, named by 1 to 64 bytes. The entity handles its first
+   * message, repeats get the first reply, and a different message gets OPERATION_CONFLICT.
+   */
+  public EntityRef withOperation(String operation) {
+    return withOperation(Checks.text("the operation id", operation, 1, 64));
+  }
+
+  /** As {@link #withOperation(String)}, with a binary id. */
+  public EntityRef withOperation(byte[] operation) {
+    return new EntityRef(this, new Settings(settings.timeoutMs(), settings.retry(),
+        Checks.bytes("the operation id", operation, 1, 64), settings.trace()));
+  }
+
+  /** Returns a reference that sends these W3C headers. Null or malformed ones are ignored. */
+  public EntityRef withTrace(String traceparent, String tracestate) {
+    Trace trace = Trace.parse(traceparent, tracestate);
+    return trace == null ? this : new EntityRef(
+        this, new Settings(settings.timeoutMs(), settings.retry(), settings.operation(), trace));
+  }
+
+  /**
+   * Queues a message that gets no reply, without blocking.
+   *
+   * @throws ShardbusException OVERLOADED, TOO_LARGE, INVALID_ARGUMENT or STOPPED; nothing is sent
+   */
+  public void tell(String method, Object payload) {
+    Message tell = prepareTell(method, payload);
+    if (tell != null) {
+      link.pressure.check(tell);
+      link.capacity.reserve(tell);
+      link.submit(Call.tell(tell));
+    }
+  }
+
+  /** As {@link #tell}, but waits up to the timeout before it throws OVERLOADED. */
+  public void tellWait(String method, Object payload) throws InterruptedException {
+    Message tell = prepareTell(method, payload);
+    if (tell != null) {
+      long deadline = Clock.now() + settings.timeoutMs();
+      link.pressure.await(tell, deadline);
+      link.capacity.reserve(tell, deadline);
+      link.submit(Call.tell(tell));
+    }
+  }
+
+  /** Returns null if the tell went to a durable entity's outbox. */
+  private Message prepareTell(String method, Object payload) {
+    Map<String, Object> headers = headers();
+    Message tell = message(method, headers, payload);
+    if (sender == null) {
+      return tell;
+    }
+    if (sender.addToOutbox(tell)) {
+      return null;
+    }
+    sender.stamp(headers, false);
+    return tell;
+  }
+
+  /**
+   * Sends a message and decodes the reply; {@code Void.class} ignores it. The future completes
+   * once, on a thread that may block, and every failure is a {@link ShardbusException} in it.
+   * Cancelling withdraws an ask that is not yet sent, and ends retries.
+   */
+  public <R> CompletableFuture<R> ask(String method, Object payload, Class<R> replyType) {
+    return send(method, payload, replyType);
+  }
+
+  /** As {@link #ask(String, Object, Class)}, for a generic reply type. */
+  public <R> CompletableFuture<R> ask(String method, Object payload, TypeReference<R> replyType) {
+    return send(method, payload, replyType.getType());
+  }
+
+  /** Starts the entity. The result is true if it was not active. */
+  public CompletableFuture<Boolean> activate() {
+    return ask("$activate", null, Boolean.class);
+  }
+
+  /** Stops the entity and discards its state, unless that is durable. True if it was active. */
+  public CompletableFuture<Boolean> passivate() {
+    return ask("$passivate", null, Boolean.class);
+  }
+
+  private <R> CompletableFuture<R> send(String method, Object payload, Type replyType) {
+    Objects.requireNonNull(replyType);
+    CompletableFuture<R> result = new CompletableFuture<>();
+    try {
+      Map<String, Object> headers = headers();
+      long deadline = Math.min(
+          Clock.now() + settings.timeoutMs(),
+          sender == null ? Clock.NEVER : sender.stamp(headers, true));
+      if (settings.retry() != null) {
+        headers.computeIfAbsent("op", absent -> UUID.randomUUID().toString());
+      }
+      Call call = new Call(message(method, headers, payload), deadline, false, result,
+          (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));
+      if (settings.retry() == null) {
+        link.ask(call);
+      } else {
+        new RetriedAsk(link, settings.retry(), call).attempt();
+      }
+    } catch (ShardbusException e) {
+      result.completeExceptionally(e);
+    }
+    return result;
+  }
+
+  private Map<String, Object> headers() {
+    Map<String, Object> headers = new HashMap<>();
+    if (settings.operation() != null) {
+      headers.put("op", settings.operation());
+    }
+    if (settings.trace() != null) {
+      headers.put("traceparent", settings.trace().traceparent());
+      headers.compute("tracestate", (key, absent) -> settings.trace().tracestate());
+    }
+    return headers;
+  }
+
+  private Message message(String method, Map<String, Object> headers, Object payload) {
+    Checks.text("the method", method, 0, Wire.METHOD_BYTES);
+    return new Message(type, id, method, headers, link.codec.encode(payload, link.payloadLimit()));
+  }
+
+  @Override
+  public String toString() {
+    return type + "/" + new String(id, UTF_8);
+  }
+}

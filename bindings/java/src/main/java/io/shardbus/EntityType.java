@@ -1,0 +1,229 @@
+package io.shardbus;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Describes a type of entity for a {@link Worker}. Not thread-safe, and fixed once a worker has
+ * started with it. A bad value throws INVALID_ARGUMENT.
+ *
+ * <p>Each entity is one object of class {@code E}. It handles one message at a time, in order, also
+ * while a handler blocks or its CompletionStage is pending, so it needs no locks.
+ */
+public final class EntityType<E> {
+  /** Returns a reply, or a CompletionStage of one. It may block. */
+  @FunctionalInterface
+  public interface Handler<E, P> {
+    /** Handles a payload, which is null if the caller sent none. */
+    Object handle(E entity, Context context, P payload) throws Exception;
+  }
+
+  /** A handler without a result; an ask gets null. It may block. */
+  @FunctionalInterface
+  public interface Action<E, P> {
+    /** Handles a payload, which is null if the caller sent none. */
+    void run(E entity, Context context, P payload) throws Exception;
+  }
+
+  /** Runs when an entity starts. It may block. */
+  @FunctionalInterface
+  public interface Hook<E> {
+    /** Prepares the entity. If this throws, the entity does not start. */
+    void run(E entity, Context context) throws Exception;
+  }
+
+  /** Converts stored data of an older version. */
+  @FunctionalInterface
+  public interface Upgrade {
+    /** Returns the current form, as a tree or an object. */
+    Object apply(int version, JsonNode stored);
+  }
+
+  private final Definition<E> definition;
+  private boolean sealed;
+
+  private EntityType(Definition<E> definition) {
+    this.definition = definition;
+  }
+
+  /** Names a type with 1 to 64 bytes. The factory makes an entity's object on first use. */
+  public static <E> EntityType<E> of(String name, Supplier<E> factory) {
+    Checks.text("the entity type", name, 1, Wire.TYPE_BYTES);
+    Checks.require(!name.startsWith("$"), "the type name " + name + " is reserved; drop the $");
+    return new EntityType<>(new Definition<>(name, Objects.requireNonNull(factory)));
+  }
+
+  /** Adds a method. {@code Void.class} ignores the payload. */
+  public <P> EntityType<E> handler(String method, Class<P> payloadType, Handler<E, P> handler) {
+    return add(method, payloadType, handler, false);
+  }
+
+  /** Adds a method that has no result. */
+  public <P> EntityType<E> action(String method, Class<P> payloadType, Action<E, P> action) {
+    return add(method, payloadType, withoutResult(action), false);
+  }
+
+  /** Adds a method that changes nothing. It is not saved, and may run beside other readers. */
+  public <P> EntityType<E> reader(String method, Class<P> payloadType, Handler<E, P> handler) {
+    return add(method, payloadType, handler, true);
+  }
+
+  /** Declares the state that moves with an entity, and that a durable type stores. */
+  @SuppressWarnings("unchecked")
+  public <S> EntityType<E> state(Class<S> stateType, Function<E, S> save, BiConsumer<E, S> load) {
+    edit().stateType = Objects.requireNonNull(stateType);
+    definition.save = Objects.requireNonNull(save);
+    definition.load = (BiConsumer<E, Object>) Objects.requireNonNull(load);
+    return this;
+  }
+
+  /**
+   * Declares the events of {@link Context#emit}, usually a sealed interface of records. A durable
+   * type then stores events, and its state only as snapshots, so change it only in {@code apply}.
+   */
+  @SuppressWarnings("unchecked")
+  public <V> EntityType<E> events(Class<V> eventType, BiConsumer<E, V> apply) {
+    Checks.require(!eventType.isPrimitive(), "events cannot be " + eventType + "; box them");
+    edit().eventType = eventType;
+    definition.apply = (BiConsumer<E, Object>) Objects.requireNonNull(apply);
+    return this;
+  }
+
+  /** Commits each handler's changes before its reply, and rolls them back if it throws. */
+  public EntityType<E> durable() {
+    edit().durable = true;
+    return this;
+  }
+
+  /** Sets the events between snapshots; default 100, and 0 for none. */
+  public EntityType<E> snapshotEvery(int events) {
+    edit().snapshotEvery = (int) Checks.range("snapshotEvery", events, 0, Integer.MAX_VALUE);
+    return this;
+  }
+
+  /** Sets how many of the events that a snapshot covers stay in the store; default all. */
+  public EntityType<E> keepEvents(int events) {
+    return option("keep_events", Checks.range("keepEvents", events, 0, Integer.MAX_VALUE));
+  }
+
+  /** Sets the version that is stored with states and events; default 1. */
+  public EntityType<E> version(int version) {
+    edit().version = (int) Checks.range("version", version, 1, Integer.MAX_VALUE);
+    return this;
+  }
+
+  /** Converts stored states of older versions, which otherwise give RECOVERY_FAILED. */
+  public EntityType<E> upgradeState(Upgrade upgrade) {
+    edit().upgradeState = upgrade;
+    return this;
+  }
+
+  /** Converts stored events of older versions, which otherwise give RECOVERY_FAILED. */
+  public EntityType<E> upgradeEvent(Upgrade upgrade) {
+    edit().upgradeEvent = upgrade;
+    return this;
+  }
+
+  /** Sets the hook that runs after the state is loaded and before the first message. */
+  public EntityType<E> onActivate(Hook<E> hook) {
+    Objects.requireNonNull(hook);
+    edit().onActivate = withoutResult((entity, context, nothing) -> hook.run(entity, context));
+    return this;
+  }
+
+  /** Sets the hook that runs before the state is saved. It does not run if the session is lost. */
+  public EntityType<E> onDeactivate(Action<E, StopReason> hook) {
+    edit().onDeactivate = withoutResult(hook);
+    return this;
+  }
+
+  /** Sets the shard count, which is fixed for the life of the cluster; default 256. */
+  public EntityType<E> shards(int count) {
+    edit().shards = (int) Checks.range("shards", count, 1, 65_536);
+    return this;
+  }
+
+  /** Names the allocation strategy, on which all hosts must agree; default "least-shards". */
+  public EntityType<E> placement(String strategy) {
+    Checks.require(strategy.matches("least-shards|rendezvous|weighted|ring|custom:.+"),
+        "no strategy " + strategy + "; use least-shards, rendezvous, weighted, ring or custom:ID");
+    edit().placement = strategy;
+    return this;
+  }
+
+  /** Passivates an entity that gets no message for this long. Only durable state survives. */
+  public EntityType<E> idleTimeout(Duration timeout) {
+    return option("idle_timeout_ms", Checks.millis("idleTimeout", timeout, 1));
+  }
+
+  /** Passivates the least recently used entities beyond this number on a node. */
+  public EntityType<E> maxActive(int count) {
+    return option("max_active", Checks.range("maxActive", count, 1, Integer.MAX_VALUE));
+  }
+
+  /** Sets the queue length at which an entity's senders are slowed; default 1,000. */
+  public EntityType<E> mailboxMessages(int count) {
+    return option("mailbox_messages", Checks.range("mailboxMessages", count, 1, 1_000_000));
+  }
+
+  /** Replaces an entity's object after a handler throws. By default it is kept. */
+  public EntityType<E> restartOnFailure() {
+    edit().restarts = true;
+    return this;
+  }
+
+  /** Restarts active entities without a message after a move or crash. The node needs a store. */
+  public EntityType<E> remember() {
+    return option("remember", true);
+  }
+
+  /** Names up to 256 entities that start without a message and are kept alive. */
+  public EntityType<E> singletons(String... ids) {
+    Checks.range("the number of singletons", ids.length, 0, 256);
+    return option("singletons", Arrays.stream(ids).distinct()
+        .map(id -> Checks.text("the entity id", id, 0, Wire.ID_BYTES)).toList());
+  }
+
+  Definition<E> seal() {
+    Checks.require(!definition.durable || definition.stateType != null
+        || definition.eventType != null, definition.name + " is durable; declare state or events");
+    sealed = true;
+    return definition;
+  }
+
+  @SuppressWarnings("unchecked")
+  private EntityType<E> add(String name, Type payloadType, Handler<E, ?> handler, boolean reads) {
+    Checks.text("the method", name, 0, Wire.METHOD_BYTES);
+    Checks.require(!name.startsWith("$") && !definition.methods.containsKey(name),
+        "the method name " + name + " is reserved or in use; choose another");
+    edit().methods.put(name, new Definition.Method<>(Objects.requireNonNull(payloadType),
+        (Handler<E, Object>) Objects.requireNonNull(handler), reads));
+    return this;
+  }
+
+  private EntityType<E> option(String key, Object value) {
+    edit().options.put(key, value);
+    return this;
+  }
+
+  private Definition<E> edit() {
+    if (sealed) {
+      throw new IllegalStateException(definition.name + " is in use; describe it before starting");
+    }
+    return definition;
+  }
+
+  private static <E, P> Handler<E, P> withoutResult(Action<E, P> action) {
+    Objects.requireNonNull(action);
+    return (entity, context, payload) -> {
+      action.run(entity, context, payload);
+      return null;
+    };
+  }
+}

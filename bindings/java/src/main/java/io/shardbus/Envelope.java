@@ -1,0 +1,37 @@
+package io.shardbus;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.msgpack.core.MessagePack;
+import org.msgpack.core.MessageUnpacker;
+
+/** A received envelope and its encoded size, which counts against credit. */
+record Envelope(long kind, Field fields, int size) {
+  /** Splits a frame. Throws MALFORMED if any part of it is no envelope. */
+  static List<Envelope> split(byte[] frame) {
+    MessageUnpacker in = MessagePack.newDefaultUnpacker(frame);
+    List<Envelope> envelopes = new ArrayList<>();
+    for (long start = 0; start < frame.length; start = in.getTotalReadBytes()) {
+      Field fields = Field.read(in, frame.length);
+      long kind = fields.at(0).number();
+      fields.expect(fields.value().asArrayValue().size() >= 3, "kind, flags and correlation");
+      envelopes.add(new Envelope(kind, fields, (int) (in.getTotalReadBytes() - start)));
+    }
+    return envelopes;
+  }
+
+  Field correlation() {
+    return fields.at(2);
+  }
+
+  Field body(int index) {
+    return fields.at(3 + index);
+  }
+
+  /** Returns the content of an error, REJECT or NO_SESSION. */
+  ShardbusException error() {
+    return kind == Wire.ERROR
+        ? new ShardbusException((int) body(0).number(), body(1).text())
+        : new ShardbusException((int) body(0).get("code").number(), body(0).get("text").text());
+  }
+}

@@ -1,0 +1,97 @@
+package io.shardbus;
+
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** A worker's role: what it offers to nodes, and how it leaves. */
+final class Host implements Role {
+  final Map<String, Definition<?>> types = new LinkedHashMap<>();
+  final ForkJoinPool handlers;
+  final CompletableFuture<Void> left = new CompletableFuture<>();
+  final AtomicLong progress = new AtomicLong(); // grows with each report and part
+  private Turns turns; // of the current session
+  private boolean leaving;
+
+  Host(List<EntityType<?>> hosted, int threads) {
+    Checks.range("the number of entity types", hosted.size(), 1, 256);
+    for (EntityType<?> type : hosted) {
+      Definition<?> definition = type.seal();
+      Checks.require(types.put(definition.name, definition) == null,
+          "two types are named " + definition.name + "; rename one");
+    }
+    handlers = Threads.pool("shardbus-handler", threads);
+  }
+
+  @Override
+  public boolean isWorker() {
+    return true;
+  }
+
+  @Override
+  public Map<String, Object> hello() {
+    Map<String, Object> behaviours = new HashMap<>();
+    types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
+    return Map.of("role", "worker", "behaviours", behaviours,
+        "types", types.values().stream().map(Definition::hosted).toList(),
+        "credit", List.of(InboundCredit.WINDOW_COUNT, InboundCredit.WINDOW_BYTES),
+        "features", List.of("lifecycle", "durable", "transfer", "pressure"));
+  }
+
+  @Override
+  public void check(Welcome welcome) {
+    boolean stores = types.values().stream().anyMatch(Definition::needsStore);
+    String feature = stores ? "durable" : "lifecycle";
+    if (!welcome.features().contains(feature)) {
+      throw new ShardbusException(ErrorCode.CONFIG_MISMATCH,
+          "node " + welcome.node() + " lacks the " + feature + " feature; upgrade it");
+    }
+  }
+
+  @Override
+  public void opened(Link link, Session session) {
+    turns = new Turns(this, link, session);
+  }
+
+  @Override
+  public void received(Envelope envelope) {
+    if (envelope.kind() == Wire.GOODBYE && leaving) {
+      left.complete(null);
+    }
+    turns.received(envelope);
+  }
+
+  @Override
+  public void closed() {
+    turns.discardAll();
+    turns = null;
+    if (leaving) {
+      left.complete(null);
+    }
+  }
+
+  @Override
+  public boolean isLeaving() {
+    return leaving;
+  }
+
+  /** Asks the node to deactivate everything; it answers with GOODBYE. */
+  void leave() {
+    if (turns == null) {
+      left.complete(null);
+    } else if (!leaving) {
+      turns.session.send(Wire.envelope(Wire.OFFER, List.of()));
+    }
+    leaving = true;
+  }
+
+  void returnUnstarted() {
+    if (turns != null) {
+      turns.returnUnstarted();
+    }
+  }
+}

@@ -1,0 +1,312 @@
+package io.shardbus;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.nio.channels.Selector;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import org.zeromq.ZMQ;
+
+/**
+ * The I/O thread of a client or worker. It owns the socket, the session and the send queue, and
+ * never runs application code. Each round sends all new calls together, which batches them.
+ */
+final class Link {
+  static final System.Logger LOG = System.getLogger("io.shardbus");
+
+  private static final long TICK_MS = 50;
+  private static final long GOODBYE_MS = 2000;
+  private static final int LINGER_MS = 1000;
+
+  final Codec codec;
+  final Capacity capacity;
+  final SendQueue queue;
+  final Pressure pressure = new Pressure();
+  final long timeoutMs;
+  final RetryPolicy retry;
+  final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final CompletableFuture<Void> opened = new CompletableFuture<>();
+  private final Role role;
+  private final ForkJoinPool callbacks;
+  private final Selector selector;
+  private final ZMQ.Context context;
+  private final Connector connector;
+  private List<Runnable> tasks = new ArrayList<>(); // guarded by this
+  private volatile boolean stopping;
+  private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
+  private Session session;
+  private long nodeLeavesAt;
+
+  private Link(Options options, Role role) throws IOException {
+    this.role = role;
+    final Keys keys =
+        options.clientKey == null ? null : new Keys(options.clientKey, options.serverKey);
+    codec = new Codec(options.mapper);
+    capacity = new Capacity(options.queueMessages, options.queueBytes);
+    queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null);
+    timeoutMs = options.timeoutMs;
+    retry = options.retry;
+    callbacks = Threads.pool("shardbus-callback", options.threads);
+    selector = Selector.open();
+    context = ZMQ.context(1);
+    connector = new Connector(context, selector, options, keys, role);
+  }
+
+  /** Returns once there is a session, or throws the reason why there is none. */
+  static Link open(Options options, Role role) throws InterruptedException {
+    Link link;
+    try {
+      link = new Link(options, role);
+    } catch (IOException e) {
+      throw new ShardbusException(ErrorCode.EXHAUSTED, "cannot open a selector: " + e, e);
+    }
+    Threads.daemon("shardbus-io", link::run).start();
+    try {
+      link.opened.get(options.connectTimeoutMs, TimeUnit.MILLISECONDS);
+      return link;
+    } catch (InterruptedException e) {
+      link.stop();
+      throw e;
+    } catch (ExecutionException | TimeoutException e) {
+      ShardbusException reason = link.connector.error();
+      link.stop();
+      throw new ShardbusException(reason.number(), reason.text());
+    }
+  }
+
+  // --- any thread ---
+
+  int payloadLimit() {
+    return payloadLimit;
+  }
+
+  boolean isStopping() {
+    return stopping;
+  }
+
+  /** Runs the task on the I/O thread, in order. False: the link has stopped. */
+  boolean execute(Runnable task) {
+    boolean first;
+    synchronized (this) {
+      if (stopping) {
+        return false;
+      }
+      first = tasks.isEmpty();
+      tasks.add(task);
+    }
+    if (first) {
+      selector.wakeup();
+    }
+    return true;
+  }
+
+  /** Queues a call for which capacity is reserved, or throws STOPPED. */
+  void submit(Call call) {
+    if (!execute(() -> queue.add(call))) {
+      capacity.release(call.message());
+      throw stopped();
+    }
+  }
+
+  /** Queues an ask. A refusal reaches its callback too. */
+  void ask(Call call) {
+    try {
+      capacity.reserve(call.message());
+      submit(call);
+    } catch (ShardbusException e) {
+      call.done().accept(null, e);
+    }
+  }
+
+  /** Completes a future of the application where its callbacks may block. */
+  <T> void complete(CompletableFuture<T> future, ShardbusException error, Supplier<T> value) {
+    Threads.run(callbacks, () -> {
+      try {
+        if (error == null) {
+          future.complete(value.get());
+        } else {
+          future.completeExceptionally(error);
+        }
+      } catch (RuntimeException | Error e) {
+        future.completeExceptionally(e);
+      }
+    });
+  }
+
+  CompletableFuture<Void> flush(Duration timeout) {
+    long deadline = Clock.now() + Checks.millis("timeout", timeout, 0);
+    CompletableFuture<Void> result = new CompletableFuture<>();
+    if (!execute(() -> queue.tells.flush(deadline, e -> complete(result, e, () -> null)))) {
+      result.completeExceptionally(stopped());
+    }
+    return result;
+  }
+
+  /** Sends the pending tells for as long as they make progress, and stops. */
+  void close(long patienceMs) {
+    CompletableFuture<ShardbusException> flushed = new CompletableFuture<>();
+    if (execute(() -> queue.tells.flush(Clock.NEVER, flushed::complete))) {
+      Threads.await(flushed, patienceMs, queue.tells::settled);
+    }
+    stop();
+  }
+
+  private void stop() {
+    synchronized (this) {
+      stopping = true;
+    }
+    selector.wakeup();
+    ended.exceptionally(logged -> null).join();
+  }
+
+  private static ShardbusException stopped() {
+    return new ShardbusException(ErrorCode.STOPPED, "this client or worker is closed");
+  }
+
+  // --- the I/O thread ---
+
+  private void run() {
+    Throwable fault = null;
+    try (selector; context) {
+      try {
+        while (!stopping) {
+          round();
+        }
+      } finally {
+        shutDown();
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      LOG.log(Level.ERROR, "the I/O thread failed, so this client or worker has stopped", e);
+      fault = new ShardbusException(ErrorCode.INTERNAL, "the I/O thread failed: " + e, e);
+    }
+    callbacks.shutdown();
+    opened.completeExceptionally(stopped());
+    if (fault == null) {
+      ended.complete(null);
+    } else {
+      ended.completeExceptionally(fault);
+    }
+  }
+
+  private void round() throws IOException {
+    runTasks();
+    long now = Clock.now();
+    if (session == null && !role.isLeaving()) {
+      connect(now);
+    }
+    queue.expire(now, () -> session == null
+        ? connector.error().getMessage() : "the node grants no credit; slow down");
+    boolean busy = session != null && exchange(now);
+    queue.tells.tick(now);
+    if (!busy) {
+      selector.select(key -> {}, Math.max(1, Math.min(TICK_MS, queue.nextDeadline() - now)));
+    }
+  }
+
+  private void runTasks() {
+    List<Runnable> due;
+    synchronized (this) {
+      due = tasks;
+      tasks = new ArrayList<>();
+    }
+    due.forEach(Runnable::run);
+  }
+
+  private void connect(long now) {
+    session = connector.poll(now);
+    if (session != null) {
+      LOG.log(Level.DEBUG, "connected to node " + session.welcome.node());
+      nodeLeavesAt = Clock.NEVER;
+      payloadLimit = session.welcome.payloadBytes();
+      role.opened(this, session);
+      opened.complete(null);
+    } else if (!opened.isDone() && connector.allRefuse()) {
+      opened.completeExceptionally(connector.error());
+    }
+  }
+
+  /** Returns whether anything happened that needs another round. */
+  private boolean exchange(long now) {
+    // After a node's GOODBYE new messages wait for the next node.
+    if (nodeLeavesAt == Clock.NEVER || role.isLeaving()) {
+      queue.send(session, now);
+    } else if (now >= nodeLeavesAt || !queue.hasOpenAsks() && queue.tells.unconfirmed() == 0) {
+      return endSession("the node shut down");
+    }
+    if (!session.keepAlive(now, queue.tells)) {
+      return endSession("the node is silent");
+    }
+    session.dealer.flush();
+    boolean broken = session.dealer.failure() != null;
+    try {
+      for (int count = 0; count < Wire.BATCH; count++) {
+        Envelope envelope = session.dealer.receive();
+        if (envelope == null) {
+          return broken ? endSession("the connection broke") : count > 0;
+        }
+        session.heard(now);
+        dispatch(envelope, now);
+      }
+      return true;
+    } catch (ShardbusException e) {
+      return endSession(e.getMessage());
+    }
+  }
+
+  /** Throws to end the session. */
+  private void dispatch(Envelope envelope, long now) {
+    switch ((int) Math.min(envelope.kind(), Integer.MAX_VALUE)) {
+      case Wire.REPLY, Wire.ERROR -> queue.answer(envelope);
+      case Wire.PING -> session.send(Wire.envelope(Wire.PONG));
+      case Wire.PONG -> queue.tells.confirm(session.pong());
+      case Wire.CREDIT -> session.grant(envelope.body(0).number(), envelope.body(1).number());
+      case Wire.PRESSURE -> pressure.replace(envelope.body(0).items());
+      case Wire.GOODBYE -> nodeLeavesAt = Math.min(nodeLeavesAt, now + GOODBYE_MS);
+      case Wire.NO_SESSION -> throw envelope.error();
+      case Wire.WELCOME -> {
+        if (Welcome.of(envelope.body(0)).session() != session.welcome.session()) {
+          throw new ShardbusException(ErrorCode.NO_SESSION, "the node began another session");
+        }
+      }
+      default -> { }
+    }
+    role.received(envelope);
+  }
+
+  private boolean endSession(String why) {
+    String text = "the session with node " + session.welcome.node() + " ended: " + why;
+    LOG.log(Level.INFO, text);
+    session.dealer.close(0);
+    session = null;
+    pressure.replace(List.of());
+    role.closed();
+    queue.sessionEnded(text);
+    return true;
+  }
+
+  private void shutDown() {
+    synchronized (this) {
+      stopping = true;
+    }
+    try {
+      runTasks();
+    } finally {
+      connector.close();
+      if (session != null) {
+        session.send(Wire.envelope(Wire.GOODBYE));
+        session.dealer.flush();
+        session.dealer.close(session.dealer.failure() == null ? LINGER_MS : 0);
+        role.closed();
+      }
+      pressure.replace(List.of());
+      queue.stop("this client or worker was closed");
+    }
+  }
+}

@@ -1,0 +1,28 @@
+package io.shardbus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * How a turn ended.
+ *
+ * @param data a state, durable changes, an error text, or null
+ * @param answers envelopes that precede the report, as do the effects
+ * @param interrupts whether the activation must start no further turn
+ */
+record Report(
+    Outcome outcome, byte[] data, List<byte[]> answers, List<byte[]> effects, boolean interrupts) {
+  /** In the order of their numbers on the wire. */
+  enum Outcome { DONE, FAILED, SKIPPED, INACTIVE, EXPIRED }
+
+  static Report of(Outcome outcome, String text) {
+    return new Report(outcome, text == null ? null : Wire.shorten(text).getBytes(UTF_8),
+        List.of(), List.of(), false);
+  }
+
+  static byte[] envelope(long turn, Outcome outcome, byte[] data) {
+    return Wire.envelope(Wire.COMPLETED, List.of(Arrays.asList(turn, outcome.ordinal(), data)));
+  }
+}

@@ -1,0 +1,80 @@
+package io.shardbus;
+
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.msgpack.core.MessagePack;
+
+/** Applies a {@link RetryPolicy} to an ask that has an operation id. One step runs at a time. */
+final class RetriedAsk {
+  private final Link link;
+  private final RetryPolicy policy;
+  private final Call ask;
+  private final long began = Clock.now();
+  private int attempts;
+  private ShardbusException uncertain; // of an attempt that may have taken effect
+
+  RetriedAsk(Link link, RetryPolicy policy, Call ask) {
+    this.link = link;
+    this.policy = policy;
+    this.ask = ask;
+  }
+
+  void attempt() {
+    send(ask.message(), (reply, error) -> {
+      if (error == null) {
+        ask.done().accept(reply, null);
+      } else {
+        uncertain = error.code().mayHaveHappened() ? error : uncertain;
+        failed(error);
+      }
+    });
+  }
+
+  private void send(Message message, BiConsumer<byte[], ShardbusException> done) {
+    long deadline = policy.attemptTimeout() == null ? ask.deadline() : Math.min(
+        ask.deadline(), Clock.now() + Checks.millis("timeout", policy.attemptTimeout(), 1));
+    link.ask(new Call(message, deadline, uncertain != null, ask.result(), done));
+  }
+
+  private void failed(ShardbusException error) {
+    double backoff = Math.min(Math.scalb((double) policy.backoff().toMillis(), attempts++),
+        policy.backoffMax().toMillis());
+    long pause = 1 + (long) (backoff * ThreadLocalRandom.current().nextDouble(0.5, 1));
+    // If a node has stopped, another may be up.
+    boolean passing = error.code().retry() != ErrorCode.Retry.NO
+        || error.code() == ErrorCode.STOPPED;
+    if (passing && !link.isStopping() && !ask.result().isDone()
+        && attempts < policy.maxAttempts() && Clock.now() + pause < ask.deadline()) {
+      CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS, Runnable::run)
+          .execute(uncertain == null ? this::attempt : this::checkDeduplication);
+    } else {
+      giveUp(error);
+    }
+  }
+
+  private void checkDeduplication() {
+    byte[] query = link.codec.encode(
+        Map.of("since_ms", Clock.now() - began + 1, "type", ask.message().type()));
+    send(new Message("$node", new byte[0], "deduplicates", Map.of(), query), (reply, error) -> {
+      if (Arrays.equals(reply, new byte[] {MessagePack.Code.TRUE})) {
+        attempt();
+      } else if (error == null || error.code() == ErrorCode.NO_SUCH_METHOD) {
+        giveUp(new ShardbusException(
+            ErrorCode.CONFIG_MISMATCH, "a node cannot deduplicate; upgrade all nodes"));
+      } else {
+        failed(error);
+      }
+    });
+  }
+
+  // The last error must not claim that nothing happened if an earlier attempt may have.
+  private void giveUp(ShardbusException error) {
+    ask.done().accept(null, uncertain == null || error.code().mayHaveHappened() ? error
+        : new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, "an attempt may have taken effect ("
+            + uncertain.getMessage() + "), and retrying ended with " + error.getMessage(), error));
+  }
+}

@@ -1,0 +1,182 @@
+package io.shardbus;
+
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Queue;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/** Holds calls until a session and credit allow them, and asks until they end. I/O thread only. */
+final class SendQueue {
+  // The node reports timeouts too, and knows better what became of the ask.
+  private static final long TIMEOUT_GRACE_MS = 100;
+  private static final long SCAN_INTERVAL_MS = 10;
+
+  final TellLedger tells = new TellLedger();
+  private final Capacity capacity;
+  private final AskLimit limit; // null for clients
+  private final Queue<Object> waiting = new ArrayDeque<>(); // of Call, or of Runnable
+  private final Map<Long, Call> sent = new HashMap<>();
+  private long correlation;
+  private long scanAt = Clock.NEVER;
+
+  SendQueue(Capacity capacity, AskLimit limit) {
+    this.capacity = capacity;
+    this.limit = limit;
+  }
+
+  /** Takes a call for which capacity is reserved. */
+  void add(Call call) {
+    scanAt = Math.min(scanAt, call.deadline());
+    if (call.isTell()) {
+      tells.accept();
+    }
+    if (call.isTell() || limit == null || limit.admit(call)) {
+      waiting.add(call);
+    }
+  }
+
+  /** Runs the action once all queued calls are sent, unless the session ends first. */
+  void afterQueued(Runnable action) {
+    waiting.add(action);
+  }
+
+  boolean hasOpenAsks() {
+    return !sent.isEmpty();
+  }
+
+  long nextDeadline() {
+    return scanAt;
+  }
+
+  /** Sends as much as the credit allows. */
+  void send(Session session, long now) {
+    if (limit != null) {
+      limit.setWindow(session.welcome.creditCount());
+      limit.admitWaiting(waiting::add);
+    }
+    while (!waiting.isEmpty()) {
+      if (waiting.peek() instanceof Runnable action) {
+        action.run();
+      } else if (waiting.peek() instanceof Call call) {
+        if (!trySend(call, session, now)) {
+          return;
+        }
+        capacity.release(call.message());
+      }
+      waiting.remove();
+    }
+  }
+
+  private boolean trySend(Call call, Session session, long now) {
+    if (!call.isTell() && (now >= call.deadline() || call.result().isDone())) {
+      end(call).fail(ErrorCode.EXPIRED, "the deadline passed before the ask was sent");
+      return true;
+    }
+    if (call.repeat() && !session.welcome.features().contains("lifecycle")) {
+      end(call).fail(ErrorCode.CONFIG_MISMATCH, "the node cannot deduplicate; upgrade it");
+      return true;
+    }
+    if (!session.hasCredit(call.message().size())) {
+      return false;
+    }
+    byte[] envelope = call.isTell() ? Wire.message(null, call.message(), 0) : Wire.message(
+        correlation, call.message(), Math.min(call.deadline() - now, Wire.TIME_LEFT_MS));
+    if (!session.hasCredit(envelope.length)) {
+      return false;
+    }
+    session.spend(envelope);
+    if (call.isTell()) {
+      tells.markSent();
+    } else {
+      sent.put(correlation++, call);
+    }
+    return true;
+  }
+
+  /** Takes a reply or an error. One without a correlation refuses a tell. */
+  void answer(Envelope answer) {
+    ShardbusException error = answer.kind() == Wire.ERROR ? answer.error() : null;
+    byte[] payload = error == null ? answer.body(0).bytes() : null;
+    if (!answer.correlation().isNil()) {
+      Call call = sent.remove(answer.correlation().number());
+      if (call != null) {
+        end(call).done().accept(payload, error);
+      }
+    } else if (error != null) {
+      tells.report(error);
+    }
+  }
+
+  /** Ends overdue asks; {@code why} explains those that were never sent. */
+  void expire(long now, Supplier<String> why) {
+    if (now < scanAt) {
+      return;
+    }
+    scanAt = Clock.NEVER;
+    removeUnsent(call -> isDue(call.deadline(), now),
+        ErrorCode.EXPIRED, () -> "the ask was not sent before its deadline: " + why.get());
+    sent.values().removeIf(call -> {
+      boolean due = isDue(call.deadline() + TIMEOUT_GRACE_MS, now);
+      if (due) {
+        end(call).fail(ErrorCode.TIMEOUT, "no reply from " + call.message().type() + "."
+            + call.message().method() + " in time; it may have taken effect");
+      }
+      return due;
+    });
+    scanAt = Math.max(scanAt, now + SCAN_INTERVAL_MS);
+  }
+
+  private boolean isDue(long deadline, long now) {
+    if (deadline > now) {
+      scanAt = Math.min(scanAt, deadline);
+    }
+    return deadline <= now;
+  }
+
+  /** What was sent may have taken effect; what was not waits for the next session. */
+  void sessionEnded(String why) {
+    waiting.removeIf(Runnable.class::isInstance);
+    tells.lose(why, false);
+    sent.values().forEach(call -> end(call).fail(ErrorCode.UNKNOWN_OUTCOME, why));
+    sent.clear();
+  }
+
+  void stop(String why) {
+    sessionEnded(why);
+    removeUnsent(call -> true, ErrorCode.STOPPED, () -> why);
+    tells.lose(why, true);
+    tells.tick(Clock.NEVER);
+  }
+
+  private void removeUnsent(Predicate<Call> which, ErrorCode code, Supplier<String> text) {
+    Predicate<Call> remove = call -> {
+      boolean matches = which.test(call);
+      if (matches) {
+        capacity.release(call.message());
+        if (!call.isTell()) {
+          call.fail(code, text.get());
+        }
+      }
+      return matches;
+    };
+    waiting.removeIf(item -> {
+      boolean removed = item instanceof Call call && remove.test(call);
+      if (removed) {
+        end((Call) item);
+      }
+      return removed;
+    });
+    if (limit != null) {
+      limit.removeWaiting(remove);
+    }
+  }
+
+  private Call end(Call call) {
+    if (limit != null && !call.isTell()) {
+      limit.release(call);
+    }
+    return call;
+  }
+}

@@ -1,0 +1,63 @@
+package io.shardbus;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.ForkJoinWorkerThread;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** The threads that run application code. */
+final class Threads {
+  private Threads() {}
+
+  static Thread daemon(String name, Runnable task) {
+    Thread thread = new Thread(task, name);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  /**
+   * Returns a pool that replaces threads while they wait for a CompletableFuture, so that code
+   * which blocks on asks cannot occupy the threads that would answer them.
+   */
+  static ForkJoinPool pool(String name, int size) {
+    ClassLoader loader = Thread.currentThread().getContextClassLoader();
+    return new ForkJoinPool(size, pool -> {
+      ForkJoinWorkerThread thread = new ForkJoinWorkerThread(pool) {};
+      thread.setName(name);
+      thread.setContextClassLoader(loader);
+      return thread;
+    }, null, true, 0, Short.MAX_VALUE, size, saturated -> true, 10, TimeUnit.SECONDS);
+  }
+
+  /** Runs the task in the pool, or here if that is shut down. No interrupt outlasts a task. */
+  static void run(ForkJoinPool pool, Runnable task) {
+    try {
+      pool.execute(() -> {
+        Thread.interrupted();
+        task.run();
+      });
+    } catch (RejectedExecutionException closed) {
+      task.run();
+    }
+  }
+
+  /** Waits, despite interrupts, until the future is done or progress has stalled for a timeout. */
+  static boolean await(CompletableFuture<?> future, long timeoutMs, LongSupplier progress) {
+    long before;
+    do {
+      before = progress.getAsLong();
+      future.handle((value, error) -> true)
+          .completeOnTimeout(false, timeoutMs, TimeUnit.MILLISECONDS).join();
+    } while (!future.isDone() && progress.getAsLong() != before);
+    return future.isDone();
+  }
+
+  static Throwable unwrap(Throwable error) {
+    boolean wraps = error instanceof CompletionException || error instanceof ExecutionException;
+    return wraps && error.getCause() != null ? unwrap(error.getCause()) : error;
+  }
+}

@@ -1,0 +1,136 @@
+package io.shardbus;
+
+import java.lang.System.Logger.Level;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Routes one session's turns to their activations, and sends the reports. I/O thread only. */
+final class Turns {
+  final Host host;
+  final Link link;
+  final Session session;
+  private final InboundCredit credit;
+  private final Parts parts;
+  private final Map<Long, Activation> activations = new HashMap<>();
+  private final Set<Activation> stalled = new LinkedHashSet<>();
+  private boolean returning;
+  private volatile boolean ended;
+
+  Turns(Host host, Link link, Session session) {
+    this.host = host;
+    this.link = link;
+    this.session = session;
+    credit = new InboundCredit(session);
+    parts = new Parts(session);
+  }
+
+  void received(Envelope envelope) {
+    switch ((int) Math.min(envelope.kind(), Integer.MAX_VALUE)) {
+      case Wire.REPLY, Wire.ERROR -> {
+        credit.received(envelope.size());
+        credit.finished(envelope.size());
+      }
+      case Wire.INVOKE -> {
+        credit.received(envelope.size());
+        add(new Turn(envelope, null));
+      }
+      case Wire.ACTIVATE ->
+          add(new Turn(envelope, parts.join(envelope.body(0).number(), envelope.body(4))));
+      case Wire.DEACTIVATE -> add(new Turn(envelope, null));
+      case Wire.CANCEL -> {
+        Activation activation = activations.get(envelope.body(0).number());
+        if (activation != null) {
+          activation.cancel(envelope.body(1).flag());
+        }
+      }
+      case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
+      case Wire.PART_ACK -> {
+        host.progress.incrementAndGet();
+        parts.acknowledge(envelope.body(0).number());
+      }
+      case Wire.PONG -> { // renews the lease and relieves congestion
+        List<Activation> resumed = List.copyOf(stalled);
+        stalled.clear();
+        resumed.forEach(Activation::advance);
+      }
+      case Wire.REJECT -> Link.LOG.log(Level.ERROR, envelope.error().getMessage());
+      default -> { }
+    }
+  }
+
+  private void add(Turn turn) {
+    Definition<?> type = host.types.get(turn.type);
+    if (type == null) {
+      report(turn, Report.of(Report.Outcome.INACTIVE, "this worker does not host " + turn.type));
+    } else {
+      activations.computeIfAbsent(turn.activation, number -> new Activation(this, type, turn))
+          .add(turn);
+    }
+  }
+
+  /** Whether the lease and the connection allow the turn now. Any thread may ask. */
+  boolean mayStart(Turn turn) {
+    return turn.reason == StopReason.MOVED || session.isLeased() && !session.isCongested();
+  }
+
+  void stall(Activation activation) {
+    stalled.add(activation);
+  }
+
+  void forget(long activation) {
+    activations.remove(activation);
+  }
+
+  boolean hasEnded() {
+    return ended;
+  }
+
+  boolean isReturning() {
+    return returning;
+  }
+
+  void returnUnstarted() {
+    returning = true;
+    List.copyOf(activations.values()).forEach(Activation::advance);
+  }
+
+  void discardAll() {
+    ended = true;
+    List.copyOf(activations.values()).forEach(activation -> activation.cancel(true));
+  }
+
+  void report(Turn turn, Report report) {
+    if (ended) {
+      return;
+    }
+    host.progress.incrementAndGet();
+    // Answers do not wait for credit: the asks that hold it may be waiting for them.
+    report.answers().forEach(session::spend);
+    report.effects().forEach(session::send);
+    byte[] data = report.data();
+    boolean hasData = data != null && report.outcome() == Report.Outcome.DONE;
+    if (hasData && host.types.get(turn.type).durable) {
+      complete(turn, report.outcome(), parts.sendExcess(turn.number, data));
+    } else if (hasData && turn.stateLimit > 0 && data.length > Parts.INLINE_STATE_BYTES) {
+      parts.sendState(turn.number, data, () -> complete(turn, report.outcome(), new byte[0]));
+    } else {
+      complete(turn, report.outcome(), data);
+    }
+    if (turn.isInvoke()) {
+      credit.finished(turn.size);
+    }
+  }
+
+  private void complete(Turn turn, Report.Outcome outcome, byte[] data) {
+    byte[] envelope = Report.envelope(turn.number, outcome, data);
+    if (turn.reason == StopReason.MOVED) {
+      // The entity's next host must not overtake the messages that it sent from here.
+      link.queue.afterQueued(() -> session.send(envelope));
+    } else {
+      session.send(envelope);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+package io.shardbus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.util.List;
+import java.util.Map;
+import org.msgpack.core.MessageBufferPacker;
+import org.msgpack.core.MessagePack;
+import org.msgpack.value.Value;
+
+/** Envelope kinds, limits and encoding (lib/wire/PROTOCOL.md). */
+final class Wire {
+  static final int TELL = 1;
+  static final int ASK = 2;
+  static final int REPLY = 3;
+  static final int ERROR = 4;
+  static final int HELLO = 10;
+  static final int WELCOME = 11;
+  static final int REJECT = 12;
+  static final int NO_SESSION = 13;
+  static final int GOODBYE = 14;
+  static final int PING = 15;
+  static final int PONG = 16;
+  static final int CREDIT = 17;
+  static final int PRESSURE = 21;
+  static final int OFFER = 73;
+  static final int INVOKE = 74;
+  static final int ACTIVATE = 75;
+  static final int DEACTIVATE = 76;
+  static final int CANCEL = 77;
+  static final int COMPLETED = 78;
+  static final int EFFECT = 79;
+  static final int PART = 80;
+  static final int PART_ACK = 81;
+
+  static final int PAYLOAD_BYTES = 1_044_480;
+  static final int TYPE_BYTES = 64;
+  static final int ID_BYTES = 256;
+  static final int METHOD_BYTES = 128;
+  static final int BATCH = 1024;
+  static final long TIME_LEFT_MS = 86_400_000;
+
+  private static final int TEXT_BYTES = 1024;
+  private static final int GREETED = 1;
+  private static final MessagePack.PackerConfig PACKER =
+      new MessagePack.PackerConfig().withBufferSize(256);
+
+  private Wire() {}
+
+  /** Encodes an envelope without flags and correlation. */
+  static byte[] envelope(int kind, Object... body) {
+    Object[] elements = new Object[3 + body.length];
+    elements[0] = kind;
+    elements[1] = 0;
+    System.arraycopy(body, 0, elements, 3, body.length);
+    return array(elements);
+  }
+
+  /** Encodes an ask, or a tell if the correlation is null. */
+  static byte[] message(Long correlation, Message message, long timeLeftMs) {
+    return array(correlation == null ? TELL : ASK, GREETED, correlation, message.type(),
+        message.id(), message.method(), null, null, timeLeftMs, 0,
+        message.headers().isEmpty() ? null : message.headers(), message.payload());
+  }
+
+  static byte[] reply(Value correlation, byte[] payload) {
+    return array(REPLY, 0, correlation, payload);
+  }
+
+  static byte[] error(Value correlation, int code, String text) {
+    return array(ERROR, 0, correlation, code, shorten(text));
+  }
+
+  /** Cuts an error text to the protocol's limit, between characters. */
+  static String shorten(String text) {
+    ByteBuffer bytes = ByteBuffer.allocate(TEXT_BYTES);
+    UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE)
+        .encode(CharBuffer.wrap(text), bytes, true);
+    return new String(bytes.array(), 0, bytes.position(), UTF_8);
+  }
+
+  static byte[] array(Object... elements) {
+    try (MessageBufferPacker out = PACKER.newBufferPacker()) {
+      write(out, elements);
+      return out.toByteArray();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void write(MessageBufferPacker out, Object value) throws IOException {
+    if (value == null) {
+      out.packNil();
+    } else if (value instanceof Number number) {
+      out.packLong(number.longValue());
+    } else if (value instanceof String text) {
+      byte[] bytes = text.getBytes(UTF_8);
+      out.packRawStringHeader(bytes.length).writePayload(bytes);
+    } else if (value instanceof byte[] bytes) {
+      out.packBinaryHeader(bytes.length).addPayload(bytes);
+    } else if (value instanceof Boolean flag) {
+      out.packBoolean(flag);
+    } else if (value instanceof Object[] elements) {
+      out.packArrayHeader(elements.length);
+      for (Object element : elements) {
+        write(out, element);
+      }
+    } else if (value instanceof Value packed) {
+      out.packValue(packed);
+    } else if (value instanceof Map<?, ?> map) {
+      out.packMapHeader(map.size());
+      for (Map.Entry<?, ?> entry : map.entrySet()) {
+        write(out, entry.getKey());
+        write(out, entry.getValue());
+      }
+    } else {
+      write(out, ((List<?>) value).toArray());
+    }
+  }
+}
