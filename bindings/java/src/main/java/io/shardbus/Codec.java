@@ -1,6 +1,8 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.OptBoolean;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.AnnotationIntrospector;
@@ -13,8 +15,10 @@ import com.fasterxml.jackson.databind.introspect.ClassIntrospector.MixInResolver
 import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.databind.introspect.NopAnnotationIntrospector;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
+import com.fasterxml.jackson.databind.type.LogicalType;
 import java.io.IOException;
 import java.lang.reflect.Type;
+import java.math.BigDecimal;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
@@ -29,12 +33,16 @@ final class Codec {
   private final ObjectMapper mapper;
 
   Codec(Consumer<ObjectMapper> customizer) {
-    mapper = new ObjectMapper(new MessagePackFactory())
+    mapper = new ObjectMapper(new MessagePackFactory().setReuseResourceInParser(false))
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
         .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
         .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
         .setMixInResolver(new SealedTypes());
-    mapper.coercionConfigDefaults().setCoercion(CoercionInputShape.String, CoercionAction.Fail);
+    mapper.coercionConfigFor(LogicalType.Integer)
+        .setCoercion(CoercionInputShape.String, CoercionAction.Fail);
+    // MessagePack has no decimal type, and a float would round amounts of money.
+    mapper.configOverride(BigDecimal.class)
+        .setFormat(JsonFormat.Value.forShape(JsonFormat.Shape.STRING));
     mapper.setAnnotationIntrospector(
         AnnotationIntrospector.pair(new JacksonAnnotationIntrospector(), new SealedTypes()));
     customizer.accept(mapper);
@@ -112,9 +120,15 @@ final class Codec {
     public short getShortValue() throws IOException {
       return getBigIntegerValue().shortValueExact();
     }
+
+    @Override
+    public byte getByteValue() throws IOException {
+      return getBigIntegerValue().byteValueExact();
+    }
   }
 
-  @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "$type")
+  @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "$type",
+      requireTypeIdForSubtypes = OptBoolean.FALSE)
   private interface Tagged {}
 
   /** Stores the class of a sealed interface's member under "$type", as Python does for events. */

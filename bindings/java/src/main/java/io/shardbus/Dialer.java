@@ -26,6 +26,7 @@ final class Dialer {
   record Target(Address address, InetAddress host, String serverKey) {}
 
   private static final int PROBE_MS = 1000;
+  private static final long PAUSE_MS = 25;
 
   private final List<Address> addresses;
   private final Keys keys;
@@ -77,6 +78,7 @@ final class Dialer {
     targets.clear();
     refusing.clear();
     tried = 0;
+    retryAfterMs = PAUSE_MS; // or a node that ends each session at once would cause a busy loop
     error = null;
   }
 
@@ -124,12 +126,11 @@ final class Dialer {
 
   /** Returns the delay before the next attempt: none until every address has had its turn. */
   long pauseMs() {
-    if (!targets.isEmpty() || tried == 0 || tried % addresses.size() != 0) {
+    if (!targets.isEmpty() || tried % addresses.size() != 0) {
       return 0;
     }
-    long backoff = Math.min(50L << Math.min(tried / addresses.size() - 1, 6),
-        allRefuse() ? 3000 : 500);
-    long pause = Math.max(retryAfterMs, backoff);
+    long backoff = tried == 0 ? 0 : PAUSE_MS << Math.min(tried / addresses.size(), 7);
+    long pause = Math.max(retryAfterMs, Math.min(backoff, allRefuse() ? 3000 : 500));
     retryAfterMs = 0;
     return pause;
   }

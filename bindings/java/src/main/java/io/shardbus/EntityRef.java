@@ -94,12 +94,20 @@ public final class EntityRef {
   /** As {@link #tell}, but waits up to the timeout before it throws OVERLOADED. */
   public void tellWait(String method, Object payload) throws InterruptedException {
     Message tell = prepareTell(method, payload);
-    if (tell != null) {
-      long deadline = Clock.now() + settings.timeoutMs();
-      link.pressure.await(tell, deadline);
-      link.capacity.reserve(tell, deadline);
-      link.submit(Call.tell(tell));
+    if (tell == null) {
+      return;
     }
+    try {
+      link.pressure.check(tell);
+      link.capacity.reserve(tell);
+    } catch (ShardbusException full) {
+      long deadline = Clock.now() + settings.timeoutMs();
+      Threads.block(() -> {
+        link.pressure.await(tell, deadline);
+        link.capacity.reserve(tell, deadline);
+      });
+    }
+    link.submit(Call.tell(tell));
   }
 
   /** Returns null if the tell went to a durable entity's outbox. */

@@ -49,7 +49,7 @@ final class Instance<E> {
   }
 
   private Object activate(Turn turn, Context context) {
-    if (turn.mode == Turn.RESUME) {
+    if (turn.mode == Turn.RESUME && state == null) {
       return entity == null ? Report.of(Report.Outcome.INACTIVE, "the worker has no such object")
           : runActivationHook(entity, context);
     }

@@ -151,11 +151,15 @@ final class Link {
 
   /** Sends the pending tells for as long as they make progress, and stops. */
   void close(long patienceMs) {
+    drain(patienceMs);
+    stop();
+  }
+
+  private void drain(long patienceMs) {
     CompletableFuture<ShardbusException> flushed = new CompletableFuture<>();
     if (execute(() -> queue.tells.flush(Clock.NEVER, flushed::complete))) {
       Threads.await(flushed, patienceMs, queue.tells::settled);
     }
-    stop();
   }
 
   private void stop() {
@@ -173,6 +177,8 @@ final class Link {
   // --- the I/O thread ---
 
   private void run() {
+    // It does not close the link, which the application's own hooks may still need.
+    final Runnable removeHook = Threads.atExit(() -> drain(Caller.CLOSE_TIMEOUT.toMillis()));
     Throwable fault = null;
     try (selector; context) {
       try {
@@ -186,6 +192,7 @@ final class Link {
       LOG.log(Level.ERROR, "the I/O thread failed, so this client or worker has stopped", e);
       fault = new ShardbusException(ErrorCode.INTERNAL, "the I/O thread failed: " + e, e);
     }
+    removeHook.run();
     callbacks.shutdown();
     opened.completeExceptionally(stopped());
     if (fault == null) {
@@ -198,7 +205,9 @@ final class Link {
   private void round() throws IOException {
     runTasks();
     long now = Clock.now();
-    if (session == null && !role.isLeaving()) {
+    if (role.isLeaving()) {
+      connector.close();
+    } else if (session == null) {
       connect(now);
     }
     queue.expire(now, () -> session == null

@@ -11,7 +11,42 @@ import java.util.function.LongSupplier;
 
 /** The threads that run application code. */
 final class Threads {
+  interface Wait {
+    void run() throws InterruptedException;
+  }
+
   private Threads() {}
+
+  /** Adds a shutdown hook, and returns the action that removes it. */
+  static Runnable atExit(Runnable task) {
+    Thread hook = new Thread(task, "shardbus-shutdown");
+    unlessExiting(() -> Runtime.getRuntime().addShutdownHook(hook));
+    return () -> unlessExiting(() -> Runtime.getRuntime().removeShutdownHook(hook));
+  }
+
+  private static void unlessExiting(Runnable change) {
+    try {
+      change.run();
+    } catch (IllegalStateException exiting) {
+      // The hooks are already running.
+    }
+  }
+
+  /** Lets a {@link #pool} replace the calling thread while it waits. */
+  static void block(Wait wait) throws InterruptedException {
+    ForkJoinPool.managedBlock(new ForkJoinPool.ManagedBlocker() {
+      @Override
+      public boolean block() throws InterruptedException {
+        wait.run();
+        return true;
+      }
+
+      @Override
+      public boolean isReleasable() {
+        return false;
+      }
+    });
+  }
 
   static Thread daemon(String name, Runnable task) {
     Thread thread = new Thread(task, name);

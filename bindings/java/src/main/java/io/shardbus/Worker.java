@@ -33,18 +33,13 @@ public final class Worker extends Caller {
 
   /** Blocks until the worker is closed. Meanwhile, SIGTERM and Ctrl-C close it gracefully. */
   public void run() throws InterruptedException {
-    Thread hook = new Thread(this::close, "shardbus-shutdown");
-    Runtime.getRuntime().addShutdownHook(hook);
+    Runnable removeHook = Threads.atExit(this::close);
     try {
       link.ended.get();
     } catch (ExecutionException e) {
       throw (ShardbusException) e.getCause();
     } finally {
-      try {
-        Runtime.getRuntime().removeShutdownHook(hook);
-      } catch (IllegalStateException shuttingDown) {
-        // The hook is what has closed the worker.
-      }
+      removeHook.run();
     }
   }
 

@@ -1,0 +1,72 @@
+"""The Java package. Maven's repository and all build output are in the cache."""
+
+import fcntl
+import os
+import pathlib
+import shutil
+
+from daemons import BIN
+from toolchain import CACHE, ROOT, cached, readme_blocks, run
+
+HERE = pathlib.Path(__file__).parent
+PACKAGE = ROOT / "bindings/java"
+SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+
+
+def maven(project, output, *arguments):
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / "maven.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Maven 3.8 does not lock its repository
+        run("mvn", "--batch-mode", "--no-transfer-progress", "--file", project / "pom.xml",
+            f"-Dmaven.repo.local={CACHE / 'maven'}", f"-Dshardbus.output={output}", *arguments,
+            cwd=output.parent, env={**os.environ, "MAVEN_OPTS": " ".join(SHORT_LIVED)})
+
+
+def libraries():
+    """Returns the class path of the package's dependencies."""
+    def resolve(folder):
+        maven(PACKAGE, folder / "target", "dependency:build-classpath", "-DincludeScope=runtime",
+              f"-Dmdep.outputFile={folder / 'classpath'}")
+
+    return (cached("java-libraries", [PACKAGE / "pom.xml"], resolve) / "classpath").read_text()
+
+
+def javac(class_path, output, *folders):
+    run("javac", *(f"-J{flag}" for flag in SHORT_LIVED), "--release", "17", "-encoding", "UTF-8",
+        "-Xlint:all", "-Werror", "-cp", class_path, "-d", output,
+        *(path for folder in folders for path in folder.rglob("*.java")))
+
+
+def build():
+    path, sources = libraries(), [PACKAGE / "src/main", HERE]
+    classes = cached("java", sources, lambda folder: javac(path, folder, *sources))
+    return ["java", "-XX:+UseSerialGC", "-cp", f"{classes}:{path}", "Runner"]
+
+
+def lint():
+    """Runs Checkstyle, javac's warnings and the unit tests, once for each state of the sources."""
+    def check(folder):
+        maven(PACKAGE, folder / "target", "checkstyle:check", "test")
+
+    build()
+    cached("java-lint", [PACKAGE, HERE, ROOT / "tests/vectors"], check)
+
+
+def run_example(folder, address):
+    """The installation also runs the package's tests that need a node."""
+    maven(PACKAGE, folder / "package", "install", "-Dtest=ApplicationCheck",
+          f"-Dshardbus.daemon={BIN / 'shardbusd'}")
+    readme, project = PACKAGE / "README.md", folder / "wallet"
+    example = PACKAGE / "examples/Wallet.java"
+    assert readme_blocks(readme, "java")[0] in example.read_text()
+    project.mkdir()
+    shutil.copy(example, project)
+    (project / "pom.xml").write_text(
+        "<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"
+        "<artifactId>wallet</artifactId><version>1</version>"
+        f"<dependencies>{readme_blocks(readme, 'xml')[0]}</dependencies></project>")
+    maven(project, project / "target", f"-Dmdep.outputFile={project / 'classpath'}",
+          "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath")
+    command = ("java", *SHORT_LIVED, "-cp", (project / "classpath").read_text(), "Wallet.java")
+    outputs = [run(*command, address, cwd=project) for _ in range(2)]
+    assert outputs == ["Balance[total=5]\n", "Balance[total=10]\n"]
