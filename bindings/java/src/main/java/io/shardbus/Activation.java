@@ -1,14 +1,20 @@
 package io.shardbus;
 
-import java.lang.System.Logger.Level;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.function.Predicate;
+import java.util.concurrent.CompletableFuture;
 
-/** Decides when the turns of one entity object start, and which are skipped. I/O thread only. */
+/**
+ * Decides when the turns of one entity object start, and which are skipped. The I/O thread adds
+ * turns, and a handler thread goes on to the next one by itself. Reports are posted under the lock,
+ * which keeps their order.
+ */
 final class Activation {
+  // After this long, a busy entity queues for a thread again.
+  private static final long SLICE_MS = 10;
+
   private final Turns turns;
   private final Definition<?> type;
   private final long number;
@@ -18,98 +24,105 @@ final class Activation {
   private boolean interrupted;
   private volatile boolean discarded;
 
-  Activation(Turns turns, Definition<?> type, Turn first) {
+  Activation(Turns turns, Definition<?> type, long number) {
     this.turns = turns;
     this.type = type;
-    number = first.activation;
+    this.number = number;
     instance = new Instance<>(type, turns.link, turns.host.handlers);
   }
 
-  void add(Turn turn) {
+  synchronized void add(Turn turn) {
     interrupted &= turn.mode != Turn.RESUME;
     queue.add(turn);
     advance();
   }
 
-  void cancel(boolean discard) {
+  synchronized void cancel(boolean discard) {
     interrupted = true;
-    if (discard) {
-      discarded = true;
-      turns.forget(number);
-    }
+    discarded |= discard;
     advance();
   }
 
-  void advance() {
+  synchronized void advance() {
+    for (Turn turn = take(); turn != null; turn = take()) {
+      Turn first = turn;
+      Threads.run(turns.host.handlers, () -> run(first));
+    }
+  }
+
+  /** Returns the turn that may start now, or null. */
+  private Turn take() {
     if (interrupted || turns.isReturning() && queue.stream().noneMatch(Turn::isChained)) {
-      skipUnstarted();
+      running.removeIf(this::trySkip);
+      queue.removeIf(this::trySkip);
     }
-    while (!queue.isEmpty()) {
-      // Only readers overlap, and those need no order among themselves.
-      Turn turn = queue.peek();
-      if (!running.isEmpty() && !(turn.concurrent && type.onlyReads(turn) && instance.isStarted()
-          && type.onlyReads(running.get(0)))) {
-        return;
-      }
-      if (!turns.mayStart(turn)) {
-        turns.stall(this);
-        return;
-      }
-      running.add(queue.remove());
-      Threads.run(turns.host.handlers, () -> run(turn));
+    Turn turn = queue.peek();
+    if (turn == null || !running.isEmpty() && !mayOverlap(turn)) {
+      return null;
     }
-  }
-
-  private void skipUnstarted() {
-    Predicate<Turn> skip = turn -> {
-      boolean skipped = isSkippable(turn) && turn.claim();
-      if (skipped) {
-        turns.report(turn, Report.of(Report.Outcome.SKIPPED, null));
-      }
-      return skipped;
-    };
-    running.removeIf(skip);
-    queue.removeIf(skip);
-  }
-
-  private boolean isSkippable(Turn turn) {
-    if (!interrupted) {
-      return turn.isInvoke() && !turn.isChained();
-    }
-    return discarded || turn.reason == null && !(turn.concurrent && turn.isChained());
-  }
-
-  // On a handler thread. The lease may have ended while the turn waited for it.
-  private void run(Turn turn) {
     if (!turns.mayStart(turn)) {
-      turns.link.execute(() -> putBack(turn));
-    } else if (turn.claim()) {
-      Context context = new Context(
-          turns.link, turn, type, instance.journal, () -> discarded || turns.hasEnded());
-      instance.run(turn, context)
-          .thenAccept(report -> turns.link.execute(() -> finished(turn, report)));
+      turns.stall(this, turn);
+      return null;
+    }
+    running.add(queue.remove());
+    return turn;
+  }
+
+  private boolean mayOverlap(Turn turn) {
+    return turn.concurrent && type.onlyReads(turn) && type.onlyReads(running.get(0))
+        && instance.isStarted();
+  }
+
+  private boolean trySkip(Turn turn) {
+    boolean skippable = interrupted
+        ? discarded || turn.reason == null && !(turn.concurrent && turn.isChained())
+        : turn.isInvoke() && !turn.isChained();
+    if (!skippable || !turn.claim()) {
+      return false;
+    }
+    turns.post(turn, Report.of(Report.Outcome.SKIPPED, null));
+    return true;
+  }
+
+  private void run(Turn first) {
+    long sliceEnd = Clock.now() + SLICE_MS;
+    Turn next = first;
+    while (next != null && admit(next)) {
+      Turn turn = next;
+      Thread.interrupted(); // a handler's interrupt must not reach the next one
+      CompletableFuture<Report> report = instance.run(
+          turn, new Context(turns.link, turn, type, instance.journal, () -> discarded));
+      if (!report.isDone()) {
+        report.thenAccept(late -> finish(turn, late, false));
+        return;
+      }
+      next = finish(turn, report.join(), Clock.now() < sliceEnd);
     }
   }
 
-  private void putBack(Turn turn) {
+  // While the turn waited for a thread, the lease may have ended or the turn been skipped.
+  private synchronized boolean admit(Turn turn) {
+    if (turns.mayStart(turn)) {
+      return turn.claim();
+    }
     if (running.remove(turn)) {
       queue.addFirst(turn);
       advance();
     }
+    return false;
   }
 
-  private void finished(Turn turn, Report report) {
+  /** Returns a further turn for the calling thread, if it wants one and there is one. */
+  private synchronized Turn finish(Turn turn, Report report, boolean wantsNext) {
     running.remove(turn);
-    if (discarded && !turns.hasEnded()) {
-      Link.LOG.log(Level.WARNING, "the node discarded a " + type.name
-          + " while its handler ran; finish handlers within the node's handoff_timeout");
-    }
-    turns.report(turn, discarded ? Report.of(report.outcome(), null) : report);
+    turns.post(turn, discarded ? Report.of(report.outcome(), null) : report);
     interrupted |= report.interrupts();
     boolean dormant = turn.keep && !type.durable && report.data() != null;
     if (turn.reason != null && !dormant) {
       turns.forget(number);
     }
+    Turn next = wantsNext ? take() : null;
     advance();
+    return next;
   }
 }

@@ -102,7 +102,7 @@ final class Connector {
       if (answer.kind() == Wire.WELCOME) {
         Welcome welcome = Welcome.of(answer.body(0));
         role.check(welcome);
-        Session session = new Session(dealer, welcome, firstHelloAt);
+        final Session session = new Session(dealer, welcome, firstHelloAt);
         dealer = null;
         error = null;
         allRefuse = false;

@@ -67,7 +67,7 @@ final class Dealer {
       case ZMQ.EVENT_CONNECT_RETRIED -> failure.compareAndSet(null, Failure.UNREACHABLE);
       case ZMQ.HANDSHAKE_FAILED_AUTH -> failure.compareAndSet(null, Failure.KEY_REFUSED);
       case ZMQ.EVENT_DISCONNECTED -> failure.compareAndSet(null, Failure.DISCONNECTED);
-      default -> { }
+      default -> {}
     }
   }
 

@@ -284,7 +284,7 @@ final class Link {
           throw new ShardbusException(ErrorCode.NO_SESSION, "the node began another session");
         }
       }
-      default -> { }
+      default -> {}
     }
     role.received(envelope);
   }

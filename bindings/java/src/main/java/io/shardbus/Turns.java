@@ -3,11 +3,13 @@ package io.shardbus;
 import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Routes one session's turns to their activations, and sends the reports. I/O thread only. */
+/**
+ * Routes one session's turns to their activations, and sends the reports. It belongs to the I/O
+ * thread, except for the methods that activations call.
+ */
 final class Turns {
   final Host host;
   final Link link;
@@ -16,8 +18,8 @@ final class Turns {
   private final Parts parts;
   private final Map<Long, Activation> activations = new HashMap<>();
   private final Set<Activation> stalled = new LinkedHashSet<>();
-  private boolean returning;
-  private volatile boolean ended;
+  private volatile boolean returning;
+  private boolean ended;
 
   Turns(Host host, Link link, Session session) {
     this.host = host;
@@ -41,9 +43,11 @@ final class Turns {
           add(new Turn(envelope, parts.join(envelope.body(0).number(), envelope.body(4))));
       case Wire.DEACTIVATE -> add(new Turn(envelope, null));
       case Wire.CANCEL -> {
-        Activation activation = activations.get(envelope.body(0).number());
+        long number = envelope.body(0).number();
+        boolean discard = envelope.body(1).flag();
+        Activation activation = discard ? activations.remove(number) : activations.get(number);
         if (activation != null) {
-          activation.cancel(envelope.body(1).flag());
+          activation.cancel(discard);
         }
       }
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
@@ -52,12 +56,11 @@ final class Turns {
         parts.acknowledge(envelope.body(0).number());
       }
       case Wire.PONG -> { // renews the lease and relieves congestion
-        List<Activation> resumed = List.copyOf(stalled);
+        stalled.forEach(Activation::advance);
         stalled.clear();
-        resumed.forEach(Activation::advance);
       }
       case Wire.REJECT -> Link.LOG.log(Level.ERROR, envelope.error().getMessage());
-      default -> { }
+      default -> {}
     }
   }
 
@@ -66,43 +69,22 @@ final class Turns {
     if (type == null) {
       report(turn, Report.of(Report.Outcome.INACTIVE, "this worker does not host " + turn.type));
     } else {
-      activations.computeIfAbsent(turn.activation, number -> new Activation(this, type, turn))
+      activations.computeIfAbsent(turn.activation, number -> new Activation(this, type, number))
           .add(turn);
     }
   }
 
-  /** Whether the lease and the connection allow the turn now. Any thread may ask. */
-  boolean mayStart(Turn turn) {
-    return turn.reason == StopReason.MOVED || session.isLeased() && !session.isCongested();
-  }
-
-  void stall(Activation activation) {
-    stalled.add(activation);
-  }
-
-  void forget(long activation) {
-    activations.remove(activation);
-  }
-
-  boolean hasEnded() {
-    return ended;
-  }
-
-  boolean isReturning() {
-    return returning;
-  }
-
   void returnUnstarted() {
     returning = true;
-    List.copyOf(activations.values()).forEach(Activation::advance);
+    activations.values().forEach(Activation::advance);
   }
 
   void discardAll() {
     ended = true;
-    List.copyOf(activations.values()).forEach(activation -> activation.cancel(true));
+    activations.values().forEach(activation -> activation.cancel(true));
   }
 
-  void report(Turn turn, Report report) {
+  private void report(Turn turn, Report report) {
     if (ended) {
       return;
     }
@@ -132,5 +114,35 @@ final class Turns {
     } else {
       session.send(envelope);
     }
+  }
+
+  // --- from activations, on any thread ---
+
+  boolean isReturning() {
+    return returning;
+  }
+
+  /** Whether the lease and the connection allow the turn now. */
+  boolean mayStart(Turn turn) {
+    return turn.reason == StopReason.MOVED || session.isLeased() && !session.isCongested();
+  }
+
+  /** Advances the activation once its next turn may start. */
+  void stall(Activation activation, Turn next) {
+    link.execute(() -> {
+      if (mayStart(next)) {
+        activation.advance();
+      } else {
+        stalled.add(activation);
+      }
+    });
+  }
+
+  void post(Turn turn, Report report) {
+    link.execute(() -> report(turn, report));
+  }
+
+  void forget(long activation) {
+    link.execute(() -> activations.remove(activation));
   }
 }
