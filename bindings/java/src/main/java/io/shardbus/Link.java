@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.zeromq.ZMQ;
 
@@ -43,6 +44,7 @@ final class Link {
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
   private Session session;
   private long nodeLeavesAt;
+  private int emptyWakeups;
 
   private Link(Options options, Role role) throws IOException {
     this.role = role;
@@ -214,9 +216,20 @@ final class Link {
         ? connector.error().getMessage() : "the node grants no credit; slow down");
     boolean busy = session != null && exchange(now);
     queue.tells.tick(now);
-    if (!busy) {
-      selector.select(key -> {}, Math.max(1, Math.min(TICK_MS, queue.nextDeadline() - now)));
+    if (busy) {
+      emptyWakeups = 0;
+    } else {
+      await(Math.max(1, Math.min(TICK_MS, queue.nextDeadline() - now)));
     }
+  }
+
+  // JeroMQ signals a socket before it publishes the cause. If that wakeup has preempted its thread,
+  // polling again at once would spin for a whole time slice.
+  private void await(long waitMs) throws IOException {
+    if (emptyWakeups > 1) {
+      LockSupport.parkNanos(1000);
+    }
+    emptyWakeups = selector.select(key -> {}, waitMs) > 0 ? emptyWakeups + 1 : 0;
   }
 
   private void runTasks() {
