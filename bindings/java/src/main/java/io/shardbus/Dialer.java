@@ -33,6 +33,7 @@ final class Dialer {
   private final Deque<Target> targets = new ArrayDeque<>();
   private final Set<Address> refusing = new HashSet<>();
   private int index;
+  private int keyCount;
   private int tried; // addresses since the last session
   private long retryAfterMs;
   private String lastGoodKey;
@@ -69,6 +70,7 @@ final class Dialer {
     }
     List<String> known = new ArrayList<>(keys.serverKeys());
     known.sort(Comparator.comparing(key -> !key.equals(lastGoodKey)));
+    keyCount = known.size();
     known.addAll(List.copyOf(known));
     return known;
   }
@@ -87,10 +89,12 @@ final class Dialer {
     if (failure == Dealer.Failure.KEY_REFUSED) {
       problem = "the node does not admit this client key; add it to the access file";
     } else if (failure == Dealer.Failure.DISCONNECTED) {
-      if (!targets.isEmpty() && targets.peek().host().equals(target.host())) {
+      long left = targets.stream().filter(other -> other.host().equals(target.host())).count();
+      // A paused node fails handshakes too, so it must answer before and after the second pass.
+      if (left > 0 && (left != keyCount || !mechanism(target).isEmpty())) {
         return;
       }
-      problem = diagnose(mechanism(target));
+      problem = left > 0 ? null : diagnose(mechanism(target));
     }
     rejected(target, problem == null
         ? new ShardbusException(ErrorCode.UNREACHABLE, "no node answers; check that it is running")
