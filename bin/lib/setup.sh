@@ -50,6 +50,14 @@ install zsh                 program:zsh
 install fish                program:fish
 install shellcheck          program:shellcheck
 install python3-yaml        python:yaml
+conformance python3-yaml    python:yaml
+conformance python3-venv    python:ensurepip
+conformance ca-certificates optional
+conformance nodejs          command:node
+conformance npm             command:npm
+conformance golang-go       command:go
+conformance openjdk-17-jdk-headless command:javac
+conformance maven           command:mvn
 postgres postgresql         program:initdb
 bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
