@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+
+#include "labelled.hpp"
+#include "lines.hpp"
+#include "shardbus/client.hpp"
+
+namespace conformance {
+
+// The commands that use a shardbus::Client. Each returns its result, or throws.
+class Caller {
+ public:
+  Json connect(const Json& command);
+  Json close(const Json& command);
+  // Returns at once, and writes the result when the reply arrives.
+  void start_ask(const Json& command);
+  Json tell(const Json& command);
+  Json flush(const Json& command);
+  Json load(const Json& command);
+
+ private:
+  shardbus::EntityRef entity(const Json& command, const std::string& id_suffix = {});
+
+  Labelled<shardbus::Client> clients_;
+};
+
+}  // namespace conformance
