@@ -5,6 +5,7 @@
 #include <iostream>
 #include <mutex>
 #include <stdexcept>
+#include <utility>
 
 namespace conformance {
 
@@ -22,6 +23,19 @@ std::string from_hex(std::string_view hex) {
     throw std::invalid_argument("not hexadecimal: " + std::string(hex.substr(0, 40)));
   }
   return bytes;
+}
+
+Json parse_command(std::string line) {
+  // Unoptimised, the parser takes half a second for a large payload. Hex has no escapes, so it can
+  // bypass the parser.
+  constexpr std::string_view kField = R"("payload": ")";
+  const std::size_t field = line.find(kField);
+  if (field == std::string::npos) return Json::parse(line);
+  const std::size_t start = field + kField.size();
+  std::string payload = line.substr(start, line.find('"', start) - start);
+  Json command = Json::parse(line.erase(start, payload.size()));
+  command["payload"] = std::move(payload);
+  return command;
 }
 
 std::chrono::milliseconds timeout_of(const Json& command) {

@@ -16,6 +16,8 @@ std::string to_hex(std::string_view bytes);
 // Throws std::invalid_argument if `hex` is malformed.
 std::string from_hex(std::string_view hex);
 
+// Throws Json::exception if `line` is malformed.
+Json parse_command(std::string line);
 std::chrono::milliseconds timeout_of(const Json& command);
 // The fields of a result that describe `status`; none if it is ok.
 Json result_of(const shardbus::Status& status);

@@ -62,7 +62,7 @@ int main() {
   std::cin.tie(nullptr);             // or reading would flush stdout without its lock
   conformance::Runner runner;
   for (std::string line; std::getline(std::cin, line);) {
-    runner.start(conformance::Json::parse(line));
+    runner.start(conformance::parse_command(line));
   }
   std::_Exit(EXIT_SUCCESS);  // commands may still be running
 }
