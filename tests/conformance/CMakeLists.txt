@@ -1,5 +1,7 @@
 # The language packages against real brokers. The first test of a language builds its runner.
 
+add_subdirectory(cpp)
+
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 file(GLOB languages CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */language.py)
 list(TRANSFORM languages REPLACE "/.*" "")
@@ -7,13 +9,17 @@ list(TRANSFORM languages REPLACE "/.*" "")
 shardbus_python_test(conformance error_tables SCRIPT sources_test.py ARGS -k error_tables SLOTS 1)
 foreach(name IN LISTS languages)
   set(only ARGS --language ${name})
-  shardbus_python_test(conformance ${name} SCRIPT scenarios_test.py ${only}
+  set(runner "")
+  if(name STREQUAL "cpp")
+    set(runner NEEDS conformance_runner)
+  endif()
+  shardbus_python_test(conformance ${name} SCRIPT scenarios_test.py ${only} ${runner}
                        TIMEOUT 900 SLOTS 1 COST 15)
   shardbus_python_test(conformance ${name}_sources SCRIPT sources_test.py ${only} -k linter
                        TIMEOUT 900)
   foreach(part IN ITEMS matrix crashes install)
     shardbus_python_test(conformance ${name}_${part} SCRIPT ${part}_test.py ${only}
-                         TIMEOUT 1800 FULL)
+                         TIMEOUT 1800 FULL NEEDS conformance_runner)
   endforeach()
 endforeach()
 shardbus_python_test(conformance typescript_package SCRIPT typescript_test.py TIMEOUT 900 SLOTS 1)

@@ -7,7 +7,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
 pytest.register_assert_rewrite("player")
 
 from processes import Processes  # noqa: E402  (needs the folder above)
-from runners import LANGUAGES  # noqa: E402
+from runners import LANGUAGES, exclusion  # noqa: E402
 
 
 @pytest.fixture(scope="session")
@@ -25,3 +25,9 @@ def pytest_generate_tests(metafunc):
     if "name" in metafunc.fixturenames:
         chosen = metafunc.config.getoption("language")
         metafunc.parametrize("name", [chosen] if chosen else LANGUAGES)
+
+
+def pytest_runtest_setup(item):
+    name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
+    if name and (reason := exclusion(name, item.path.name)):
+        pytest.skip(reason)

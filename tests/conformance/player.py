@@ -47,6 +47,8 @@ def scenarios(full):
 
 def play(processes, caller, host, scenario):
     processes.use(caller, host)
+    if reason := processes.exclusion(scenario):
+        pytest.skip(reason)
     try:
         with contextlib.ExitStack() as stack:
             own = "node" in scenario
@@ -56,7 +58,10 @@ def play(processes, caller, host, scenario):
             began = time.monotonic()
             for number, step in enumerate(scenario["steps"], 1):
                 print(f"{time.monotonic() - began:.2f} s, step {number}: {str(step)[:200]}")
-                player.step(dict(step))
+                if reason := processes.exclusion(step):
+                    print(f"excluded: {reason}")
+                    continue
+                player.step({key: step[key] for key in step if not key.startswith("not_for_")})
             player.finish()
     except BaseException:
         processes.reset()  # so that one failure does not cause others
@@ -154,6 +159,10 @@ class Player:
                                    for name in fields.get("addresses", "a")]
             fields.update({key: self._site.keys[fields[key]]
                            for key in ("client_key", "server_key") if key in fields})
+        if do == "host":
+            # A node that replaces a killed one gets its name, and so need not wait for its leases.
+            running = sum(item[1] == "stop" for item in self._open)
+            fields.update(self._site.membership, node_name=f"host{running}")
         return role, do, fields
 
     def _check(self, result, expected):

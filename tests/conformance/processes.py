@@ -5,19 +5,24 @@ import pathlib
 
 from daemons import Daemon, free_port
 from keyed import Keys
-from runners import Runner
+from postgres import Postgres
+from runners import Runner, embeds_node
 
 # A loaded machine may stall a process for seconds; no scenario relies on these timeouts.
-PATIENT = ("--handoff-timeout", "30s", "--store-timeout", "30s")
+PATIENT = ("--handoff-timeout", "30s", "--store-timeout", "30s", "--failure-timeout", "30s")
 
 
 class Site:
     """One store and two addresses, `a` and `b`. A node runs at one of them at a time."""
 
-    def __init__(self, folder, options=(), keyed=False, ping="15s"):
+    def __init__(self, folder, options=(), keyed=False, ping="15s", store=None):
+        # Sites that share a database need different cluster names.
+        cluster = folder.name if store else "shardbus"
+        store = store or f"sqlite:{folder}/store.db"
+        self.membership = {"store": store, "cluster": cluster}  # what another node needs to join
         self.addresses = {name: f"tcp://127.0.0.1:{free_port()}" for name in "ab"}
         self.keys = {}
-        self._options = ("--store", f"sqlite:{folder}/store.db", "--ping-interval", ping,
+        self._options = ("--cluster", cluster, "--store", store, "--ping-interval", ping,
                          *PATIENT, *options)
         if keyed:
             self._options += self._make_keys(Keys(folder / "keys"))
@@ -32,6 +37,7 @@ class Site:
         self.keys = {"admin": keys.admin.secret_file, "reader": reader.secret_file,
                      "stranger": stranger.secret_file, "node": keys.node.public_file,
                      "other_node": stranger.public_file, "folder": str(keys.server_keys)}
+        self.membership["node_key"] = keys.node.secret_file
         return keys.options()
 
     def start(self, name):
@@ -53,12 +59,15 @@ class Processes:
         self._languages = {}
         self._runners = {}
         self._shared = None
+        self._postgres = None
+        self._stack = contextlib.ExitStack()
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        self.reset()
+        with self._stack:
+            self.reset()
 
     def use(self, caller, host):
         if self._languages != {"caller": caller, "host": host}:
@@ -82,14 +91,25 @@ class Processes:
         self._drop_shared()
 
     def new_site(self, options=(), keyed=False):
-        return Site(self._folders.mktemp("site"), options, keyed)
+        store = None
+        if any(map(embeds_node, self._languages.values())):  # nodes cannot share SQLite
+            self._postgres = self._postgres or self._stack.enter_context(Postgres({"fsync": "off"}))
+            store = self._postgres.url
+        return Site(self._folders.mktemp("site"), options, keyed, store=store)
+
+    def exclusion(self, item):
+        """Returns why a scenario or step does not apply to this pair of languages, or None."""
+        reasons = (item.get(f"not_for_{role}", {}).get(name)
+                   for role, name in self._languages.items())
+        return "; ".join(filter(None, reasons)) or None
 
     def shared_site(self):
         """The host has a worker on it, and the caller the client `shared`."""
         if self._shared is None:
             self._shared = self.new_site()
             place = {"addresses": [self._shared.addresses["a"]], "timeout_ms": 30000}
-            hosting = self.runner("host").start("host", worker="shared", **place)
+            hosting = self.runner("host").start("host", worker="shared", **place,
+                                                **self._shared.membership)
             self.runner("caller").call("connect", client="shared", **place)
             assert hosting.result(60) == {}
         return self._shared

@@ -13,7 +13,7 @@ import zmq
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
 
 from daemons import Daemon  # noqa: E402  (needs the folder above)
-from runners import LANGUAGES, Runner  # noqa: E402
+from runners import LANGUAGES, Runner, exclusion  # noqa: E402
 
 
 def start_echo_server():
@@ -53,6 +53,9 @@ def main():
     with Daemon("--unix-sockets", "false") as node:  # the baseline has only TCP
         node.ready()
         for name in options.languages:
+            if reason := exclusion(name, "rate.py"):
+                print(f"| {name} | Not measured: {reason} | | |")
+                continue
             ours, bare = measure(name, node.address, echo, options.count, options.rounds)
             print(f"| {name} | {ours:,.0f} | {bare:,.0f} | {ours / bare:.2f} |", flush=True)
 

@@ -24,6 +24,16 @@ def language(name):
     return module
 
 
+def embeds_node(name):
+    """Whether the language hosts in a node of its own, not in a worker."""
+    return getattr(language(name), "EMBEDS_NODE", False)
+
+
+def exclusion(name, script):
+    """Returns why the script of that file name does not apply to the language, or None."""
+    return getattr(language(name), "EXCLUDED", {}).get(script)
+
+
 @functools.cache
 def command_line(name):
     return [str(word) for word in language(name).build()]

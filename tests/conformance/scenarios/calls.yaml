@@ -56,6 +56,7 @@ timeout:
     - {ask: echo, payload: not the late reply, value: not the late reply}
 
 cancellation:
+  not_for_caller: {cpp: a C++ ask cannot be cancelled}
   steps:
     - {ask: sleep, payload: 1000, cancel_after_ms: 20, error: cancelled}
     - {ask: echo, id: other, payload: not the late reply, value: not the late reply}
@@ -90,6 +91,7 @@ flush_and_close:
     - {ask: get, value: 100}
 
 clients_of_one_name:
+  not_for_caller: {cpp: a C++ client has no name}
   steps:
     - {do: connect, client: x, name: kiosk-1}
     - {do: connect, client: z, name: kiosk-1}

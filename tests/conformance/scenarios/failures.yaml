@@ -58,6 +58,7 @@ worker_crash:
     - {ask: get, value: 0}
 
 broker_death:
+  not_for_host: &member {cpp: a C++ host is a cluster member and does not reconnect to a new broker}
   node: {}
   types: [ledger]
   steps:
@@ -74,6 +75,7 @@ broker_death:
     - {join: retried, value: 2}
 
 broker_restart:
+  not_for_host: *member
   full: true
   node: {}
   types: [journal]
@@ -97,7 +99,8 @@ keys:
     - {do: connect, client_key: stranger, server_key: node, error: not_authorised}
     - {do: connect, client_key: admin, server_key: other_node, error: not_authorised}
     - {do: connect, error: not_authorised}
-    - {do: host, client_key: reader, server_key: node, error: not_authorised}
+    - {do: host, client_key: reader, server_key: node, error: not_authorised,
+       not_for_host: {cpp: a C++ host joins with the node key; tests/security covers wrong ones}}
     - {do: host, client_key: admin, server_key: node}
     - {do: connect, client_key: admin, server_key: folder}
     - {ask: add, payload: 1, value: 1}
