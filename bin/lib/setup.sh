@@ -28,6 +28,7 @@ tests   libgtest-dev        header:gtest/gtest.h
 tests   libgmock-dev        header:gmock/gmock.h
 tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
+tests   libsodium-dev       header:sodium.h
 tests   python3-pytest      python:pytest
 observe python3-prometheus-client python:prometheus_client
 observe python3-venv        python:ensurepip

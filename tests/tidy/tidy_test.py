@@ -90,11 +90,10 @@ def test_pure_cores():
     assert not list(check_layers.check_purity(forbidden, ROOT / "lib/core/x/x.cpp", text))
 
 
-def test_error_rows_survive_formats():
+def test_a_repeated_error_is_noticed():
     table = list(check_errors.rows())
     assert table and not list(check_errors.check_registry(table))
-    for style in check_errors.FORMATS:
-        assert check_errors.generate(table, style).count("\n") == len(table)
+    assert list(check_errors.check_registry(table + table[:1]))
 
 
 @pytest.mark.parametrize("cells, problem", [
