@@ -53,6 +53,8 @@ def operation(value: Any) -> None:
 
 
 def seconds(value: Any) -> Optional[float]:
+    if type(value) in (float, int) and math.isfinite(value):  # as nearly always
+        return value
     number = isinstance(value, (int, float)) and not isinstance(value, bool)
     if value is not None and not (number and math.isfinite(value)):
         raise InvalidArgument(

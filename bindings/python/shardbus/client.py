@@ -67,6 +67,14 @@ def _decode_reply(payload: bytes, reply_type: Any) -> Any:
     return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
 
 
+def _end_awaited_ask(outcome: asyncio.Future, limit: Optional[AskLimit], group: tuple,
+                     payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
+    if limit is not None:
+        limit.release(group)
+    if not outcome.done():
+        outcome.set_result((payload, error))
+
+
 def new_sender() -> int:
     return random.SystemRandom().randint(1, wire.MAX_INTEGER)
 
@@ -206,19 +214,14 @@ class Caller:
         inbox = self._inbox
         if inbox is None or inbox.loop is not loop:
             inbox = self._inbox = Inbox(loop)
-        limit, group = self._ask_limits.get(loop), (address[0], method)
+        type_name, entity_id = address
+        limit, group = self._ask_limits.get(loop), (type_name, method)
         outcome = loop.create_future()
-
-        def done(payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
-            if limit is not None:
-                limit.release(group)
-            if not outcome.done():
-                outcome.set_result((payload, error))
-
+        done = functools.partial(inbox.post, _end_awaited_ask, outcome, limit, group)
         try:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-            call = make_call(*address, method, value, operation, deadline=deadline,
-                             done=functools.partial(inbox.post, done))
+            call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
+                             done=done)
             call = self._stamped(call, True)
             if limit is not None:
                 if call.deadline != deadline:
@@ -227,7 +230,7 @@ class Caller:
             try:
                 self._submit_ask(call, retry, outcome)
             except ShardbusError as refusal:
-                done(None, refusal)
+                _end_awaited_ask(outcome, limit, group, None, refusal)
             payload, error = await outcome
             if error is not None:
                 raise error

@@ -187,8 +187,9 @@ class Session:
         most = self.welcome.payload_bytes if self.welcome else wire.PAYLOAD_BYTES
         if len(call.payload) > most:
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
+        is_next = not self._waiting and self.state == "open" and self._leaves_at is None
         if call.done is None:
-            if not self._waiting and self.state == "open" and self._leaves_at is None:
+            if is_next:
                 envelope = self._encoded_tell(call)
                 if self._pay(len(envelope)):
                     self.flushed += 1
@@ -198,7 +199,11 @@ class Session:
             self._waiting.append(call)
             self._tell_bytes += len(call.payload)
         else:
-            self._waiting.append(self._asks.add(call))
+            correlation = self._asks.add(call)
+            if is_next and self._send_ask(correlation, call, now):
+                self.flushed += 1
+                return
+            self._waiting.append(correlation)
         self._flush(now)
 
     def answer(self, envelope: bytes, now: float) -> None:
@@ -342,13 +347,16 @@ class Session:
         """Gives what is to be sent, in frames as large as the node takes them."""
         batch = self.welcome.batch if self.state == "open" and self.welcome else 1
         most = min(FLUSH_BYTES, self.welcome.frame_bytes if self.welcome else FLUSH_BYTES)
-        frames = []
-        while self._out:
-            frame = [self._out.popleft()]
+        out, frames = self._out, []
+        if 1 < len(out) <= batch and sum(map(len, out)) <= most:  # as usual; saves the loop
+            frames.append(b"".join(out))
+            out.clear()
+        while out:
+            frame = [out.popleft()]
             size = len(frame[0])
-            while self._out and len(frame) < batch and size + len(self._out[0]) <= most:
-                size += len(self._out[0])
-                frame.append(self._out.popleft())
+            while out and len(frame) < batch and size + len(out[0]) <= most:
+                size += len(out[0])
+                frame.append(out.popleft())
             frames.append(b"".join(frame))
         if frames:
             self._sent_at = self._ticked_at  # the driver ticks before it sends
@@ -569,22 +577,20 @@ class Session:
             self._flush(now)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
-        answer: wire.Reply = envelope.value
+        correlation, code, text, payload = answer = envelope.value
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
-        correlation = answer.correlation
         ask = self._asks.pop(correlation)
         if ask is None:
             self.counters["late_answers"] += 1
-            if correlation is None and answer.code and not self._tells.deny(answer):
-                LOG.warning("the node refused something: %s",
-                            error_from_code(answer.code, answer.text))
+            if correlation is None and code and not self._tells.deny(answer):
+                LOG.warning("the node refused something: %s", error_from_code(code, text))
             return
         self._tells.confirm(ask.tells_before)
-        if answer.code:
-            ask.call.done(None, error_from_code(answer.code, answer.text))
+        if code:
+            ask.call.done(None, error_from_code(code, text))
         else:
-            ask.call.done(answer.payload, None)
+            ask.call.done(payload, None)
 
     def _refuse(self, item: wire.Bad) -> None:
         self.counters[item.error] += 1
@@ -606,44 +612,46 @@ class Session:
             return
         while self._waiting and self.state == "open":
             item = self._waiting[0]
-            envelope = self._encoded(item, now)
-            is_free = envelope is None or isinstance(item, _Free)
-            if not is_free and not self._pay(len(envelope)):
+            if isinstance(item, int):
+                ask = self._asks.get(item)  # None if it has ended meanwhile
+                if ask is not None and not self._send_ask(item, ask.call, now):
+                    return
+                self._waiting.popleft()
+                self.flushed += 1
+                continue
+            envelope = self._encoded_tell(item) if isinstance(item, Call) else item
+            if not isinstance(item, _Free) and not self._pay(len(envelope)):
                 return
             self._waiting.popleft()
             self.flushed += 1
-            if envelope is None:
-                continue
-            if isinstance(item, int):
-                self._asks.mark_sent(item, self._tells.total)
-            elif isinstance(item, Call):
+            if isinstance(item, Call):
                 self._tells.add(item.batch)
                 self._tell_bytes -= len(item.payload)
             else:
                 self.answers.sent(len(item))
             self._out.append(envelope)
 
-    def _encoded(self, item: Any, now: float) -> Optional[bytes]:
-        """Gives None for what is not to be sent any more."""
-        if isinstance(item, bytes):
-            return item
-        if isinstance(item, Call):
-            return self._encoded_tell(item)
-        ask = self._asks.get(item)
-        if ask is None:
-            return None
-        call = ask.call
-        if call.repeats and not self.welcome.lifecycle:
-            self._asks.fail(item, cannot_deduplicate(f"node {self.peer}"))
-            return None
+    def _send_ask(self, correlation: int, call: Call, now: float) -> bool:
+        """Sends the ask, or ends it if it must not be sent. False: it has to wait for credit."""
+        type_name, entity_id, method, payload, deadline, _, headers, generation, repeats, _ = call
+        if repeats and not self.welcome.lifecycle:
+            self._asks.fail(correlation, cannot_deduplicate(f"node {self.peer}"))
+            return True
         left = 0
-        if call.deadline is not None:
-            left = int((call.deadline - now) * 1000)
+        if deadline is not None:
+            left = int((deadline - now) * 1000)
             if left <= 0:
-                self._asks.fail(item, Expired())
-                return None
-        return wire.ask(item, call.type, call.id, call.method, call.payload,
-                        min(left, wire.TIME_LEFT_MS), call.headers, generation=call.generation)
+                self._asks.fail(correlation, Expired())
+                return True
+            if left > wire.TIME_LEFT_MS:
+                left = wire.TIME_LEFT_MS
+        envelope = wire.ask(correlation, type_name, entity_id, method, payload, left, headers,
+                            wire.FLAG_GREETED, generation, self._pack)
+        if not self._pay(len(envelope)):
+            return False
+        self._asks.mark_sent(correlation, self._tells.total)
+        self._out.append(envelope)
+        return True
 
     def _encoded_tell(self, call: Call) -> bytes:
         return wire.tell(call.type, call.id, call.method, call.payload, call.headers,

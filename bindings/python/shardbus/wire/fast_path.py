@@ -23,21 +23,25 @@ _new = tuple.__new__  # makes a NamedTuple in half the time
 
 def _common_envelope(value: Any, size: int) -> Envelope | None:
     """Fast path for valid messages and replies as nodes write them; None for anything else."""
-    if type(value) is not list or len(value) not in (4, 9, 12) or size > PAYLOAD_BYTES:
+    if type(value) is not list or size > PAYLOAD_BYTES:
         return None
-    if len(value) == 9:
-        return _common_invoke(value, size)
-    kind, flags, correlation, *body = value
-    payload = body[-1]
-    if not (type(kind) is type(flags) is int and 0 <= flags <= 1 and type(payload) is bytes):
-        return None
-    if len(body) == 1:
-        if kind != 3 or type(correlation) is not int:
+    if len(value) == 4:
+        kind, flags, correlation, payload = value
+        if not (type(kind) is type(flags) is type(correlation) is int and kind == 3
+                and 0 <= flags <= 1 and type(payload) is bytes):
             return None
         answer = _new(Reply, (correlation, 0, "", payload))
-        return _new(Envelope, (_REPLY, flags, correlation, body, size, answer))
-    name, entity_id, method, generation, sender_generation, left, hops, headers, _ = body
-    if not (kind in _MESSAGE_KINDS and sender_generation is headers is None
+        return _new(Envelope, (_REPLY, flags, correlation, [payload], size, answer))
+    if len(value) == 9:
+        return _common_invoke(value, size)
+    return _common_message(value, size) if len(value) == 12 else None
+
+
+def _common_message(value: list[Any], size: int) -> Envelope | None:
+    kind, flags, correlation, *body = value
+    name, entity_id, method, generation, sender_generation, left, hops, headers, payload = body
+    if not (type(kind) is type(flags) is int and 0 <= flags <= 1 and type(payload) is bytes
+            and kind in _MESSAGE_KINDS and sender_generation is headers is None
             and type(name) is type(method) is str and name.isascii() and method.isascii()
             and 0 < len(name) <= TYPE_BYTES and len(method) <= METHOD_BYTES
             and type(entity_id) is bytes and len(entity_id) <= ID_BYTES

@@ -38,9 +38,9 @@ def tell(type_name: str, entity_id: bytes, method: str, payload: bytes,
 
 def ask(correlation: Correlation, type_name: str, entity_id: bytes, method: str, payload: bytes,
         time_left_ms: int, headers: dict[Any, Any] | None = None, flags: int = FLAG_GREETED,
-        generation: tuple[int, ...] | None = None) -> bytes:
-    return envelope(Kind.ASK, type_name, entity_id, method, generation, None, time_left_ms, 0,
-                    headers, payload, correlation=correlation, flags=flags)
+        generation: tuple[int, ...] | None = None, pack: Callable[[Any], bytes] = pack) -> bytes:
+    return pack((2, flags, correlation, type_name, entity_id, method, generation, None,
+                 time_left_ms, 0, headers, payload))
 
 
 def again(message: Message) -> bytes:
