@@ -375,6 +375,26 @@ def test_batches_as_large_as_the_node_takes_them():
     assert [len(list(wire.read_frame(frame))) for frame in frames] == [3, 3, 1]
 
 
+def test_a_batch_is_also_limited_in_bytes():
+    driver = opened(limits={"batch": 3})
+    for name in "abc":
+        driver.ask(name, payload=bytes(30000))
+    frames = driver.session.take_frames()
+    assert [len(list(wire.read_frame(frame))) for frame in frames] == [2, 1]
+
+
+def test_a_small_ask_does_not_overtake_one_that_waits_for_credit():
+    driver = opened(credit=(100, 500))
+    driver.ask("first")
+    driver.ask("large", payload=bytes(1000))
+    driver.ask("small")
+    assert [item.value.method for item in driver.sent()] == ["first"]
+    assert (driver.session.flushed, driver.session.waiting_bytes) == (1, 1001)
+    driver.receive(wire.envelope(Kind.CREDIT, 100, 5000))
+    assert [item.value.method for item in driver.sent()] == ["large", "small"]
+    assert (driver.session.flushed, driver.session.waiting_bytes) == (3, 0)
+
+
 def test_stop_says_goodbye_and_ends_everything():
     driver = opened(credit=(1, 100000))
     driver.ask("sent")
