@@ -16,6 +16,7 @@ export class Activation {
   /** A durable turn has failed, so this instance's state must never be saved. */
   rolledBack = false;
   #ended = false;
+  #dormant = false; // the node has its state too
   #queue: Turn[] = [];
   #running = 0;
   #onlyReads = true;
@@ -34,6 +35,12 @@ export class Activation {
   }
 
   cancel(discard: boolean): void {
+    const { durable, definition } = this.type;
+    const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
+    if (discard && !this.#dormant && (this.#running || onlyCopy)) {
+      this.host.loss ??= `${this.label} was dropped, because the session ended or a handler `
+        + "outlasted the node's handoff_timeout";
+    }
     this.interrupted = true;
     this.discarded ||= discard;
     if (discard) this.#end();
@@ -48,6 +55,7 @@ export class Activation {
 
   advance(): void {
     if (this.interrupted) this.#skipUnstarted();
+    else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
     for (let turn; (turn = this.#queue[0]);) {
       if (this.#running && !(this.#onlyReads && overlaps(turn))) return;
       if (turn.expired) {
@@ -65,10 +73,17 @@ export class Activation {
       const { request } = turn;
       // A handler of this entity may be waiting for a chained call.
       const stays = !this.discarded && (request.kind === "deactivate"
-        || request.kind === "invoke" && overlaps(turn) && !!request.calls[0]?.[3]?.$chain);
+        || overlaps(turn) && chained(turn));
       if (!stays) this.host.report(turn, [Outcome.skipped, null]);
       return stays;
     });
+  }
+
+  #returnCalls(): void {
+    for (const turn of this.#queue.splice(0)) {
+      if (turn.request.kind === "invoke") this.host.report(turn, [Outcome.skipped, null]);
+      else this.#queue.push(turn);
+    }
   }
 
   async #run(turn: Turn): Promise<void> {
@@ -83,7 +98,14 @@ export class Activation {
 
   #finished({ request, readOnly }: Turn, [outcome, data]: Report): void {
     if (request.kind === "deactivate") {
-      if (!request.keep || !data) this.#end();
+      if (outcome === Outcome.failed && request.reason === 0) {
+        this.host.loss ??= `${this.label} was not saved: ${String(data)}`;
+      }
+      this.#dormant = request.keep && !!data;
+      if (!this.#dormant) this.#end();
+    } else if (request.kind === "activate") {
+      this.#dormant = request.mode === Mode.load
+        || request.mode === Mode.resume && outcome !== Outcome.done;
     } else if (outcome === Outcome.failed) {
       this.rolledBack ||= this.type.durable && !readOnly;
       this.interrupted ||= this.rolledBack || this.type.definition.onFailure === "restart";
@@ -94,6 +116,10 @@ export class Activation {
     this.#ended = true;
     this.host.forget(this);
   }
+}
+
+function chained({ request }: Turn): boolean {
+  return request.kind === "invoke" && !!request.calls[0]?.[3]?.$chain;
 }
 
 function overlaps({ request, readOnly }: Turn): boolean {

@@ -22,6 +22,10 @@ export class Host {
   readonly sender: Sender;
   /** Grows while entities are being handed back. */
   progress = 0;
+  /** The first entity that was dropped instead of handed back. A stop clears it when it begins. */
+  loss?: string;
+  /** The worker is stopping, and gives back the calls that it has not started. */
+  returning = false;
   readonly #activations = new Map<number, Activation>();
   readonly #stalled = new Set<Activation>();
   readonly #received: Credit = [0, 0];
@@ -70,6 +74,11 @@ export class Host {
   closed(): void {
     for (const activation of this.#activations.values()) activation.cancel(true);
     this.sender.wake();
+  }
+
+  returnUnstarted(): void {
+    this.returning = true;
+    for (const activation of this.#activations.values()) activation.advance();
   }
 
   mayStart(request: Request): boolean {

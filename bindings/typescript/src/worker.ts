@@ -9,6 +9,9 @@ import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
 const FEATURES = ["lifecycle", "durable", "transfer", "pressure"];
+// How long a stopping worker starts handlers. The rest of the node's handoff_timeout is for those
+// that are running then.
+const FINISH_MS = 2000;
 
 /** Runs entities for one node at a time. It reconnects by itself until it is stopped. */
 export class Worker implements AsyncDisposable {
@@ -54,6 +57,8 @@ export class Worker implements AsyncDisposable {
   /**
    * Finishes running handlers, hands the entities and their states back, and disconnects. If that
    * makes no progress for `timeoutMs` (default 10000), it disconnects and rejects with `timeout`.
+   * It rejects with `unknown_outcome` if an entity could not be saved or was dropped meanwhile.
+   * Messages that have not started after 2 s, or half the timeout, go back to the node.
    */
   stop({ timeoutMs = 10_000 }: { timeoutMs?: number } = {}): Promise<void> {
     return this.#stopping ??= this.#leave(check.duration("timeoutMs", timeoutMs));
@@ -68,9 +73,13 @@ export class Worker implements AsyncDisposable {
     const host = this.#host;
     try {
       if (!host) return;
+      host.loss = undefined;
       host.session.send(Kind.offer, []);
+      const done = () => this.#released || !this.#host;
+      const finishMs = Math.min(FINISH_MS, timeoutMs / 2);
+      if (!await this.#changed.until(done, finishMs)) host.returnUnstarted();
       for (let before = host.progress; ; before = host.progress) {
-        if (await this.#changed.until(() => this.#released || !this.#host, timeoutMs)) break;
+        if (await this.#changed.until(done, timeoutMs)) break;
         if (host.progress === before) {
           throw new ShardbusError("timeout", `handlers were still running after ${timeoutMs} ms, `
             + "so their entities lose state that is not durable; raise timeoutMs");
@@ -79,6 +88,7 @@ export class Worker implements AsyncDisposable {
       let confirmed = false;
       void host.answers.sent().then(() => host.session.ping(() => confirmed = true));
       await this.#changed.until(() => confirmed || !this.#host, timeoutMs);
+      if (host.loss !== undefined) throw new ShardbusError("unknown_outcome", host.loss);
     } finally {
       this.#calls.stop();
       this.#dialer.close();

@@ -203,6 +203,39 @@ await test("stop gives up on a handler that never ends", async () => {
   await ask;
 });
 
+await test("stop reports a state that it could not save", async () => {
+  const tags = defineEntity("tags", {
+    state: () => new Set<string>(),
+    handlers: { add: ({ state }, tag: string) => state.add(tag).size },
+  });
+  const worker = await Worker.start(ADDRESS, [tags], QUIET);
+  await client.entity(tags, "t").ask("add", "a", LONG);
+  await assert.rejects(worker.stop(LONG), { code: "unknown_outcome", text: /tags "t" was not/ });
+});
+
+await test("stop hands a long backlog to the next host", async () => {
+  const started = gate();
+  const queue = (pauseMs: number) => defineEntity("queue", {
+    state: () => ({ count: 0 }),
+    handlers: {
+      async next({ state }, number: number) {
+        started.open();
+        if (pauseMs) await setTimeout(pauseMs);
+        if (state.count === number) state.count++; // so that disorder shows as well
+        return state.count;
+      },
+    },
+  });
+  const first = await Worker.start(ADDRESS, [queue(500)], QUIET);
+  const entity = client.entity("queue", "q");
+  for (let number = 0; number < 300; number++) await entity.tell("next", number);
+  await Promise.all([client.flush(), started.opened]);
+  await hosting([queue(0)], async () => {
+    await first.stop(LONG);
+    assert.equal(await entity.ask("next", -1, LONG), 300);
+  });
+});
+
 await test("flush reports the tells that a broken connection took, once", async () => {
   const sockets: Socket[] = [];
   const proxy = createServer((near) => {
