@@ -5,6 +5,5 @@ go 1.19
 require (
 	github.com/pebbe/zmq4 v1.4.0
 	github.com/vmihailenco/msgpack/v5 v5.4.1
+	github.com/vmihailenco/tagparser/v2 v2.0.0
 )
-
-require github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect

@@ -44,7 +44,7 @@ func (o *object) load(data []byte) error {
 		return nil
 	}
 	state := reflect.New(o.kind.stateType).Interface()
-	if err := decode(data, state); err != nil {
+	if err := unmarshal(data, state, o.kind.durable()); err != nil {
 		return fmt.Errorf("cannot load the state: %w", err)
 	}
 	o.state = state
@@ -52,9 +52,9 @@ func (o *object) load(data []byte) error {
 }
 
 func (o *object) save() ([]byte, error) {
-	data, err := encode(o.state)
+	data, err := encodeStored(o.state)
 	if err == nil && o.kind.dynamicState { // better to fail now than at every later load
-		err = decode(data, reflect.New(o.kind.stateType).Interface())
+		err = unmarshal(data, reflect.New(o.kind.stateType).Interface(), o.kind.durable())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot save the state: %w", err)
@@ -110,7 +110,7 @@ func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byt
 	if err != nil {
 		return nil, err
 	}
-	return encode(value)
+	return encodeStored(value)
 }
 
 // commit adds the state to a writing turn's changes if it has to be stored.

@@ -108,11 +108,11 @@ func HandleRead[S, P, R any](t *Type[S], method string,
 // It must be deterministic. For several kinds of events, use a struct with a field for each.
 func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	t.events = &eventCodec{
-		invalid: storabilityOf[E]().err,
+		invalid: storabilityOf(typeOf[E]()).err,
 		accepts: func(event any) bool { _, ok := event.(E); return ok },
 		apply: func(state any, data []byte) error {
 			var event E
-			err := decode(data, &event)
+			err := unmarshal(data, &event, true)
 			if err == nil {
 				apply(state.(*S), event)
 			}
@@ -160,16 +160,16 @@ func orDefault(value, fallback int) int {
 }
 
 func (t *Type[S]) compile() (*kind, *Error) {
-	own, stored := *t, storabilityOf[S]()
+	own, stored := *t, storabilityOf(typeOf[S]())
 	if err := t.validate(stored.err); err != nil {
 		return nil, err
 	}
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		dynamicState: stored.dynamic, behaviour: t.behaviour(), handlers: map[string]handler{},
+		dynamicState: stored.dynamic || stored.recursive, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
-		stateType: reflect.TypeOf((*S)(nil)).Elem()}
+		stateType: typeOf[S](), handlers: map[string]handler{}}
 	for name, handler := range t.handlers {
 		k.handlers[name] = handler
 	}

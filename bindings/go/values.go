@@ -2,7 +2,6 @@ package shardbus
 
 import (
 	"bytes"
-	"encoding"
 	"fmt"
 	"math"
 	"reflect"
@@ -10,12 +9,28 @@ import (
 	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/tagparser/v2"
 )
 
 const maxValueDepth = 1000
 
 // encode packs an application's value.
 func encode(value any) ([]byte, error) {
+	if err := inspect(reflect.ValueOf(value), maxValueDepth, false); err != nil {
+		return nil, err
+	}
+	return marshal(value)
+}
+
+// encodeStored packs a state or event, and refuses one that would lose fields.
+func encodeStored(value any) ([]byte, error) {
+	if err := inspect(reflect.ValueOf(value), maxValueDepth, true); err != nil {
+		return nil, err
+	}
+	return marshal(value)
+}
+
+func marshal(value any) ([]byte, error) {
 	var buffer bytes.Buffer
 	encoder := msgpack.GetEncoder()
 	defer msgpack.PutEncoder(encoder)
@@ -27,14 +42,22 @@ func encode(value any) ([]byte, error) {
 }
 
 // decode unpacks into what `target` points to. No data counts as nil.
-func decode(data []byte, target any) error {
+func decode(data []byte, target any) error { return unmarshal(data, target, false) }
+
+// unmarshal refuses unknown fields if it is strict, since the next save would drop them for good.
+func unmarshal(data []byte, target any, strict bool) (err error) {
 	if len(data) == 0 {
 		return nil
 	}
+	defer func() {
+		if cause := recover(); cause != nil { // such as an array as the key of a map[any]any
+			err = fmt.Errorf("%v", cause)
+		}
+	}()
 	reader := newTreeReader(data)
 	tree, err := reader.read(maxValueDepth)
 	if err == nil {
-		err = checkIntegers(tree, reflect.TypeOf(target))
+		err = checkFit(tree, reflect.TypeOf(target), strict)
 	}
 	if err != nil {
 		return err
@@ -56,14 +79,14 @@ func sameValue(a, b []byte) bool {
 	return errA == nil && errB == nil && reflect.DeepEqual(first, second)
 }
 
-// checkIntegers finds numbers that the library would silently truncate.
-func checkIntegers(tree any, target reflect.Type) (err error) {
+// checkFit finds numbers that the library would silently truncate and, if strict, fields that it
+// would skip.
+func checkFit(tree any, target reflect.Type, strict bool) (err error) {
 	if target == nil {
 		return nil
 	}
-	for target.Kind() == reflect.Pointer {
-		target = target.Elem()
-	}
+	target = pointee(target)
+	strict = strict && storabilityOf(target).decoder == byReflection
 	kind := target.Kind()
 	signed := kind >= reflect.Int && kind <= reflect.Int64
 	unsigned := kind >= reflect.Uint && kind <= reflect.Uint64
@@ -76,11 +99,16 @@ func checkIntegers(tree any, target reflect.Type) (err error) {
 			!(signed && (value > math.MaxInt64 || reflect.Zero(target).OverflowInt(int64(value))))
 	case []any:
 		for i := 0; i < len(value) && err == nil; i++ {
-			err = checkIntegers(value[i], elementType(target, ""))
+			err = checkFit(value[i], elementType(target, ""), strict)
 		}
 	case map[string]any:
 		for name, item := range value {
-			if err = checkIntegers(item, elementType(target, name)); err != nil {
+			element := elementType(target, name)
+			if strict && element == nil && kind == reflect.Struct && !strings.HasPrefix(name, "$") {
+				return fmt.Errorf("%v has no field for the stored key %q; add one, or raise "+
+					"Version and drop the key in an Upgrade", target, name)
+			}
+			if err = checkFit(item, element, strict); err != nil {
 				break
 			}
 		}
@@ -101,72 +129,57 @@ func elementType(container reflect.Type, name string) reflect.Type {
 	case reflect.Struct:
 		fields, ok := fieldTypes.Load(container)
 		if !ok {
-			byName := map[string]reflect.Type{}
-			for _, field := range reflect.VisibleFields(container) {
-				byName[fieldName(field)] = field.Type
-			}
-			fields, _ = fieldTypes.LoadOrStore(container, byName)
+			fields, _ = fieldTypes.LoadOrStore(container, fieldsOf(container))
 		}
 		return fields.(map[string]reflect.Type)[name]
 	}
 	return nil
 }
 
-func fieldName(field reflect.StructField) string {
-	tag := field.Tag.Get("msgpack")
-	if tag == "" {
-		tag = field.Tag.Get("json")
-	}
-	if name, _, _ := strings.Cut(tag, ","); name != "" {
-		return name
-	}
-	return field.Name
-}
-
-// storability finds out whether the values of a type survive saving and loading.
-type storability struct {
-	seen    map[reflect.Type]bool
-	dynamic bool // it contains `any`, so only each value can tell
-	err     error
-}
-
-func storabilityOf[T any]() *storability {
-	s := &storability{seen: map[reflect.Type]bool{}}
-	root := reflect.TypeOf((*T)(nil)).Elem()
-	s.visit(root, root.String())
-	return s
-}
-
-func (s *storability) visit(t reflect.Type, path string) {
-	switch reflect.New(t).Interface().(type) {
-	case msgpack.CustomDecoder, msgpack.Unmarshaler, encoding.BinaryUnmarshaler,
-		encoding.TextUnmarshaler:
-		return
-	}
-	if s.seen[t] {
-		return
-	}
-	s.seen[t] = true
-	switch kind := t.Kind(); {
-	case kind == reflect.Interface && t.NumMethod() == 0:
-		s.dynamic = true
-	case kind == reflect.Interface || kind == reflect.Chan || kind == reflect.Func:
-		s.err = fmt.Errorf("%s cannot be loaded; use a concrete type or tag it `msgpack:\"-\"`",
-			path)
-	case kind == reflect.Pointer || elementType(t, "") != nil:
-		s.visit(t.Elem(), path)
-	case kind == reflect.Struct:
-		for i := 0; i < t.NumField(); i++ {
-			field := t.Field(i)
-			if fieldName(field) == "-" || field.Name == "_msgpack" {
-				continue
+// fieldsOf includes the fields of embedded structs, which the library may inline.
+func fieldsOf(t reflect.Type) map[string]reflect.Type {
+	byName := map[string]reflect.Type{}
+	for i := 0; i < t.NumField(); i++ {
+		field := t.Field(i)
+		if !isEncoded(field) {
+			continue
+		}
+		tag, inner := tagOf(field), pointee(field.Type)
+		byName[tag.Name] = field.Type
+		if alias, ok := tag.Options["alias"]; ok {
+			byName[alias] = field.Type
+		}
+		if field.Anonymous && inner.Kind() == reflect.Struct && !tag.HasOption("noinline") {
+			for name, promoted := range fieldsOf(inner) {
+				if byName[name] == nil {
+					byName[name] = promoted
+				}
 			}
-			if !field.IsExported() && !field.Anonymous {
-				s.err = fmt.Errorf("%s.%s would not be saved; export it or tag it `msgpack:\"-\"`",
-					path, field.Name)
-				return
-			}
-			s.visit(field.Type, path+"."+field.Name)
 		}
 	}
+	return byName
+}
+
+func pointee(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t
+}
+
+func isEncoded(field reflect.StructField) bool {
+	return (field.IsExported() || field.Anonymous) && tagOf(field).Name != "-"
+}
+
+// tagOf reads the tag as the library does.
+func tagOf(field reflect.StructField) *tagparser.Tag {
+	text := field.Tag.Get("msgpack")
+	if text == "" {
+		text = field.Tag.Get("json")
+	}
+	tag := tagparser.Parse(text)
+	if tag.Name == "" {
+		tag.Name = field.Name
+	}
+	return tag
 }

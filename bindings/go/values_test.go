@@ -44,12 +44,72 @@ func TestHostilePayloadsFail(t *testing.T) {
 			t.Errorf("%.10x was accepted", data)
 		}
 	}
+	if err := decode([]byte("\x81\x90\x01"), new(map[any]any)); err == nil {
+		t.Error("an array was accepted as a key")
+	}
 }
 
 func TestMapOrderIsNoChange(t *testing.T) {
 	first := []byte{0x82, 1, 1, 2, 2}
 	if !sameValue(first, []byte{0x82, 2, 2, 1, 1}) || sameValue(first, []byte{0x82, 1, 2, 2, 1}) {
 		t.Error("maps must compare by content")
+	}
+}
+
+type stamped struct {
+	time.Time
+	Count int
+}
+
+type oneWay int
+
+func (oneWay) MarshalText() ([]byte, error) { return []byte("one"), nil }
+
+func TestValuesThatCannotBeEncodedFail(t *testing.T) {
+	type tree struct {
+		Parent   *tree
+		Children []*tree
+	}
+	root, loop := &tree{}, map[string]any{}
+	root.Children, loop["self"] = []*tree{{}, {}}, loop
+	if _, err := encodeStored(root); err != nil {
+		t.Error(err)
+	}
+	root.Children[1].Parent = root
+	for _, cyclic := range []any{root, loop} {
+		if _, err := encode(cyclic); err == nil || !strings.Contains(err.Error(), "cyclic") {
+			t.Errorf("%T: %v", cyclic, err)
+		}
+	}
+	hiding := object{kind: &kind{}, state: &map[string]any{"a": struct{ count int }{1}}}
+	if _, err := hiding.save(); err == nil || !strings.Contains(err.Error(), "count") {
+		t.Error(err)
+	}
+}
+
+func TestStoredFieldsAreNeverDropped(t *testing.T) {
+	type Base struct {
+		ID int `json:"base_id"`
+	}
+	type account struct {
+		Base
+		ID    int `msgpack:"id,alias:number"`
+		Lines []struct{ Price int }
+	}
+	k, _ := (&Type[account]{Name: "t", Persistence: PersistState}).compile()
+	load := func(state map[string]any) error {
+		data, _ := encode(state)
+		return (&object{kind: k}).recover(pack(1, 1, 1, data, []any{}))
+	}
+	if err := load(map[string]any{"base_id": 1, "number": 2, "$type": "account"}); err != nil {
+		t.Error(err)
+	}
+	newer := map[string]any{"Lines": []any{map[string]int{"Price": 1, "Tax": 2}}}
+	if err := load(newer); err == nil || !strings.Contains(err.Error(), `"Tax"`) {
+		t.Error(err)
+	}
+	if _, err := roundTrip[account](newer); err != nil {
+		t.Error("a payload may have unknown fields:", err)
 	}
 }
 
@@ -65,6 +125,7 @@ func TestStatesThatWouldLoseDataAreRejected(t *testing.T) {
 		t.Error(err)
 	}
 	for _, bad := range []Hosted{&Type[map[string][]hidden]{Name: "t"},
+		&Type[map[hidden]int]{Name: "t"}, &Type[stamped]{Name: "t"}, &Type[[]oneWay]{Name: "t"},
 		&Type[struct{ Shape fmt.Stringer }]{Name: "t"}} {
 		if _, err := bad.compile(); err == nil || !strings.Contains(err.Text, `msgpack:"-"`) {
 			t.Errorf("%T: %v", bad, err)

@@ -123,7 +123,7 @@ type part struct {
 
 // pack encodes an array of values that cannot fail to encode.
 func pack(elements ...any) []byte {
-	data, err := encode(elements)
+	data, err := marshal(elements)
 	if err != nil {
 		panic(err)
 	}
