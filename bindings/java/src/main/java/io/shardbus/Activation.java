@@ -91,7 +91,7 @@ final class Activation {
       Turn turn = next;
       Thread.interrupted(); // a handler's interrupt must not reach the next one
       CompletableFuture<Report> report = instance.run(
-          turn, new Context(turns.link, turn, type, instance.journal, () -> discarded));
+          turn, new Context(turns.link, turn, type, instance, () -> discarded));
       if (!report.isDone()) {
         report.thenAccept(late -> finish(turn, late, false));
         return;

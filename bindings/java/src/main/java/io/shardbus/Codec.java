@@ -1,15 +1,20 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.OptBoolean;
+import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.AnnotationIntrospector;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.cfg.CoercionAction;
 import com.fasterxml.jackson.databind.cfg.CoercionInputShape;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.ClassIntrospector.MixInResolver;
 import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
@@ -46,6 +51,19 @@ final class Codec {
     mapper.setAnnotationIntrospector(
         AnnotationIntrospector.pair(new JacksonAnnotationIntrospector(), new SealedTypes()));
     customizer.accept(mapper);
+  }
+
+  /** For states and events: all fields count, also private ones, and getters do not. */
+  static Codec ofFields(Consumer<ObjectMapper> customizer) {
+    return new Codec(mapper -> customizer.accept(mapper
+        .setVisibility(PropertyAccessor.FIELD, Visibility.ANY)
+        .setVisibility(PropertyAccessor.GETTER, Visibility.NONE)
+        .setVisibility(PropertyAccessor.IS_GETTER, Visibility.NONE)));
+  }
+
+  /** As {@link #ofFields}, but refuses unknown keys, which the next save would drop for good. */
+  static Codec ofStoredFields(Consumer<ObjectMapper> customizer) {
+    return ofFields(mapper -> customizer.accept(mapper.addHandler(new UnknownKeys())));
   }
 
   byte[] encode(Object value) {
@@ -96,6 +114,18 @@ final class Codec {
     } catch (IOException | RuntimeException | StackOverflowError e) {
       throw new ShardbusException(ErrorCode.DECODE_FAILED,
           "cannot decode a " + type.getTypeName() + ": " + e.getMessage(), e);
+    }
+  }
+
+  private static final class UnknownKeys extends DeserializationProblemHandler {
+    @Override
+    public boolean handleUnknownProperty(DeserializationContext context, JsonParser parser,
+        JsonDeserializer<?> deserializer, Object target, String key) throws IOException {
+      if (!key.startsWith("$")) {
+        context.reportInputMismatch(deserializer, "there is no field for the stored key \"%s\"; "
+            + "add one, or raise the version and drop the key in an upgrade", key);
+      }
+      return false;
     }
   }
 

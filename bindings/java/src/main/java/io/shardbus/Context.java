@@ -25,15 +25,16 @@ public final class Context {
   private final Link link;
   private final Turn turn;
   private final Definition<?> type;
-  private final Journal<?> journal;
+  private final Instance<?> instance;
   private final BooleanSupplier discarded;
   private boolean ended;
 
-  Context(Link link, Turn turn, Definition<?> type, Journal<?> journal, BooleanSupplier discarded) {
+  Context(
+      Link link, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
     this.link = link;
     this.turn = turn;
     this.type = type;
-    this.journal = journal;
+    this.instance = instance;
     this.discarded = discarded;
   }
 
@@ -117,12 +118,12 @@ public final class Context {
   /** Applies an event to the entity now. A durable type stores it when the handler succeeds. */
   public synchronized void emit(Object event) {
     check(!type.onlyReads(turn), "a reader cannot emit; register it with handler(...)");
-    journal.emit(event, changes);
+    instance.journal.emit(event, changes);
   }
 
   /** Returns how many events or state changes a durable entity has had; an erase is one. */
   public synchronized long revision() {
-    return journal.revision();
+    return instance.journal.revision();
   }
 
   /** Deletes a durable entity's state, events and reminders after this handler, and stops it. */
@@ -184,8 +185,13 @@ public final class Context {
 
   /** Returns false if the tell is to be sent directly. */
   synchronized boolean addToOutbox(Message tell) {
-    if (ended || !type.durable) {
+    if (!type.durable) {
       return false;
+    }
+    if (ended) { // a reference that the entity has kept must roll back with the running handler
+      Context writer = instance.writer();
+      return writer != null && writer != this && !instance.isRolledBack()
+          && writer.addToOutbox(tell);
     }
     Map<String, Object> headers = tell.headers().isEmpty() ? null : tell.headers();
     changes.add(changes.tells,
@@ -195,8 +201,12 @@ public final class Context {
 
   /** Adds the headers of a message from this handler, and returns its latest deadline. */
   synchronized long stamp(Map<String, Object> headers, boolean ask) {
-    if (ended && (!type.durable || discarded.getAsBoolean())) {
+    if (ended && !type.durable) {
       return Clock.NEVER;
+    }
+    if (ended && (instance.isRolledBack() || discarded.getAsBoolean())) {
+      throw new ShardbusException(
+          ErrorCode.STALE_OWNER, this + " has been replaced; stop the work of this object");
     }
     if (discarded.getAsBoolean()) {
       throw new ShardbusException(ErrorCode.STALE_OWNER, this + " was discarded while this handler"

@@ -16,20 +16,34 @@ final class Instance<E> {
   private volatile E entity; // null until it is constructed, loaded and activated
   private byte[] state; // kept until then, so that a failed start loses nothing
   private String startFailure = "the node sent no stored data";
+  private volatile Context writer; // of the running turn, unless that only reads
+  private volatile boolean rolledBack;
 
   Instance(Definition<E> type, Link link, Executor handlers) {
     this.type = type;
     this.link = link;
     this.handlers = handlers;
-    journal = new Journal<>(type, link.codec);
+    journal = new Journal<>(type, type.durable ? link.storedCodec : link.movedCodec);
   }
 
   boolean isStarted() {
     return entity != null;
   }
 
+  Context writer() {
+    return writer;
+  }
+
+  boolean isRolledBack() {
+    return rolledBack;
+  }
+
   /** The result never fails. */
   CompletableFuture<Report> run(Turn turn, Context context) {
+    boolean writes = !type.onlyReads(turn);
+    if (writes) {
+      writer = context;
+    }
     CompletableFuture<?> work = call(() -> {
       if (turn.isInvoke()) {
         return invoke(turn, context);
@@ -41,6 +55,10 @@ final class Instance<E> {
         context.changes.fail(log(context, "its turn", error));
       }
       context.end();
+      if (writes) {
+        rolledBack = rolledBack || type.durable && context.changes.hasFailed();
+        writer = null;
+      }
       if (result instanceof Report early) {
         return early;
       }

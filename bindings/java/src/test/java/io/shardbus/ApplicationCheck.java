@@ -36,6 +36,7 @@ class ApplicationCheck {
   private static final class Box {
     private long total;
     private byte[] blob = new byte[0];
+    private EntityRef audit;
   }
 
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
@@ -241,6 +242,32 @@ class ApplicationCheck {
     host(node, boxes().durable());
     assertEquals(ErrorCode.RECOVERY_FAILED,
         failure(client.entity("box", "a").ask("add", 1, Long.class)).code());
+  }
+
+  @Test
+  void keptReferenceRollsBackWithTheHandler() throws Exception {
+    Node node = keep(new Node("--store", "memory"));
+    CompletableFuture<EntityRef> stale = new CompletableFuture<>();
+    host(node, boxes().durable()
+        .onActivate((box, context) -> box.audit = context.entity("box", "audit"))
+        .action("report", int.class, (box, context, amount) -> {
+          box.audit.tell("add", amount);
+          if (amount > 1) {
+            stale.complete(box.audit);
+            throw new IOException("on purpose");
+          }
+        }));
+    Client client = connect(node);
+    EntityRef box = client.entity("box", "a");
+    assertEquals(ErrorCode.HANDLER_FAILED, failure(box.ask("report", 100, Void.class)).code());
+    assertEquals(ErrorCode.STALE_OWNER,
+        assertThrows(ShardbusException.class, () -> stale.join().tell("add", 10)).code());
+    box.ask("report", 1, Void.class).join();
+    long total = 0;
+    while (total == 0) {
+      total = ask(client, "audit", "get", null);
+    }
+    assertEquals(1, total);
   }
 
   @Test

@@ -41,6 +41,33 @@ class CodecTest {
         new BigDecimal("12345678901234567890.10"), new BigInteger("18446744073709551615"), null,
         0.1, 'x', (byte) -3);
     assertEquals(state, codec.decode(codec.encode(state), State.class));
+    Codec stored = Codec.ofStoredFields(mapper -> {});
+    assertEquals(state, stored.decode(stored.encode(state), State.class));
+  }
+
+  static final class Account {
+    public long total;
+    private long reserved;
+
+    public long getFree() {
+      return total - reserved;
+    }
+  }
+
+  @Test
+  void storedFieldsAreNeverDropped() {
+    Codec stored = Codec.ofStoredFields(mapper -> {});
+    Account account = new Account();
+    account.reserved = 3;
+    assertEquals(3, stored.<Account>decode(stored.encode(account), Account.class).reserved);
+    for (Event event : List.of(new Added(3), new Cleared())) {
+      assertEquals(event, stored.decode(stored.encode(event), Event.class));
+    }
+    byte[] reserved = codec.encode(Map.of("amount", 3, "$later", 1));
+    assertEquals(new Added(3), stored.decode(reserved, Added.class));
+    byte[] newer = codec.encode(new TreeMap<>(Map.of("a", 1, "amount", 3)));
+    assertEquals(new Added(3), codec.decode(newer, Added.class));
+    assertThrows(ShardbusException.class, () -> stored.decode(newer, Added.class));
   }
 
   @Test
