@@ -9,7 +9,27 @@ const MAX_DEPTH = 90;
 const LARGE_BYTES = 4 << 20;
 
 const newEncoder = () => new Encoder({ useBigInt64: true, ignoreUndefined: true });
-const newDecoder = () => new Decoder({ useBigInt64: true });
+
+interface StringReader {
+  bytes: Uint8Array;
+  pos: number;
+  decodeUtf8String: (this: StringReader, size: number, headerSize: number) => string;
+}
+
+/** The library drops U+FEFF from the start of a long string, and has no option to keep it. */
+function newDecoder(): Decoder {
+  const made = new Decoder({ useBigInt64: true });
+  const reader = made as unknown as StringReader;
+  const read = reader.decodeUtf8String;
+  reader.decodeUtf8String = function (size, headerSize) {
+    const start = this.pos + headerSize;
+    const text = read.call(this, size, headerSize);
+    const marked = size >= 3 && this.bytes[start] === 0xef && this.bytes[start + 1] === 0xbb;
+    return marked ? Buffer.from(this.bytes.subarray(start, start + size)).toString() : text;
+  };
+  return made;
+}
+
 let encoder = newEncoder();
 const decoder = newDecoder();
 

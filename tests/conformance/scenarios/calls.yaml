@@ -5,6 +5,11 @@ values:
                                  [], {}, {a: {b: [1, {c: null}]}}], value: *all}
     - {ask: echo, payload: {amount: 3}, value: {amount: 3}}
     - {ask: echo, type: echo, payload: *all, value: *all}
+    - ask: echo  # decoders tend to drop a byte order mark, some only from long strings
+      payload: &marked "\ufeffname,amount; name,amount; name,amount; name,amount; name,amount; name,amount;
+        name,amount; name,amount; name,amount; name,amount; name,amount; name,amount; name,amount;
+        name,amount; name,amount; name,amount; name,amount; name,amount; name,amount; name,amount;"
+      value: *marked
 
 large_integers:
   steps:
