@@ -33,21 +33,30 @@ func readCertificate(path string) (certificate, *Error) {
 	return keys, nil
 }
 
+func readServerKey(path string) (string, *Error) {
+	keys, err := readCertificate(path)
+	if err == nil && keys.secret != "" {
+		err = fail(ErrInvalidArgument,
+			"%s is a secret certificate; give the node's public .key file", path)
+	}
+	return keys.public, err
+}
+
 // readServerKeys reads one certificate, or all *.key files of a folder.
 func readServerKeys(path string) ([]string, *Error) {
 	entries, notFolder := os.ReadDir(path)
 	if notFolder != nil {
-		keys, err := readCertificate(path)
-		return []string{keys.public}, err
+		key, err := readServerKey(path)
+		return []string{key}, err
 	}
 	var found []string
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".key") {
-			keys, err := readCertificate(filepath.Join(path, entry.Name()))
+			key, err := readServerKey(filepath.Join(path, entry.Name()))
 			if err != nil {
 				return nil, err
 			}
-			found = append(found, keys.public)
+			found = append(found, key)
 		}
 	}
 	if len(found) == 0 {

@@ -49,6 +49,7 @@ Result<std::vector<std::string>> normal_addresses(const std::vector<std::string>
 
 std::string why_unusable(const std::string& address, const Status& trouble,
                          const transport::Resolver& resolver) {
+  if (trouble.code() == Errc::not_authorised) return address + ": " + trouble.text();
   if (!trouble.ok()) return address + " " + trouble.message();
   const auto parsed = transport::parse_endpoint(address);
   if (parsed && !transport::is_literal(parsed->host)) {

@@ -96,6 +96,8 @@ class PolicyReader {
   bool check_type(const toml::node& node, std::string_view type) {
     if (type.starts_with('$')) {
       fault(node, "type " + quoted(type) + " is reserved; use `monitor` or `admin`");
+    } else if (type != access::kAny && type.find('*') != std::string_view::npos) {
+      fault(node, "type " + quoted(type) + " is a pattern; name each type, or use \"*\" for all");
     } else if (type.empty() || type.size() > wire::kTypeBytesMax) {
       fault(node, "type " + quoted(type) + " must have 1 to 64 bytes");
     } else {

@@ -54,7 +54,8 @@ bool KeySearch::on_failure(const SocketEvent& event, Time now) {
     const std::string refused = keyring_->own().public_key;
     keyring_->refresh();
     if (keyring_->own().public_key != refused) return true;
-    refuse("the node does not admit the key " + refused + "; add it to the node's access file");
+    refuse("the node does not admit the key " + refused +
+           " on this port; list it in the access file, and give clients the `listen` address");
     return false;
   }
   if (keyed) {

@@ -36,7 +36,8 @@ class Site:
                                                               .public_file).read_text())
         self.keys = {"admin": keys.admin.secret_file, "reader": reader.secret_file,
                      "stranger": stranger.secret_file, "node": keys.node.public_file,
-                     "other_node": stranger.public_file, "folder": str(keys.server_keys)}
+                     "other_node": stranger.public_file, "folder": str(keys.server_keys),
+                     "node_secret": keys.node.secret_file}
         self.membership["node_key"] = keys.node.secret_file
         return keys.options()
 

@@ -77,7 +77,7 @@ def test_the_database_libraries_are_optional(choice, url, tmp_path):
         assert "libpq-dev" in done.stderr
         return
     commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
-    assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_", commands)
+    assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_(?!TOML)", commands)
 
 
 def test_every_missing_dependency_is_named_at_once(url, tmp_path):

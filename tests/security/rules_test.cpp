@@ -81,13 +81,15 @@ TEST(Rights, AdministrationHasThreeLevels) {
 
 TEST(AccessFile, EveryFaultIsNamedWithItsLine) {
   const std::string own = new_key();
-  const std::string text = "version = 1\n[clients.a]\nkeys = [\"" + own + "\", \"short\"]\n" +
-                           "cal = {}\nadmin = 1\nrate = -1\nhost = [\"$node\"]\n[clients.b]\n";
+  const std::string text =
+      "version = 1\n[clients.a]\nkeys = [\"" + own + "\", \"short\"]\n" +
+      "cal = {}\nadmin = 1\nrate = -1\nhost = [\"$node\", \"a*\"]\n[clients.b]\n";
   const Status refused = security::parse_access_file(text, "f", own).error();
   EXPECT_EQ(refused.code(), Errc::invalid_argument);
-  for (const char* fault : {"f:3: a node key cannot", "f:3: a key has 5 characters",
-                            "f:4: unknown key 'cal'", "f:5: admin must", "f:6: rate must",
-                            "f:7: type '$node' is reserved", "f:8: client 'b' needs"})
+  for (const char* fault :
+       {"f:3: a node key cannot", "f:3: a key has 5 characters", "f:4: unknown key 'cal'",
+        "f:5: admin must", "f:6: rate must", "f:7: type '$node' is reserved",
+        "f:7: type 'a*' is a pattern", "f:8: client 'b' needs"})
     EXPECT_THAT(refused.text(), HasSubstr(fault));
 }
 

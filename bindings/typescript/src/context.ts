@@ -77,7 +77,7 @@ export class Context<State = unknown, Event = never> {
   /** Passes the event to `apply` as it will be replayed. With `"events"`, also stores it. */
   emit(event: Event): void {
     const turn = this.#turn;
-    const data = pack(event, true);
+    const data = pack(event, "stored");
     if (turn.activation.type.durable) {
       const changes = turn.changesFor("emit", true);
       if (turn.activation.type.definition.persistence === "events") {

@@ -43,7 +43,9 @@ export class Journal {
   /** Returns null for a type without state. */
   save(): Uint8Array | null {
     const { state, save } = this.type.definition;
-    return state ? pack(save ? synchronous("save", save(this.state)) : this.state, true) : null;
+    if (!state) return null;
+    const saved = save ? synchronous("save", save(this.state)) : this.state;
+    return pack(saved, this.type.durable ? "stored" : "moved");
   }
 
   /** Returns the state to store after a turn: a changed one, or a snapshot that is due. */

@@ -23,6 +23,9 @@ function attempt<Result>(option: string, path: string, action: () => Result): Re
 
 function readKey(option: string, path: string, field: "public" | "secret"): string {
   const content = attempt(option, path, () => readFileSync(path, "latin1"));
+  if (option === "serverKey" && /^\s*secret-key\s*=/m.test(content)) {
+    throw invalid(option, path, "it is a secret certificate; give the node's public .key file");
+  }
   const key = new RegExp(`^\\s*${field}-key\\s*=\\s*(["']?)(${Z85})\\1\\s*$`, "m").exec(content);
   if (key?.[2]) return key[2];
   const suffix = option === "clientKey" ? ".key_secret" : ".key";

@@ -33,11 +33,17 @@ function newDecoder(): Decoder {
 let encoder = newEncoder();
 const decoder = newDecoder();
 
+/** A value that is moved or stored must come back as it is, so it holds no class instance. */
+type Use = "sent" | "moved" | "stored";
+
 const fits32 = (value: number | bigint) => value >= -0x8000_0000 && value <= 0xffff_ffff;
 
-function prepare(value: unknown, stored: boolean, depth: number): unknown {
+function prepare(value: unknown, use: Use, depth: number): unknown {
   switch (typeof value) {
     case "number":
+      if (use === "stored" && Number.isNaN(value)) {
+        throw invalid("a stored number", value, "was a field renamed or added without an upgrade?");
+      }
       return fits32(value) || !Number.isSafeInteger(value) ? value : BigInt(value);
     case "bigint":
       if (value < -(2n ** 63n) || value >= 2n ** 64n) {
@@ -48,7 +54,7 @@ function prepare(value: unknown, stored: boolean, depth: number): unknown {
       if (!value.isWellFormed()) throw invalid("a string", value, "remove its lone surrogate");
       return value;
     case "object":
-      return value === null ? null : prepareObject(value, stored, depth + 1);
+      return value === null ? null : prepareObject(value, use, depth + 1);
     case "boolean":
     case "undefined":
       return value;
@@ -57,14 +63,14 @@ function prepare(value: unknown, stored: boolean, depth: number): unknown {
   }
 }
 
-function prepareObject(value: object, stored: boolean, depth: number): unknown {
+function prepareObject(value: object, use: Use, depth: number): unknown {
   if (depth > MAX_DEPTH) throw invalid("a value", value, "it is cyclic or nested too deeply");
-  if (Array.isArray(value)) return value.map((item) => prepare(item, stored, depth));
+  if (Array.isArray(value)) return value.map((item) => prepare(item, use, depth));
   if (value instanceof Uint8Array || value instanceof ExtData) return value;
   if (value instanceof Date && !Number.isNaN(value.getTime())) return value;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null
-      && (stored || Object.prototype.toString.call(value) !== "[object Object]")) {
+      && (use !== "sent" || Object.prototype.toString.call(value) !== "[object Object]")) {
     throw invalid("a value", value, "convert it to plain objects, arrays or a Uint8Array");
   }
   const copy: Record<string, unknown> = {};
@@ -72,7 +78,7 @@ function prepareObject(value: object, stored: boolean, depth: number): unknown {
     if (key === "__proto__" || !key.isWellFormed()) {
       throw invalid("a key", key, "it could not be decoded, so use another");
     }
-    copy[key] = prepare(item, stored, depth);
+    copy[key] = prepare(item, use, depth);
   }
   return copy;
 }
@@ -88,9 +94,8 @@ function finish(value: unknown): unknown {
   return fields;
 }
 
-/** A `stored` value must come back as it is, so it may hold no instance of a class. */
-export function pack(value: unknown, stored = false): Uint8Array {
-  const packed = encoder.encode(prepare(value, stored, 0));
+export function pack(value: unknown, use: Use = "sent"): Uint8Array {
+  const packed = encoder.encode(prepare(value, use, 0));
   if (packed.length > LARGE_BYTES) encoder = newEncoder(); // its buffer never shrinks
   return packed;
 }

@@ -40,7 +40,9 @@ std::string why_denied(std::string_view type, std::string_view method) {
   const std::string called = "may not call " + std::string(type) + "." + std::string(method);
   if (!type.starts_with('$')) return called + "; add it to `call` in the access file";
   const bool monitors = type == kNodeType && is_in(kMonitoring, method);
-  return called + "; set `" + (monitors ? "monitor" : "admin") + " = true` in the access file";
+  return called + "; in the access file, set " +
+         (monitors ? "`monitor = true` to look at the cluster, or `admin = true` to operate it"
+                   : "`admin = true`");
 }
 
 bool is_audited(std::string_view method) {

@@ -99,6 +99,7 @@ keys:
     - {do: connect, client_key: stranger, server_key: node, error: not_authorised}
     - {do: connect, client_key: admin, server_key: other_node, error: not_authorised}
     - {do: connect, error: not_authorised}
+    - {do: connect, client_key: admin, server_key: node_secret, error: invalid_argument}
     - {do: host, client_key: reader, server_key: node, error: not_authorised,
        not_for_host: {cpp: a C++ host joins with the node key; tests/security covers wrong ones}}
     - {do: host, client_key: admin, server_key: node}

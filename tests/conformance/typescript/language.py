@@ -62,6 +62,7 @@ def run_example(folder, address):
     (project / "package.json").write_text('{"type": "module"}')
     (project / "wallet.ts").write_text(example)
     run(*INSTALL, archive, "typescript@5", "@types/node@20", cwd=project)
-    run("node_modules/.bin/tsc", "--strict", "--module", "nodenext", "wallet.ts", cwd=project)
+    run("node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--types", "node", "wallet.ts",
+        cwd=project)
     for total in (5, 10):
         assert run("node", "wallet.js", address, cwd=project) == f"{total}\ninvalid_argument\n"

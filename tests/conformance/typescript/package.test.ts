@@ -40,6 +40,8 @@ await test("values keep their integers, and refuse what would be lost", () => {
     assert.throws(() => pack({ bad }), { code: "invalid_argument" });
   }
   assert.throws(() => unpack(Uint8Array.of(0x92, 1)), { code: "decode_failed" });
+  assert.throws(() => pack({ total: NaN }, "stored"), { code: "invalid_argument" });
+  assert.deepEqual(unpack(pack(NaN, "moved")), NaN);
 });
 
 await test("an unknown error number survives", () => {

@@ -33,11 +33,11 @@ final class Keys {
   /** Reads the files each time, so that a running process follows a key rotation. */
   List<String> serverKeys() {
     if (!Files.isDirectory(servers)) {
-      return List.of(read(servers, "public"));
+      return List.of(readServerKey(servers));
     }
     try (Stream<Path> files = Files.list(servers)) {
       List<String> keys = files.filter(file -> file.toString().endsWith(".key")).sorted()
-          .map(file -> read(file, "public")).distinct().toList();
+          .map(Keys::readServerKey).distinct().toList();
       Checks.require(!keys.isEmpty(), servers + " has no *.key file; add the nodes' certificate");
       return keys;
     } catch (IOException | UncheckedIOException e) {
@@ -45,7 +45,20 @@ final class Keys {
     }
   }
 
+  private static String readServerKey(Path file) {
+    Checks.require(find(file, "secret") == null,
+        file + " is a secret certificate; give the node's public .key file");
+    return read(file, "public");
+  }
+
   private static String read(Path file, String kind) {
+    String key = find(file, kind);
+    Checks.require(key != null, file + " has no valid " + kind + "-key; use a "
+        + (kind.equals("secret") ? ".key_secret" : ".key") + " file from `shardbusctl keygen`");
+    return key;
+  }
+
+  private static String find(Path file, String kind) {
     try (InputStream in = Files.newInputStream(file)) {
       Matcher entry = ENTRY.matcher(new String(in.readNBytes(1 << 16), UTF_8));
       while (entry.find()) {
@@ -56,7 +69,6 @@ final class Keys {
     } catch (IOException e) {
       throw Checks.invalid("cannot read the certificate " + file + ": " + e);
     }
-    throw Checks.invalid(file + " has no valid " + kind + "-key; use a "
-        + (kind.equals("secret") ? ".key_secret" : ".key") + " file from `shardbusctl keygen`");
+    return null;
   }
 }
