@@ -22,6 +22,12 @@ std::string_view value_of(std::string_view text) {
   return text.substr(1, text.find(text.front(), 1) - 1);
 }
 
+Status bad_key(const std::string& name, std::size_t line, const std::string& field,
+               const std::string& fault) {
+  return {Errc::invalid_argument, name + ":" + std::to_string(line) + ": " + field + " " + fault +
+                                      "; restore the file or replace it"};
+}
+
 }  // namespace
 
 Result<KeyPair> parse_certificate(std::string_view text, const std::string& name) {
@@ -44,10 +50,7 @@ Result<KeyPair> parse_certificate(std::string_view text, const std::string& name
     std::string& key = field == "public-key" ? keys.public_key : keys.secret_key;
     const std::string_view value = value_of(stripped(content.substr(equals + 1)));
     const std::string fault = key.empty() ? fault_of_key(value) : "is given twice";
-    if (!fault.empty()) {
-      return Status(Errc::invalid_argument, name + ":" + std::to_string(number) + ": " + field +
-                                                " " + fault + "; restore the file or replace it");
-    }
+    if (!fault.empty()) return bad_key(name, number, field, fault);
     key = value;
   }
   if (!keys.public_key.empty()) return keys;
