@@ -15,8 +15,9 @@ foreach(name IN LISTS languages)
   endif()
   shardbus_python_test(conformance ${name} SCRIPT scenarios_test.py ${only} ${runner}
                        TIMEOUT 900 SLOTS 1 COST 15)
+  # Alone, because on a fresh machine it compiles the language's tools on every core.
   shardbus_python_test(conformance ${name}_sources SCRIPT sources_test.py ${only} -k linter
-                       TIMEOUT 900)
+                       TIMEOUT 900 SLOTS 4)
   foreach(part IN ITEMS matrix crashes install)
     shardbus_python_test(conformance ${name}_${part} SCRIPT ${part}_test.py ${only}
                          TIMEOUT 1800 FULL NEEDS conformance_runner)
