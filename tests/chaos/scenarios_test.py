@@ -14,7 +14,7 @@ import witness
 from cluster import FAILURE_TIMEOUT, Cluster, pause
 from daemons import SLOWER
 from driver import Client
-from ledger_worker import SHARDS, TYPE
+from ledger_worker import SHARDS, TYPE, Witness, make_ledger
 from raw_peer import resident, wait_until
 from shardbus import shard_of
 
@@ -205,8 +205,9 @@ def test_h042_what_was_buffered_is_handled_in_order_when_a_host_comes(tmp_path):
             asks = [waiting.ask_future("add", {"sender": "s", "seq": seq}, timeout=60)
                     for seq in range(2 * BUFFER)]
             wait_until(lambda: sum(ask.done() for ask in asks) == BUFFER, "half is refused", 2)
-            node.start_worker()
-            errors = [ask.exception(20) for ask in asks]
+            # In this process: the node waits 2 s for a host, and a new one may take as long.
+            with shardbus.Worker(node.address, [make_ledger(Witness(cluster.witness))]):
+                errors = [ask.exception(20) for ask in asks]
         assert errors[:BUFFER] == [None] * BUFFER
         assert {type(error) for error in errors[BUFFER:]} == {shardbus.Overloaded}
         notes, _ = witness.read(cluster.witness)

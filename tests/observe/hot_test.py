@@ -58,8 +58,11 @@ def test_each_kind_of_key_gets_its_remedy(nodes):
             futures += [bus.entity("counter", "written").ask_future("add") for _ in range(8)]
             for future in futures:
                 future.result()
-        bus.entity("kv", "cold").ask("get")
-        keys = ctl_json("hot", node=nodes[0].address)["keys"]
+        for _ in range(20):  # after a burst, not every message is sampled
+            bus.entity("kv", "cold").ask("get")
+            keys = ctl_json("hot", node=nodes[0].address)["keys"]
+            if any(key["id"] == "cold" for key in keys):
+                break
         for future in slow:
             future.cancel()
     assert {key["id"]: key["remedy"] for key in keys} == {
