@@ -15,7 +15,7 @@ using testing::StartsWith;
 
 constexpr std::uint32_t kPatienceMs = 30'000;
 std::atomic<int> alive{0};
-shardbus_node* running_node = nullptr;
+std::atomic<shardbus_node*> running_node{nullptr};
 
 shardbus_bytes bytes(std::string_view text) {
   return {text.data(), text.size()};
