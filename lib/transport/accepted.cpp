@@ -54,6 +54,7 @@ std::string Accepted::peer() const {
 }
 
 void Accepted::cut() const {
+  if (ended()) return;  // closing a duplicate of some file would drop its POSIX locks
   // Pinned by the duplicate, so that the check and the cut mean the same connection. With no
   // descriptor to spare, cutting matters more than that.
   const int pinned = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);

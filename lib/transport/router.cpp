@@ -202,7 +202,7 @@ void Router::kick(std::uint32_t connection) {
   const Accepted source = found->second.accepted;
   sources_.erase(found);
   last_noted_ = 0;
-  if (source.descriptor < 0) return;
+  if (source.ended()) return;  // closing a duplicate of some file would drop its POSIX locks
   // Pinned by the duplicate, so that the check and the cut mean the same connection.
   const int pinned = dup(source.descriptor);
   if (pinned < 0) return;

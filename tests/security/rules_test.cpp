@@ -135,7 +135,7 @@ TEST(SecretSlots, AreFoundOnlyByTheirOwnNumber) {
   std::vector<std::uint64_t> slots(1000);
   std::set<std::uint64_t> seen;
   for (int round = 0; round < 3; ++round) {
-    for (int i = 0; i < 1000; ++i) slots[i] = asks.open({i, kNoNode, kNever});
+    for (int i = 0; i < 1000; ++i) slots[i] = asks.open({i, kNoNode, Time{}});
     for (const std::uint64_t earlier : seen) EXPECT_EQ(asks.find(earlier), nullptr);
     for (int i = 0; i < 1000; ++i) {
       EXPECT_LE(slots[i], kMaxWireInteger);
