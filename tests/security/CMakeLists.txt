@@ -8,13 +8,14 @@ set_target_properties(security_host PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJEC
 shardbus_compile_quickly(security_host)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl security_host)
-foreach(part IN ITEMS authentication access rotation limits audit_log flow gossip resources)
+foreach(part IN ITEMS authentication access rotation limits audit_log frames sessions flow gossip
+                      resources)
   shardbus_python_test(security ${part} SCRIPT test_${part}.py ARGS -m "not full" TIMEOUT 300
                        SLOTS 1)
   shardbus_python_test(security ${part}_full SCRIPT test_${part}.py ARGS -s -m full TIMEOUT 900
                        FULL)
 endforeach()
-set(parts diagnosis frames sessions signals case_index)
+set(parts diagnosis signals case_index)
 if(SHARDBUS_HTTP)
   list(APPEND parts daemon_options keygen http_token)
 endif()
