@@ -65,6 +65,16 @@ class SHARDBUS_EXPORT Store {
 
   // Remembered ids in the same database; null if it cannot keep any.
   virtual std::shared_ptr<RememberStore> remember_store() { return nullptr; }
+
+  // Stores a family's next partition map. `shards` are those that lose ids: if one has a valid
+  // lease the outcome is `stale`; otherwise all their commits are visible or refused afterwards.
+  // It is `conflict` if the family has a newer map, or another of that version. Repeating a
+  // stored one is `committed`. The default fails with invalid_argument.
+  virtual void repartition(store::Partition next, std::vector<std::uint32_t> shards,
+                           Done<store::Outcome> done) {
+    (void)next, (void)shards;
+    done(Status(Errc::invalid_argument, "this store cannot keep a partition map"));
+  }
 };
 
 enum class StoreAccess : std::uint8_t {

@@ -13,6 +13,24 @@
 
 namespace shardbus::store {
 
+// --- split shards ---
+
+// A shard that was split off another, its root, has the root's number plus a multiple of this in
+// the store. A root and all that were split off it are a family, and share one database.
+inline constexpr std::uint32_t kFamilyStride = std::uint32_t{1} << 16;
+constexpr std::uint32_t root_of(std::uint32_t shard) {
+  return shard % kFamilyStride;
+}
+
+// A type's partition map, as it was when one family last changed.
+struct Partition {
+  std::string type;
+  std::string layout{};  // see LeaseRequest; maps of different layouts are independent
+  std::uint32_t root = 0;
+  std::uint64_t version = 0;  // 0: none is stored
+  std::string map{};          // any bytes
+};
+
 // --- leases ---
 
 // One incarnation of a node.
@@ -30,13 +48,16 @@ struct LeaseRequest {
   std::string layout{};
   std::uint64_t displace = 0;  // key of an owner whose valid lease may be taken
   bool pinned = false;         // nobody may displace this lease
+  // Of the requester's partition map. It is not granted if the shard's family has a newer one.
+  std::uint64_t map_version = 0;
 };
 
 struct Lease {
   bool granted = false;
   std::uint64_t epoch = 0;  // 1 for the first grant, and one more for each
   Owner holder{};
-  std::string layout{};  // that of the type now
+  std::string layout{};   // that of the type now
+  Partition partition{};  // set if it is newer than the request's
 };
 
 struct Fence {
@@ -140,6 +161,7 @@ enum class Outcome : std::uint8_t {
 struct EntityKey {
   std::string type;
   std::string id;
+  std::optional<std::uint32_t> shard{};  // nodes set it; it saves a search of several databases
 };
 
 inline constexpr std::size_t kLoadedOperationsMax = 256;
@@ -189,8 +211,9 @@ struct Description {
   std::string location;  // without a password
   std::string identity;  // at most 40 bytes of text; the same for all who share the data
   std::uint32_t schema = 0;
-  bool shared = false;               // several nodes can use it
-  std::vector<std::string> types{};  // that had stored entities when it was opened
+  bool shared = false;                  // several nodes can use it
+  std::vector<std::string> types{};     // that had stored entities when it was opened
+  std::vector<Partition> partitions{};  // the newest of each type and layout when it was opened
 };
 
 struct Health {
