@@ -1,102 +1,140 @@
+// Hands each input to the part that it concerns. status.cpp has the queries.
 #include "runtime/control/control_plane.hpp"
 
 #include <algorithm>
 
-#include "base/model/table.hpp"
-#include "core/placement/least_shards.hpp"
-#include "core/placement/planners.hpp"
+#include "runtime/control/parts.hpp"
 
 namespace shardbus::control {
 namespace {
 
-election::Config election_config(const ControlConfig& config) {
-  election::Config out;
-  out.self = config.self.key;
-  out.lease = config.lease;
-  out.seed = config.seed;
-  out.quorum = downing::quorum_of(config.downing);
-  out.break_repeat_lower_term = config.break_repeat_lower_term;
-  return out;
-}
+// Visits a ControlMessage.
+struct Recipient {
+  Parts& parts;
+  NodeKey from;
 
-downing::Config downing_config(const ControlConfig& config) {
-  downing::Config out;
-  out.self = config.self.key;
-  out.rules = config.downing;
-  out.stable_after = config.stable_after;
-  return out;
-}
-
-coordinator::Config coordinator_config(const ControlConfig& config) {
-  coordinator::Config out;
-  out.self = config.self.key;
-  out.handoff_timeout = config.handoff_timeout;
-  out.cooldown = config.move_cooldown;
-  out.planner = config.planner ? config.planner : Planner(placement::by_settings);
-  out.fallback = placement::least_shards;
-  out.break_answer_unchecked = config.break_answer_unchecked;
-  return out;
-}
+  void operator()(const BeginHandoff& m) const {
+    parts.allocator.command(from, m.generation.term, m);
+  }
+  void operator()(const PrepareHandoff& m) const {
+    parts.allocator.command(from, m.generation.term, m);
+  }
+  void operator()(const RehomeShard& m) const {
+    parts.allocator.command(from, m.generation.term, m);
+  }
+  // It names an old generation on purpose.
+  void operator()(const FreezeShard& m) const {
+    parts.allocator.command(from, parts.leadership.vote().term, m);
+  }
+  void operator()(const ReportRequest& m) const { parts.allocator.command(from, m.term, m); }
+  void operator()(const RegionAnswer& m) const { parts.allocator.on_answer(from, m); }
+  void operator()(const RegionReport& m) const { parts.allocator.on_report(from, m); }
+  void operator()(const TablePull& m) const { parts.replica.on_pull(from, m); }
+  void operator()(const TablePart& m) const { parts.replica.adopt(from, m.table); }
+  void operator()(const TableDelta& m) const { parts.replica.on_delta(from, m); }
+  void operator()(const Digest& m) const { parts.intake.on_linked(from, m); }
+  void operator()(const JoinRequest& m) const { parts.desk.on_request(from, m); }
+  void operator()(const JoinRefused& m) const { parts.applicant.on_refusal(m); }
+  void operator()(const DownRequest& m) const {
+    if (takes_part(parts.roster.set(), from)) parts.deaths.learn(m.node, "operator");
+  }
+};
 
 }  // namespace
 
 ControlPlane::ControlPlane(Time now, ControlConfig config)
-    : config_(std::move(config)),
-      self_(config_.self.key),
-      random_(config_.seed),
-      now_(now),
-      detector_(config_.failure),
-      membership_({self_, downing::quorum_of(config_.downing)}),
-      election_(election_config(config_)),
-      lease_({self_, config_.lease}),
-      downing_(downing_config(config_)),
-      coordinator_(coordinator_config(config_)),
-      offered_(config_.hosts),
-      table_hash_(table_hash(table_)),
-      published_at_(now - config_.digest_interval) {
-  remember(config_.self);
-  apply(detector_.step(now, failure::Tick{}));
-  std::sort(offered_.begin(), offered_.end(),
-            [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
-  announce_types();
-  if (!config_.bootstrap) return;
-  cluster_id_ = 1 + random_.below(kMaxWireInteger);
-  apply(membership_.step(now, membership::Create{config_.self}));
+    : parts_(std::make_unique<Parts>(now, std::move(config))) {
+  if (parts_->context.config.bootstrap) parts_->changes.found_cluster();
+}
+
+ControlPlane::ControlPlane(ControlPlane&&) noexcept = default;
+ControlPlane& ControlPlane::operator=(ControlPlane&&) noexcept = default;
+ControlPlane::~ControlPlane() = default;
+
+void ControlPlane::on_tick(Time now) {
+  parts_->enter(now);
+}
+
+void ControlPlane::on_digest(Time now, const Digest& digest) {
+  if (parts_->enter(now)) parts_->intake.accept(digest);
+}
+
+void ControlPlane::on_delta(Time now, NodeKey from, const TableDelta& delta) {
+  if (parts_->enter(now)) parts_->replica.on_delta(from, delta);
+}
+
+void ControlPlane::on_message(Time now, NodeKey from, const ControlMessage& message) {
+  if (parts_->enter(now)) std::visit(Recipient{*parts_, from}, message);
+}
+
+void ControlPlane::on_traffic(Time now, NodeKey from) {
+  if (parts_->enter(now)) parts_->liveness.step(failure::Traffic{from});
+}
+
+void ControlPlane::on_link_lost(Time now, NodeKey node) {
+  if (parts_->enter(now)) parts_->liveness.step(failure::LinkLost{node});
+}
+
+// Of a node that already left, a refused connection says nothing (protocols.md A10).
+void ControlPlane::on_proof_of_death(Time now, NodeKey node) {
+  if (parts_->enter(now)) parts_->deaths.learn(node, "connection refused");
+}
+
+// Final even if the split has healed since, as an operator's `down` is.
+void ControlPlane::on_exclusion(Time now, const downing::Exclusion& exclusion) {
+  if (!parts_->enter(now)) return;
+  if (exclusion.node != parts_->context.self)
+    return parts_->deaths.learn(exclusion.node, exclusion.reason);
+  parts_->resolver.carry_out({downing::DownSelf{exclusion.reason}});
+}
+
+void ControlPlane::on_outranked(Time now, Time since, const std::string& reason) {
+  if (!parts_->enter(now)) return;
+  parts_->overlaps.report_outranked(since, reason);
+  parts_->outbox.down_self(reason);
+}
+
+void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
+  if (parts_->enter(now)) parts_->own_types.offer(std::move(hosts));
+}
+
+void ControlPlane::on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
+                           std::uint64_t cluster_id) {
+  if (parts_->enter(now)) parts_->applicant.on_seed(contact, cluster, cluster_id);
+}
+
+void ControlPlane::leave(Time now) {
+  parts_->departure.request(now);
+  if (parts_->enter(now)) parts_->departure.begin();
+}
+
+void ControlPlane::down(Time now, const std::string& name, const std::string& actor) {
+  if (parts_->enter(now)) parts_->deaths.down_by_name(name, actor);
+}
+
+coordinator::Ordered ControlPlane::order(Time now, const coordinator::Order& order) {
+  if (!parts_->enter(now)) return {Errc::stopped, {}};
+  return parts_->allocator.order(order);
 }
 
 std::vector<ControlOutput> ControlPlane::take_outputs() {
-  if (!stopped_) {
-    settle();
-    note_strict_waits();
-    flush();
-    leave_as_last();
-  }
-  // Connections first, the end last; within one kind the order in which they came up.
-  std::stable_sort(outputs_.begin(), outputs_.end(),
-                   [](const auto& a, const auto& b) { return a.index() < b.index(); });
-  return std::exchange(outputs_, {});
-}
-
-Marks ControlPlane::marks() const {
-  Marks all = rare_;
-  for (const Marks* marks :
-       {&detector_.marks(), &membership_.marks(), &election_.marks(), &coordinator_.marks()}) {
-    all.add(*marks);
-  }
-  return all;
+  parts_->conclude();
+  return parts_->outbox.take();
 }
 
 Time ControlPlane::next_deadline() const {
-  if (stopped_) return kNever;
-  Time next = std::min(detector_.next_deadline(), election_.next_deadline());
-  next = std::min(next, coordinator_.next_deadline());
-  if (const Time free = strict_free_at(); free > now_) next = std::min(next, free);
-  if (takes_part(membership_.set(), self_)) next = std::min(next, downing_.next_deadline());
-  const Duration wait = publish_pending_ ? config_.digest_gap : config_.digest_interval;
-  next = std::min(next, published_at_ + wait);
-  const bool asks = cluster_id_ == 0 && !contacts_.empty();
-  if (asks) next = std::min(next, join_at_);
-  return std::max(next, now_);
+  const Parts& parts = *parts_;
+  if (parts.outbox.stopped()) return kNever;
+  const Time now = parts.context.now;
+  Time next =
+      std::min({parts.liveness.detector().next_deadline(),
+                parts.leadership.election().next_deadline(), parts.allocator.core().next_deadline(),
+                parts.gossip.next_deadline(), parts.applicant.next_deadline()});
+  if (const Time free = parts.strict.free_at(); free > now) next = std::min(next, free);
+  if (takes_part(parts.roster.set(), parts.context.self)) {
+    next = std::min(next, parts.resolver.core().next_deadline());
+  }
+  return std::max(next, now);
 }
 
 }  // namespace shardbus::control

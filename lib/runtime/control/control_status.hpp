@@ -59,6 +59,7 @@ struct Change {
   Cause cause = Cause::placed;
   std::string actor;
 };
+inline constexpr std::size_t kChangesKept = 8192;
 
 // Inputs that were normal, but had no effect.
 struct IgnoredInputs {

@@ -1,76 +1,164 @@
 // What operators and tests see of the control plane.
 #include "base/model/text.hpp"
 #include "runtime/control/control_plane.hpp"
+#include "runtime/control/parts.hpp"
 
 namespace shardbus::control {
+namespace {
 
-ControlStatus ControlPlane::status() const {
-  ControlStatus status;
-  const MemberSet& set = membership_.set();
-  status.self = config_.self;
-  status.in_cluster = in_set() && !stopped_;
-  status.leaving = leaving_;
-  status.cluster_id = cluster_id_;
-  status.term = vote().term;
-  status.coordinator = election_.coordinator();
-  status.authority = authority();
-  status.stamp = set.stamp;
-  status.counted = set.counted;
-  status.evidence = set.evidence;
-  status.table = table_.version;
-  status.min_members = config_.min_members;
-  status.downing = downing::to_text(config_.downing);
-  status.held_back = held_back();
-  status.strict_waits = strict_waits();
-  status.differs = own_differences_.empty() ? withheld_ : own_differences_;
-  for (const auto& [key, info] : infos_) {
-    if (find_member(set, key) == nullptr) status.strangers.emplace(key, info.name);
-  }
-  const KeySet going = leaving();
-  for (const Member& member : set.members) {
+std::vector<MemberStatus> member_rows(const Parts& parts) {
+  std::vector<MemberStatus> rows;
+  const KeySet going = parts.roster.leaving();
+  const failure::Detector& detector = parts.liveness.detector();
+  for (const Member& member : parts.roster.set().members) {
     const NodeKey key = member.node.key;
     MemberStatus row;
     row.member = member;
     row.leaving = contains(going, key);
-    if (const auto heard = peers_.find(key); heard != peers_.end())
-      row.traits = heard->second.traits;
-    if (key == self_) row.traits = config_.traits;
-    if (key != self_) {
-      row.reach = contains(dead_, key) ? failure::Reach::dead : detector_.reach(key);
-      row.phi = detector_.phi(now_, key);
+    if (key == parts.context.self) {
+      row.traits = parts.context.config.traits;
+    } else {
+      if (const Digest* heard = parts.directory.digest_of(key)) row.traits = heard->traits;
+      row.reach = contains(parts.liveness.dead(), key) ? failure::Reach::dead : detector.reach(key);
+      row.phi = detector.phi(parts.context.now, key);
     }
-    if (const auto load = loads_.find(key); load != loads_.end()) row.load = load->second;
-    status.members.push_back(std::move(row));
+    row.load = parts.replica.shards_of(key);
+    rows.push_back(std::move(row));
   }
-  if (deciding()) {
-    status.handoffs = coordinator_.handoffs();
-    status.waiting_moves = coordinator_.waiting_moves();
+  return rows;
+}
+
+}  // namespace
+
+ControlStatus ControlPlane::status() const {
+  const Parts& parts = *parts_;
+  const ControlConfig& config = parts.context.config;
+  const MemberSet& set = members();
+  ControlStatus status;
+  status.self = config.self;
+  status.in_cluster = parts.roster.in_set() && !parts.outbox.stopped();
+  status.leaving = parts.roster.self_leaving();
+  status.cluster_id = cluster_id();
+  status.term = vote().term;
+  status.coordinator = parts.leadership.election().coordinator();
+  status.authority = authority();
+  status.stamp = set.stamp;
+  status.counted = set.counted;
+  status.evidence = set.evidence;
+  status.table = table().version;
+  status.min_members = config.min_members;
+  status.downing = downing::to_text(config.downing);
+  status.held_back = parts.allocator.held_back();
+  status.strict_waits = parts.strict.waits();
+  status.differs = parts.known.own_difference();
+  if (status.differs.empty()) status.differs = parts.own_types.withheld();
+  for (const auto& [key, info] : parts.directory.infos()) {
+    if (find_member(set, key) == nullptr) status.strangers.emplace(key, info.name);
+  }
+  status.members = member_rows(parts);
+  if (parts.leadership.deciding()) {
+    status.handoffs = parts.allocator.core().handoffs();
+    status.waiting_moves = parts.allocator.core().waiting_moves();
   }
   return status;
 }
 
-std::string ControlPlane::name_of(NodeKey node) const {
-  if (node == self_) return config_.self.name;
-  const auto info = infos_.find(node);
-  return info == infos_.end() ? "#" + std::to_string(node.value) : info->second.name;
-}
-
 std::string ControlPlane::state_text() const {
+  const Parts& parts = *parts_;
+  const IgnoredInputs& inputs = ignored();
   const auto count = [](const char* name, std::uint64_t value) {
     return std::string(" ") + name + "=" + std::to_string(value);
   };
-  return config_.self.name + " " + shardbus::to_text(self_) + (stopped_ ? " stopped" : "") +
-         (leaving_ ? " leaving" : "") + "\n  " + membership_.state_text() + "\n  " +
-         election_.state_text() + "\n  " + detector_.state_text() + "\n  " + downing_.state_text() +
-         "\n  " + coordinator_.state_text() + "\n  table " + shardbus::to_text(table_) +
-         "\n  ignored" + count("other_cluster", ignored_.other_cluster) +
-         count("old_digest", ignored_.old_digest) +
-         count("old_incarnation", ignored_.old_incarnation) +
-         count("duplicate_name", ignored_.duplicate_name) +
-         count("unknown_sender", ignored_.unknown_sender) +
-         count("old_command", ignored_.old_command) + count("old_table", ignored_.old_table) +
-         count("unknown_death", ignored_.unknown_death) +
-         count("not_deciding", ignored_.not_deciding) + "\n";
+  return parts.context.config.self.name + " " + shardbus::to_text(parts.context.self) +
+         (parts.outbox.stopped() ? " stopped" : "") +
+         (parts.roster.self_leaving() ? " leaving" : "") + "\n  " +
+         parts.roster.core().state_text() + "\n  " + parts.leadership.election().state_text() +
+         "\n  " + parts.liveness.detector().state_text() + "\n  " +
+         parts.resolver.core().state_text() + "\n  " + parts.allocator.core().state_text() +
+         "\n  table " + shardbus::to_text(table()) + "\n  ignored" +
+         count("other_cluster", inputs.other_cluster) + count("old_digest", inputs.old_digest) +
+         count("old_incarnation", inputs.old_incarnation) +
+         count("duplicate_name", inputs.duplicate_name) +
+         count("unknown_sender", inputs.unknown_sender) + count("old_command", inputs.old_command) +
+         count("old_table", inputs.old_table) + count("unknown_death", inputs.unknown_death) +
+         count("not_deciding", inputs.not_deciding) + "\n";
+}
+
+Marks ControlPlane::marks() const {
+  Marks all = parts_->context.rare;
+  all.add(parts_->liveness.detector().marks());
+  all.add(parts_->roster.core().marks());
+  all.add(parts_->leadership.election().marks());
+  all.add(parts_->allocator.core().marks());
+  return all;
+}
+
+Time ControlPlane::strict_until() const {
+  return parts_->outbox.stopped() ? Time{} : parts_->leadership.lease_until();
+}
+
+const AllocationTable& ControlPlane::table() const {
+  return parts_->replica.table();
+}
+
+const MemberSet& ControlPlane::members() const {
+  return parts_->roster.set();
+}
+
+const std::vector<HostedType>& ControlPlane::known_types() const {
+  return parts_->known.types();
+}
+
+std::vector<std::string> ControlPlane::only_here() const {
+  return parts_->departure.only_here();
+}
+
+const downing::Side& ControlPlane::side() const {
+  return parts_->resolver.core().side();
+}
+
+ClusterSide ControlPlane::heard_side() const {
+  return parts_->liveness.heard_side();
+}
+
+ClusterSide ControlPlane::possible_side() const {
+  return parts_->liveness.possible_side();
+}
+
+Time ControlPlane::joined_at() const {
+  return parts_->roster.joined_at();
+}
+
+const Vote& ControlPlane::vote() const {
+  return parts_->leadership.vote();
+}
+
+Authority ControlPlane::authority() const {
+  return parts_->leadership.election().authority();
+}
+
+std::uint64_t ControlPlane::cluster_id() const {
+  return parts_->roster.cluster_id();
+}
+
+const IgnoredInputs& ControlPlane::ignored() const {
+  return parts_->context.ignored;
+}
+
+coordinator::Plan ControlPlane::plan(Time now) const {
+  return parts_->allocator.core().plan(now);
+}
+
+std::string ControlPlane::name_of(NodeKey node) const {
+  return parts_->directory.name_of(node);
+}
+
+Duration ControlPlane::usual_move() const {
+  return parts_->allocator.core().usual_move();
+}
+
+const std::deque<Change>& ControlPlane::history() const {
+  return parts_->replica.history();
 }
 
 }  // namespace shardbus::control

@@ -2,7 +2,7 @@
 #include <array>
 
 #include "base/model/text.hpp"
-#include "runtime/control/control_plane.hpp"
+#include "runtime/control/control_outputs.hpp"
 
 namespace shardbus::control {
 namespace {

@@ -1,0 +1,37 @@
+// Proofs that an incarnation has ended, and what follows from them.
+#pragma once
+
+#include <string>
+
+#include "runtime/control/connections.hpp"
+#include "runtime/control/control_context.hpp"
+#include "runtime/control/directory.hpp"
+#include "runtime/control/gossip.hpp"
+#include "runtime/control/liveness.hpp"
+#include "runtime/control/outbox.hpp"
+#include "runtime/control/roster.hpp"
+#include "runtime/control/table_replica.hpp"
+
+namespace shardbus::control {
+
+class Deaths {
+ public:
+  Deaths(ControlContext& context, Outbox& outbox, const Directory& directory, const Roster& roster,
+         Liveness& liveness, TableReplica& replica, Gossip& gossip, Connections& connections);
+
+  void learn(NodeKey node, const std::string& why);
+  bool note_incarnation(const NodeInfo& node, bool admitted);
+  void down_by_name(const std::string& name, const std::string& actor);
+
+ private:
+  ControlContext& context_;
+  Outbox& outbox_;
+  const Directory& directory_;
+  const Roster& roster_;
+  Liveness& liveness_;
+  TableReplica& replica_;
+  Gossip& gossip_;
+  Connections& connections_;
+};
+
+}  // namespace shardbus::control

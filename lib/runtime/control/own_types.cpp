@@ -1,0 +1,98 @@
+#include "runtime/control/own_types.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/model/features.hpp"
+#include "base/model/table.hpp"
+
+namespace shardbus::control {
+namespace {
+
+constexpr std::string_view kFeaturesUnknown = "the features of some members are not known yet";
+
+}  // namespace
+
+OwnTypes::OwnTypes(ControlContext& context, Outbox& outbox, const Directory& directory,
+                   const Roster& roster, const Liveness& liveness, const TableReplica& replica)
+    : context_(context),
+      outbox_(outbox),
+      directory_(directory),
+      roster_(roster),
+      liveness_(liveness),
+      replica_(replica) {
+  offer(context_.config.hosts);
+}
+
+void OwnTypes::offer(std::vector<HostedType> hosts) {
+  offered_ = std::move(hosts);
+  std::sort(offered_.begin(), offered_.end(),
+            [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
+  announce();
+}
+
+void OwnTypes::review() {
+  if (!withheld_.empty() || on_probation_) announce();
+}
+
+// The host decides, because a coordinator of version 0.1.0 would place any type that it hears of.
+// An announced type stays announced: withdrawing it would discard its entities.
+void OwnTypes::announce() {
+  std::vector<HostedType> hosts;
+  std::string withheld;
+  const bool was_on_probation = std::exchange(on_probation_, false);
+  for (const HostedType& type : offered_) {
+    const bool known = std::ranges::count(hosts_, type) > 0;
+    if (!known && left_to_others(type)) {
+      on_probation_ = true;
+      continue;
+    }
+    std::string why = known ? std::string() : why_withheld(type);
+    if (why.empty()) hosts.push_back(type);
+    if (withheld.empty()) withheld = std::move(why);
+  }
+  if (!withheld.empty() && withheld != withheld_ && withheld != kFeaturesUnknown) {
+    outbox_.event(Severity::error, "placement.type_withheld", withheld);
+  }
+  if (was_on_probation && !on_probation_) {
+    outbox_.event(Severity::info, "membership.probation_ended", "this node takes shards again");
+  }
+  withheld_ = std::move(withheld);
+  context_.stale.types = context_.stale.types || hosts != hosts_;
+  hosts_ = std::move(hosts);
+}
+
+// A type that nobody else can take is announced at once: a flapping host is better than none.
+bool OwnTypes::left_to_others(const HostedType& type) const {
+  if (context_.config.probation == Duration::zero()) return false;
+  if (roster_.joined_at() == kNever) return true;
+  if (context_.now >= roster_.joined_at() + context_.config.probation) return false;
+  return std::ranges::any_of(roster_.set().members, [&](const Member& member) {
+    if (member.node.key == context_.self || contains(liveness_.dead(), member.node.key))
+      return false;
+    const Digest* heard = directory_.digest_of(member.node.key);
+    if (heard == nullptr) return true;  // until its first digest says more
+    const Digest& digest = *heard;
+    return !digest.leaving && find_hosted(digest.hosts, type.name) != nullptr &&
+           has_role(digest.traits, type.placement.role) &&
+           std::ranges::count(replica_.table().orders.draining, member.node.name) == 0;
+  });
+}
+
+std::string OwnTypes::why_withheld(const HostedType& type) const {
+  bool all_known = roster_.in_set();
+  for (const Member& member : roster_.set().members) {
+    if (member.node.key == context_.self) continue;
+    const Digest* heard = directory_.digest_of(member.node.key);
+    if (heard == nullptr) {
+      all_known = false;
+      continue;
+    }
+    std::string why =
+        missing_feature("node '" + member.node.name + "'", heard->traits.features, type);
+    if (!why.empty()) return why;
+  }
+  return all_known || !needs_features(type) ? std::string() : std::string(kFeaturesUnknown);
+}
+
+}  // namespace shardbus::control

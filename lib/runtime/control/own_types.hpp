@@ -1,0 +1,46 @@
+// Which types a node announces: none that members lack the features for, and none that other
+// members can host while it is on probation.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/control/control_context.hpp"
+#include "runtime/control/directory.hpp"
+#include "runtime/control/liveness.hpp"
+#include "runtime/control/outbox.hpp"
+#include "runtime/control/roster.hpp"
+#include "runtime/control/table_replica.hpp"
+
+namespace shardbus::control {
+
+class OwnTypes {
+ public:
+  OwnTypes(ControlContext& context, Outbox& outbox, const Directory& directory,
+           const Roster& roster, const Liveness& liveness, const TableReplica& replica);
+
+  void offer(std::vector<HostedType> hosts);
+  void review();
+
+  [[nodiscard]] const std::vector<HostedType>& announced() const { return hosts_; }
+  [[nodiscard]] const std::string& withheld() const { return withheld_; }
+
+ private:
+  void announce();
+  [[nodiscard]] bool left_to_others(const HostedType& type) const;
+  [[nodiscard]] std::string why_withheld(const HostedType& type) const;
+
+  ControlContext& context_;
+  Outbox& outbox_;
+  const Directory& directory_;
+  const Roster& roster_;
+  const Liveness& liveness_;
+  const TableReplica& replica_;
+
+  std::vector<HostedType> offered_;  // what this node could host, by name
+  std::vector<HostedType> hosts_;    // those of them that it announces
+  std::string withheld_;             // why one is not announced; empty: all are
+  bool on_probation_ = false;        // some are left to other hosts for now
+};
+
+}  // namespace shardbus::control
