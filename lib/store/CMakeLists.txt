@@ -8,21 +8,25 @@ foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
   endif()
 endforeach()
 
-# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ...)
+# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ... UPGRADE ...)
 #
-# The SQL files become the result of the driver's schema_sql().
+# The SQL files become the result of the driver's schema_sql(), which creates version 1, and the
+# UPGRADE files that of upgrade_sql().
 function(shardbus_store_driver folder library)
-  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL")
-  set(schema "")
-  foreach(name IN LISTS driver_SQL)
-    file(READ ${folder}/${name} text)
-    string(APPEND schema "${text}")
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
+  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL;UPGRADE")
+  foreach(part IN ITEMS SQL UPGRADE)
+    set(text_${part} "")
+    foreach(name IN LISTS driver_${part})
+      file(READ ${folder}/${name} text)
+      string(APPEND text_${part} "${text}")
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
+    endforeach()
   endforeach()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/${folder}/schema_sql.cpp)
   file(CONFIGURE OUTPUT ${generated} @ONLY CONTENT [[
 #include "store/@folder@/schema.hpp"
-const char* shardbus::store::@folder@::schema_sql() { return R"sql(@schema@)sql"; }
+const char* shardbus::store::@folder@::schema_sql() { return R"sql(@text_SQL@)sql"; }
+const char* shardbus::store::@folder@::upgrade_sql() { return R"sql(@text_UPGRADE@)sql"; }
 ]])
   list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
   shardbus_module(store_${folder} SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
@@ -31,12 +35,14 @@ endfunction()
 if(SHARDBUS_SQLITE_TARGET)
   shardbus_store_driver(sqlite ${SHARDBUS_SQLITE_TARGET}
     SOURCES connection.cpp driver.cpp file_lock.cpp schema.cpp tables.cpp
-    SQL schema.sql)
+    SQL schema.sql
+    UPGRADE version_2.sql)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             schema.cpp server_session.cpp
     SQL tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
-        cleanup.sql plans.sql)
+        cleanup.sql plans.sql
+    UPGRADE version_2.sql away.sql partitions.sql plans.sql)
 endif()

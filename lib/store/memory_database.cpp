@@ -43,13 +43,50 @@ Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds dur
       type.layout = request.layout;
     }
     MemoryLease& lease = type.leases[request.shard];
-    const bool granted = type.layout == request.layout &&
+    const auto stored = type.partitions.find({request.layout, root_of(request.shard)});
+    const bool outdated =
+        stored != type.partitions.end() && stored->second.version > request.map_version;
+    const bool granted = type.layout == request.layout && !outdated &&
                          (lease.expires_ms <= leases.now_ms || lease.holder.key == owner.key ||
                           (lease.holder.key == request.displace && !lease.pinned));
     if (granted) lease = {owner, lease.epoch + 1, leases.now_ms + duration.count(), request.pinned};
     leases.results.push_back({granted, lease.epoch, lease.holder, type.layout});
+    if (outdated) leases.results.back().partition = stored->second;
   }
   return leases;
+}
+
+Outcome MemoryDatabase::repartition(const Partition& next,
+                                    const std::vector<std::uint32_t>& shards) {
+  MemoryType& type = types_[next.type];
+  const auto stored = type.partitions.find({next.layout, next.root});
+  if (stored != type.partitions.end()) {
+    if (const auto outcome = settled_by(stored->second, next)) return *outcome;
+  }
+  std::vector<MemoryLease*> expired;
+  for (const std::uint32_t shard : shards) {
+    const auto lease = type.leases.find(shard);
+    if (lease == type.leases.end()) continue;
+    if (lease->second.expires_ms > clock_()) return Outcome::stale;
+    expired.push_back(&lease->second);
+  }
+  for (MemoryLease* lease : expired) lease->expires_ms = 0;  // even if the clock is set back
+  type.partitions[{next.layout, next.root}] = next;
+  return Outcome::committed;
+}
+
+std::vector<Partition> MemoryDatabase::partitions() const {
+  std::vector<Partition> all;
+  for (const auto& [name, type] : types_) {
+    for (const auto& [key, one] : type.partitions) {
+      if (all.empty() || all.back().type != name || all.back().layout != one.layout) {
+        all.push_back(one);
+      } else if (all.back().version < one.version) {
+        all.back() = one;
+      }
+    }
+  }
+  return all;
 }
 
 Store::Timed<Outcome> MemoryDatabase::renew(milliseconds duration,
@@ -160,9 +197,9 @@ std::vector<std::optional<Operation>> MemoryDatabase::find_operations(
 
 std::vector<std::string> MemoryDatabase::find_due(const DueQuery& query) {
   const MemoryType& type = type_of(query.type);
-  const std::set<std::uint32_t> shards(query.shards.begin(), query.shards.end());
+  const std::set<std::uint32_t> roots = roots_of(query.shards);
   const auto wanted = [&](const auto& entry) {
-    return entry.second.layout != type.layout || shards.contains(entry.second.shard);
+    return entry.second.layout != type.layout || roots.contains(root_of(entry.second.shard));
   };
   const auto due = [&](const auto& entry) {
     return entry.second.row.due_ms <= query.until_ms && wanted(entry);

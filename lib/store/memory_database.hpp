@@ -43,6 +43,7 @@ struct MemoryEntity {
 struct MemoryType {
   std::string layout;
   std::map<std::uint32_t, MemoryLease> leases;
+  std::map<std::pair<std::string, std::uint32_t>, Partition> partitions;  // by layout and root
   std::map<std::string, MemoryEntity> entities;
   std::set<std::string> scheduled;  // the entities with an outbox message or a reminder
   std::map<std::uint32_t, std::set<std::string>> remembered;
@@ -60,11 +61,14 @@ class MemoryDatabase : public Session {
   std::mutex& mutex() { return mutex_; }
   std::map<std::string, MemoryType>& types() { return types_; }
   [[nodiscard]] const std::string& identity() const { return identity_; }
+  // The newest of each type and layout.
+  [[nodiscard]] std::vector<Partition> partitions() const;
 
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                               const std::vector<LeaseRequest>& requests) override;
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override;
   std::vector<Outcome> commit(const Commit& commit) override;
+  Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override;
   std::vector<std::optional<Operation>> find_operations(
       const std::vector<OperationKey>& keys) override;

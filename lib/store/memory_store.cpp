@@ -8,6 +8,11 @@ class MemoryStore::Link : public std::enable_shared_from_this<Link> {
   Link(std::shared_ptr<MemoryDatabase> database, MemoryFaults faults)
       : database_(std::move(database)), faults_(std::move(faults)) {}
 
+  [[nodiscard]] std::vector<Partition> partitions() const {
+    const std::lock_guard lock(database_->mutex());
+    return database_->partitions();
+  }
+
   void run_now(Call& call) { call.finish(run(call, fate_of(call).failure)); }
 
   void submit(const std::shared_ptr<Call>& call) {
@@ -77,7 +82,7 @@ MemoryStore::~MemoryStore() {
 }
 
 Description MemoryStore::describe() const {
-  return {"memory", "memory", identity_, kSchemaVersion, true};
+  return {"memory", "memory", identity_, kSchemaVersion, true, {}, link_->partitions()};
 }
 
 std::shared_ptr<RememberStore> MemoryStore::remember_store() {

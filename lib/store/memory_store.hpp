@@ -37,6 +37,7 @@ class MemoryStore : public SessionStore {
   MemoryStore(const MemoryStore&) = delete;
   MemoryStore& operator=(const MemoryStore&) = delete;
 
+  // Its partitions are the current ones, so that a restarted node can use the same store.
   [[nodiscard]] Description describe() const override;
   std::shared_ptr<RememberStore> remember_store() override;
 

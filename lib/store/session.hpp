@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,11 @@
 
 namespace shardbus::store {
 
-inline constexpr std::uint32_t kSchemaVersion = 1;
+namespace postgresql {
+class Connection;
+}
+
+inline constexpr std::uint32_t kSchemaVersion = 2;
 // A result ends with the entity or row that takes it past this size.
 inline constexpr std::size_t kPageBytes = 16U << 20;
 
@@ -23,6 +28,7 @@ class Session {
                                       const std::vector<LeaseRequest>& requests) = 0;
   virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
+  virtual Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) = 0;
 
   virtual std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) = 0;
   virtual std::vector<std::optional<Operation>> find_operations(
@@ -43,10 +49,26 @@ class Session {
   virtual bool prune() = 0;
   // False once the connection is known to be lost. Does not block.
   virtual bool connected() { return true; }
+  // For calls that only PostgreSQL has; null for other databases.
+  virtual postgresql::Connection* server() { return nullptr; }
 };
 
 [[noreturn]] inline void fail(Errc code, std::string text) {
   throw ResultError(Status(code, std::move(text)));
+}
+
+// The outcome of a repartition that the family's stored map decides alone.
+inline std::optional<Outcome> settled_by(const Partition& stored, const Partition& next) {
+  if (stored.version < next.version) return std::nullopt;
+  const bool repeated = stored.version == next.version && stored.map == next.map;
+  return repeated ? Outcome::committed : Outcome::conflict;
+}
+
+// A row keeps the shard under which it was written, so find_due searches whole families.
+inline std::set<std::uint32_t> roots_of(const std::vector<std::uint32_t>& shards) {
+  std::set<std::uint32_t> roots;
+  for (const std::uint32_t shard : shards) roots.insert(root_of(shard));
+  return roots;
 }
 
 inline bool has_changes(const ShardCommit& shard) {

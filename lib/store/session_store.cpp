@@ -51,6 +51,23 @@ std::size_t request_bytes(const Commit& commit) {
   return bytes;
 }
 
+Status check_repartition(const Partition& next, const std::vector<std::uint32_t>& shards) {
+  if (next.version == 0 || next.version > INT64_MAX) {
+    return {Errc::invalid_argument,
+            "the map's version is " + std::to_string(next.version) + "; use 1 to 2^63 - 1"};
+  }
+  const std::string root = std::to_string(next.root);
+  if (next.root >= kFamilyStride) {
+    return {Errc::invalid_argument, "the map's root is " + root + "; use 0 to 65535"};
+  }
+  for (const std::uint32_t shard : shards) {
+    if (root_of(shard) == next.root) continue;
+    return {Errc::invalid_argument, "shard " + std::to_string(shard) + " is not in the family of " +
+                                        root + "; change one family at a time"};
+  }
+  return {};
+}
+
 class SubmittingRememberStore final : public RememberStore {
  public:
   using Ids = std::vector<RememberedId>;
@@ -91,7 +108,8 @@ class SubmittingRememberStore final : public RememberStore {
 
 bool Call::writes() const {
   return kind_ == CallKind::acquire || kind_ == CallKind::renew || kind_ == CallKind::commit ||
-         kind_ == CallKind::remove_dead_letters || kind_ == CallKind::remember;
+         kind_ == CallKind::remove_dead_letters || kind_ == CallKind::remember ||
+         kind_ == CallKind::repartition;
 }
 
 Status Call::run(Session& session) {
@@ -133,6 +151,16 @@ void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector
   const std::size_t bytes = request_bytes(*commit);
   submit(make_call(kind, bytes, std::move(done),
                    [kept = std::move(commit)](Session& session) { return session.commit(*kept); }));
+}
+
+void SessionStore::repartition(Partition next, std::vector<std::uint32_t> shards,
+                               Done<Outcome> done) {
+  if (Status status = check_repartition(next, shards); !status.ok()) return done(std::move(status));
+  const std::size_t bytes = next.map.size() + shards.size() * kRequestRowBytes;
+  submit(make_call(CallKind::repartition, bytes, std::move(done),
+                   [kept = std::move(next), all = std::move(shards)](Session& session) {
+                     return session.repartition(kept, all);
+                   }));
 }
 
 void SessionStore::load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) {

@@ -18,6 +18,7 @@ enum class CallKind : std::uint8_t {
   load_remembered,
   remember,
   prune,
+  repartition,
 };
 
 class Call {
@@ -64,8 +65,8 @@ class SessionStore : public Store {
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;
   void summarize(Done<std::vector<TypeSummary>> done) override;
+  void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
 
- private:
   virtual void submit(std::shared_ptr<Call> call) = 0;
 };
 

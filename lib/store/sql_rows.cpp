@@ -124,18 +124,28 @@ Lease read_lease(const SqlRow& row) {
   return {false, row.u64(0), {row.u64(1), row.bytes(2), row.u64(3)}, row.bytes(4)};
 }
 
+Partition read_partition(const SqlRow& row) {
+  return {row.bytes(0), row.bytes(1), row.u32(2), row.u64(3), row.bytes(4)};
+}
+
 TypeSummary read_summary(const SqlRow& row) {
   return {row.bytes(0), row.u64(1), row.u64(2), row.u64(3), row.u64(4),
           row.u64(5),   row.u64(6), row.u64(7), row.u64(8), row.u64(9)};
 }
 
 void check_schema_version(const std::string& location, std::int64_t version) {
-  if (version == kSchemaVersion) return;
+  if (version >= 1 && version <= kSchemaVersion) return;
   const std::string found = location + " has schema version " + std::to_string(version);
   if (version < 1) fail(Errc::store_corrupt, found + ", which does not exist; restore a backup");
   fail(Errc::version_mismatch, found + ", which is newer than version " +
                                    std::to_string(kSchemaVersion) +
                                    " of this release; upgrade shardbus");
+}
+
+void refuse_unfinished_restore(const std::string& location) {
+  fail(Errc::store_unavailable, "a restore into " + location +
+                                    " has not finished; wait for it, or run `shardbusctl store "
+                                    "restore` again if it was interrupted");
 }
 
 }  // namespace shardbus::store

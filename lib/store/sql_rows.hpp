@@ -76,9 +76,11 @@ DeadLetter read_dead_letter(const SqlRow& row);
 // These have the columns in the order of their members, without Lease::granted.
 Operation read_operation(const SqlRow& row);
 Lease read_lease(const SqlRow& row);
+Partition read_partition(const SqlRow& row);
 TypeSummary read_summary(const SqlRow& row);
 
-// Throws ResultError unless this release can use the schema.
+// Throws ResultError unless this release knows `version`, the oldest that the database allows.
 void check_schema_version(const std::string& location, std::int64_t version);
+[[noreturn]] void refuse_unfinished_restore(const std::string& location);
 
 }  // namespace shardbus::store

@@ -130,9 +130,9 @@ def test_newer_sqlite_schema(file):
 
 def test_newer_postgresql_schema(database):
     add_and_stop(database.url)
-    database.shift_schema_version(1)
+    database.shift_schema_version(100)
     assert "version_mismatch" in refusal(REFUSED, *durable(database.url))
-    database.shift_schema_version(-1)
+    database.shift_schema_version(-100)
     assert add_and_stop(database.url) == 2
 
 

@@ -92,6 +92,13 @@ struct Caller {
     return call<Store::Timed<Outcome>>(&Store::renew, time, std::move(fences)).get().results;
   }
 
+  Pending<Outcome> start_repartition(Partition map, std::vector<std::uint32_t> shards) const {
+    return call<Outcome>(&Store::repartition, std::move(map), std::move(shards));
+  }
+  Outcome repartition(Partition map, std::vector<std::uint32_t> shards = {}) const {
+    return start_repartition(std::move(map), std::move(shards)).get();
+  }
+
   std::shared_ptr<const Commit> next(std::vector<ShardCommit> shards) {
     return std::make_shared<const Commit>(Commit{key, ++number, std::move(shards)});
   }

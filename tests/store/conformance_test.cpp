@@ -16,8 +16,8 @@ class Conformance : public testing::TestWithParam<std::string> {
 
   void open(milliseconds retention, milliseconds timeout = 60s) {
     static int clusters = 0;
-    const std::string cluster = "cluster" + std::to_string(++clusters);
-    StoreOptions options{.url = "memory", .timeout = timeout, .operation_retention = retention};
+    cluster = "cluster" + std::to_string(++clusters);
+    options = {.url = "memory", .timeout = timeout, .operation_retention = retention};
     if (GetParam() == "sqlite") options.url = "sqlite:" + folder / cluster;
     if (GetParam() == "postgresql") options.url = server("start");
     a.store = open_store(options, cluster).value();
@@ -56,7 +56,15 @@ class Conformance : public testing::TestWithParam<std::string> {
     EXPECT_EQ(a.summary().at(0).entities, count);
   }
 
+  void reopen() {
+    if (GetParam() == "memory") return;
+    a.store = b.store = nullptr;
+    a.store = b.store = open_store(options, cluster).value();
+  }
+
   TemporaryFolder folder;
+  std::string cluster;
+  StoreOptions options;
   Caller a{nullptr, 1};
   Caller b{nullptr, 2};
 };
@@ -89,6 +97,92 @@ TEST_P(Conformance, MV29_EveryGrantRaisesTheEpoch) {
   EXPECT_EQ(b.own(0).epoch, 3);
   EXPECT_EQ(a.release(first), stale);
   EXPECT_EQ(b.renew({{"cart", 0, 2}, {"cart", 0, 3}}), (Outcomes{stale, committed}));
+}
+
+TEST_P(Conformance, ARepartitionNeedsItsShardsFreeAndANewerVersion) {
+  const Fence parent = a.own(3);
+  a.own(3 + kFamilyStride);
+  const Partition next{"cart", "", 3, 5, "\0\xff"s};
+  EXPECT_EQ(b.repartition(next, {3 + 2 * kFamilyStride, 3}), stale);
+  EXPECT_EQ(a.release(parent), committed);
+  EXPECT_EQ(b.repartition(next, {3 + 2 * kFamilyStride, 3}), committed);
+  EXPECT_TRUE(a.acquire({.type = "cart", .shard = 3, .map_version = 5}).granted);
+  EXPECT_EQ(b.repartition(next, {3}), committed) << "a repetition, though the shard is leased";
+  EXPECT_EQ(b.check({"cart", 3, 2}), committed);
+  EXPECT_EQ(b.repartition({"cart", "", 3, 5, "another"}), conflict);
+  EXPECT_EQ(b.repartition({"cart", "", 3, 4, next.map}, {3}), conflict);
+  EXPECT_EQ(b.repartition({"cart", "", 4, 4, ""}), committed);
+  EXPECT_EQ(b.repartition({"cart", "", 3, 6, ""}), committed);
+  for (const Partition& wrong : {Partition{"cart", "", 3, 0}, Partition{"cart", "", 4, 9},
+                                 Partition{"cart", "", 3 + kFamilyStride, 9}}) {
+    EXPECT_EQ(a.start_repartition(wrong, {3}).status().code(), Errc::invalid_argument);
+  }
+}
+
+TEST_P(Conformance, AnOlderMapGetsTheNewerOneInsteadOfALease) {
+  const std::uint32_t last = 3 + 65535 * kFamilyStride;
+  a.repartition({"cart", "8", 3, 2, "map"});
+  a.repartition({"cart", "16", 4, 9, "of another layout"});
+  const auto leases = a.start_acquire({{"cart", 4, "8"},
+                                       {"cart", 3, "8", 0, false, 1},
+                                       {"cart", last, "8"},
+                                       {"cart", 3 + kFamilyStride, "8", 0, false, UINT64_MAX}})
+                          .get()
+                          .results;
+  for (const std::size_t i : {0, 3}) {
+    EXPECT_TRUE(leases.at(i).granted);
+    EXPECT_EQ(leases[i].partition.version, 0);
+  }
+  for (const std::size_t i : {1, 2}) {
+    const Partition& map = leases[i].partition;
+    EXPECT_FALSE(leases[i].granted);
+    EXPECT_EQ(leases[i].layout, "8");
+    EXPECT_EQ(std::tie(map.type, map.layout, map.root, map.version, map.map),
+              std::make_tuple("cart", "8", 3U, 2U, "map"));
+  }
+  EXPECT_EQ(a.acquire({"cart", last, "8", 0, false, 2}).epoch, 1);
+  EXPECT_EQ(a.write({"cart", last, 1}, put("x", 1, "v")), committed);
+  EXPECT_EQ(a.renew({{"cart", last, 1}}), Outcomes{committed});
+}
+
+TEST_P(Conformance, TheNewestMapsAreDescribedAndChangeNoLayout) {
+  a.acquire({"cart", 0, "8"});
+  a.repartition({"cart", "16", 1, 1, "other"});
+  a.repartition({"cart", "8", 2, 3, "newest"});
+  a.repartition({"cart", "8", 1, 2, "older"});
+  a.repartition({"cart", "8", 3, 1, "oldest"});
+  EXPECT_EQ(a.repartition({"bag", "4", 0, 1, "never leased"}), committed);
+  EXPECT_EQ(b.acquire({"cart", 1, "16", 0, false, 1}).layout, "8");
+  reopen();
+  Ids maps;
+  for (const Partition& one : a.store->describe().partitions) {
+    maps.push_back(one.type + " " + one.layout + " " + std::to_string(one.root) + " " + one.map);
+  }
+  EXPECT_EQ(maps, (Ids{"bag 4 0 never leased", "cart 16 1 other", "cart 8 2 newest"}));
+  EXPECT_TRUE(a.store->describe().types.empty());
+}
+
+TEST_P(Conformance, OfARacingAcquisitionAndRepartitionOneWins) {
+  for (std::uint32_t shard = 0; shard < 20; ++shard) {
+    auto change = b.start_repartition({"cart", "", shard, 1, "map"}, {shard});
+    const Lease lease = a.acquire({"cart", shard});
+    EXPECT_EQ(change.get(), lease.granted ? stale : committed);
+    EXPECT_EQ(lease.partition.version, lease.granted ? 0 : 1);
+  }
+}
+
+TEST_P(Conformance, WorkAndIdsOfSplitShardsAreFound) {
+  const std::uint32_t child = 3 + 60000 * kFamilyStride;
+  a.write(a.own(3), {.id = "before", .reminders = {{"r"}}});
+  a.write(a.own(child), {.id = "after", .outbox = {{1}}});
+  a.write(a.own(4), {.id = "unrelated", .reminders = {{"r"}}});
+  EXPECT_EQ(a.due({"cart", {child}}), (Ids{"after", "before"}));
+  EXPECT_EQ(a.due({"cart", {3}}), (Ids{"after", "before"}));
+  const auto ids = a.store->remember_store();
+  ids->write({{"cart", 3, "a"}, {"cart", 4, "b"}, {"cart", child, "c"}}).check();
+  EXPECT_EQ(ids->load("cart", 0, 1).value().size(), 3);
+  EXPECT_EQ(ids->load("cart", 3, 8).value().at(1).shard, child);
+  EXPECT_EQ(ids->load("cart", 4, 8).value().size(), 1);
 }
 
 TEST_P(Conformance, OnlyTheNamedOwnersUnpinnedLeaseIsDisplaced) {

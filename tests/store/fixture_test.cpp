@@ -1,6 +1,8 @@
 // Databases of every released schema version must open. fixtures/README.md says how to add one.
 #include <gmock/gmock.h>
 
+#include <future>
+
 #include "store/caller.hpp"
 #include "store/databases.hpp"
 
@@ -28,6 +30,7 @@ void write_fixture(Caller node) {
                                .dead_letters = {{message, Errc::no_such_method, "no take"}}};
   node.commit({{carts, {everything, erase_at("erased", 2)}, true}});
   node.store->remember_store()->write({{"cart", 7, "\0\xff"s}}).check();
+  node.repartition({"cart", "", 2, 4, "map"});
 }
 
 void check_fixture(const std::string& url) {
@@ -56,10 +59,41 @@ void check_fixture(const std::string& url) {
   EXPECT_TRUE(node.acquire({"new type"}).granted);
 }
 
-TEST(Fixture, MV44_SqliteVersion1IsAdopted) {
+void check_version_2(const std::string& url) {
+  const Caller node{open_url(url), 2};
+  EXPECT_EQ(node.store->describe().partitions.at(0).map, "map");
+  EXPECT_EQ(node.acquire({"cart", 2 + kFamilyStride}).partition.version, 4);
+}
+
+void adopt(const std::string& url, std::uint32_t version) {
+  {
+    const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
+    EXPECT_EQ(tool.store->describe().schema, version);
+    EXPECT_EQ(tool.state("\0\xff"s), "snapshot");
+    EXPECT_EQ(tool.summary().size(), 2);
+  }
+  check_fixture(url);
+  if (version >= 2) check_version_2(url);
+  EXPECT_EQ(open_url(url)->describe().schema, 2);
+}
+
+std::string load_postgresql(std::uint32_t version) {
+  std::string url = server("new_database");
+  Psql{url}(
+      read_file(SHARDBUS_STORE_TESTS "/fixtures/postgresql-v" + std::to_string(version) + ".sql"));
+  return url;
+}
+
+class Fixtures : public testing::TestWithParam<std::uint32_t> {};
+INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2));
+
+TEST_P(Fixtures, MV44_SqliteIsAdopted) {
   const TemporaryFolder folder;
-  write_file(folder / "old", read_file(SHARDBUS_STORE_TESTS "/fixtures/sqlite-v1.db"));
-  check_fixture("sqlite:" + folder / "old");
+  write_file(folder / "old", read_file(SHARDBUS_STORE_TESTS "/fixtures/sqlite-v" +
+                                       std::to_string(GetParam()) + ".db"));
+  adopt("sqlite:" + folder / "old", GetParam());
+  EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"), std::to_string(GetParam()))
+      << "a release of version 1 opens the file until it has a map";
   open_url("sqlite:" + folder / "new");
   const std::string schema =
       "SELECT group_concat(sql) FROM (SELECT * FROM sqlite_master ORDER BY 2)";
@@ -67,11 +101,10 @@ TEST(Fixture, MV44_SqliteVersion1IsAdopted) {
       << "a changed schema needs a new version and a migration";
 }
 
-TEST(Fixture, MV44_PostgresqlVersion1IsAdopted) {
-  const std::string url = server("new_database");
+TEST_P(Fixtures, MV44_PostgresqlIsAdopted) {
+  const std::string url = load_postgresql(GetParam());
   const Psql sql(url);
-  sql(read_file(SHARDBUS_STORE_TESTS "/fixtures/postgresql-v1.sql"));
-  check_fixture(url);
+  adopt(url, GetParam());
   const std::string schema =
       "SELECT string_agg(line, E'\\n' ORDER BY line) FROM ("
       "SELECT proname || ' ' || md5(pg_get_functiondef(oid)) FROM pg_proc "
@@ -84,11 +117,38 @@ TEST(Fixture, MV44_PostgresqlVersion1IsAdopted) {
   EXPECT_EQ(adopted, sql(schema)) << "a changed schema needs a new version and a migration";
 }
 
+TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
+  const std::string url = load_postgresql(1);
+  const Psql old_node(url);
+  const auto old_acquire = [&](const std::string& shard) {
+    old_node("CALL shardbus.acquire(9000, 9, 'old', 1, 3600000, '{\"(2," + shard +
+             ",0,0,\\\"\\\")\"}', NULL, NULL)");
+    return old_node("SELECT epoch FROM shardbus.leases WHERE type = 2 AND shard = " + shard);
+  };
+  ASSERT_EQ(old_acquire("1"), "1");
+  const Psql writer(url);  // The migration waits for no commit.
+  writer(
+      "BEGIN; LOCK shardbus.meta, shardbus.types, shardbus.leases, shardbus.entities, "
+      "shardbus.writers IN ROW EXCLUSIVE MODE");
+  std::vector<std::future<std::shared_ptr<Store>>> opening(6);
+  for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 2);
+  writer("COMMIT");
+
+  EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");
+  EXPECT_EQ(old_acquire("1"), "2");
+  const Caller node{open_url(url)};
+  EXPECT_EQ(node.acquire({"cart", 1}).holder.name, "old");
+  EXPECT_EQ(node.repartition({"cart", "", 2, 1, "map"}, {2}), Outcome::committed);
+  EXPECT_EQ(old_acquire("2"), "0") << "it does not know the family's map";
+  EXPECT_EQ(old_acquire("3"), "1");
+}
+
 TEST(Fixture, CanBeWrittenByThisRelease) {
   const TemporaryFolder folder;
   const std::string url = "sqlite:" + folder / "new";
   write_fixture({open_url(url)});
-  check_fixture(url);
+  adopt(url, 2);
   if (const char* kept = std::getenv("SHARDBUS_WRITE_FIXTURE")) write_fixture({open_url(kept)});
 }
 

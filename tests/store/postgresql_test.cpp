@@ -81,6 +81,46 @@ TEST_F(Postgresql, ANewLayoutWaitsForCommitsOfAnyOldShard) {
   EXPECT_EQ(a.state("x"), "v");
 }
 
+TEST_F(Postgresql, ARepartitionWaitsForACommitUnderAnExpiredLease) {
+  Caller a{open_url(url)};
+  const Caller b{open_url(url), 2};
+  const Fence other = a.own(6);
+  const Fence fence = a.own(5);
+  stall_commits();
+  auto commit = a.start_write(fence, put("x", 1, "v"));
+  wait_until_blocked(1);
+  Psql{url}("UPDATE shardbus.leases SET expires_ms = 1 WHERE shard = 5");
+  auto change = b.start_repartition({"cart", "", 5, 1, "map"}, {5});
+  wait_until_blocked(2);
+  EXPECT_EQ(a.renew({other}), Outcomes{committed});
+  EXPECT_EQ(b.own(7).epoch, 1);
+  sql("ROLLBACK");
+  EXPECT_EQ(change.get(), committed);
+  EXPECT_EQ(b.state("x"), "v");
+}
+
+TEST_F(Postgresql, ARepartitionRefusesACommitThatHasOnlyReadTheClock) {
+  Caller a{open_url(url)};
+  const Fence fence = a.own(5);
+  sql("UPDATE shardbus.leases SET expires_ms = shardbus.now_ms() - 1");
+  EXPECT_EQ(a.repartition({"cart", "", 5, 1, "map"}, {5}), committed);
+  sql("CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE sql AS 'SELECT 1'");
+  EXPECT_EQ(a.write(fence, put("x", 1, "late")), stale);
+}
+
+TEST_F(Postgresql, AnAcquisitionThatWaitedForARepartitionSeesItsMap) {
+  const Caller a{open_url(url)};
+  const Caller b{open_url(url), 2};
+  sql("BEGIN; LOCK shardbus.partitions IN SHARE MODE");
+  auto change = a.start_repartition({"cart", "", 5, 1, "map"}, {5});
+  wait_until_blocked(1);
+  auto lease = b.start_acquire({{"cart", 5}});
+  wait_until_blocked(2);
+  sql("ROLLBACK");
+  EXPECT_EQ(change.get(), committed);
+  EXPECT_FALSE(lease.get().results.at(0).granted);
+}
+
 TEST_F(Postgresql, ServerDefaultsWeakenNeitherFencingNorDurability) {
   sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable;"
       "ALTER DATABASE postgres SET synchronous_commit = off;"
@@ -182,9 +222,9 @@ TEST_F(Postgresql, AnAbandonedCallStopsWaitingOnTheServer) {
 
 TEST_F(Postgresql, AWipedOrNewerDatabaseIsRefused) {
   const Caller a{open_url(url)};
-  sql("UPDATE shardbus.meta SET version = 2");
+  sql("UPDATE shardbus.meta SET version = 3");
   EXPECT_EQ(open_error(url).code(), Errc::version_mismatch);
-  EXPECT_THAT(a.start_acquire({}).status().text(), HasSubstr("schema version 2"));
+  EXPECT_THAT(a.start_acquire({}).status().text(), HasSubstr("schema version 3"));
   sql("UPDATE shardbus.meta SET version = 1");
   eventually([&] { return a.probe().ok(); });
   sql(wipe);

@@ -21,11 +21,7 @@ class ServerSource final : public SessionSource {
     if (first) {
       connection->set_grace(limit);
       identity_ = prepare_database(*connection, options_, log_);
-      Rows rows = connection->query(
-          "SELECT name FROM shardbus.types t, LATERAL (SELECT FROM shardbus.entities WHERE type = "
-          "t.type ORDER BY id LIMIT 1) e WHERE cluster = $1",
-          {options_.cluster});
-      while (rows.next()) types_.push_back(rows.bytes(0));
+      survey(*connection);
     } else {
       verify_database(*connection, options_, identity_);
     }
@@ -40,16 +36,35 @@ class ServerSource final : public SessionSource {
   }
 
   [[nodiscard]] Description describe() const override {
-    return {"postgresql", options_.location, identity_, kSchemaVersion, true, types_};
+    return {"postgresql", options_.location, identity_, schema_, true, types_, partitions_};
   }
 
  private:
+  void survey(Connection& connection) {
+    if (is_restoring(connection, options_)) refuse_unfinished_restore(options_.location);
+    Rows rows = connection.query(
+        "SELECT name FROM shardbus.types t, LATERAL (SELECT FROM shardbus.entities WHERE type = "
+        "t.type ORDER BY id LIMIT 1) e WHERE cluster = $1",
+        {options_.cluster});
+    while (rows.next()) types_.push_back(rows.bytes(0));
+    schema_ = schema_version(connection);
+    if (schema_ == 1) return;
+    Rows maps = connection.query(
+        "SELECT DISTINCT ON (name, p.layout) name, p.layout, root, version, map "
+        "FROM shardbus.types JOIN shardbus.partitions p USING (type) WHERE cluster = $1 "
+        "ORDER BY name, p.layout, version DESC, root",
+        {options_.cluster});
+    while (maps.next()) partitions_.push_back(read_partition(maps));
+  }
+
   DriverOptions options_;
   LogSink log_;
   Dialer dialer_{options_};
   transport::Wakeup stop_;
   std::string identity_;
+  std::uint32_t schema_ = 0;
   std::vector<std::string> types_;
+  std::vector<Partition> partitions_;
 };
 
 }  // namespace

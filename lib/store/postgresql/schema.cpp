@@ -47,6 +47,14 @@ void create_schema(Connection& connection, const DriverOptions& options) {
   }
 }
 
+void upgrade_schema(Connection& connection) {
+  try {
+    connection.script(upgrade_sql());
+  } catch (const ResultError&) {
+    if (connection.error_state() != "42P07" || schema_version(connection) == 1) throw;
+  }
+}
+
 }  // namespace
 
 std::string prepare_database(Connection& connection, const DriverOptions& options,
@@ -57,7 +65,9 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
     if (!server.syncs && log) {
       log(LogLevel::warn, "store.not_durable", "store=" + options.location + " fsync=off");
     }
-    return read_identity(connection, options);
+    std::string identity = read_identity(connection, options);
+    if (!options.read_only && schema_version(connection) == 1) upgrade_schema(connection);
+    return identity;
   } catch (const ResultError& error) {
     if (connection.error_state() != "42501") throw;  // insufficient privilege
     fail(
@@ -81,6 +91,22 @@ void verify_database(Connection& connection, const DriverOptions& options,
   fail(Errc::store_unavailable, options.location +
                                     " is no longer the database that was opened; restore that one, "
                                     "or restart all nodes to use this one");
+}
+
+std::uint32_t schema_version(Connection& connection) {
+  Rows table = connection.query(
+      "SELECT FROM pg_class WHERE relnamespace = to_regnamespace('shardbus') "
+      "AND relname = 'migrations'");
+  if (!table.next()) return 1;
+  Rows row = connection.query("SELECT max(version) FROM shardbus.migrations");
+  row.next();
+  return row.u32(0);
+}
+
+bool is_restoring(Connection& connection, const DriverOptions& options) {
+  return schema_version(connection) > 1 &&
+         connection.query("SELECT FROM shardbus.restores WHERE cluster = $1", {options.cluster})
+             .next();
 }
 
 RowTypes read_row_types(Connection& connection) {

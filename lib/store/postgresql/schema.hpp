@@ -1,4 +1,4 @@
-// Checks a database, and creates its schema. Errors are thrown as ResultError.
+// Checks a database, and creates or migrates its schema. Errors are thrown as ResultError.
 #pragma once
 
 #include "store/postgresql/connection.hpp"
@@ -6,8 +6,10 @@
 
 namespace shardbus::store::postgresql {
 
-// The text of this folder's SQL files. The build generates the definition.
+// The text of this folder's SQL files: version 1, and the step from there to version 2. The build
+// generates the definitions.
 const char* schema_sql();
+const char* upgrade_sql();
 
 // For the first connection of a store. Returns the database's identity.
 std::string prepare_database(Connection& connection, const DriverOptions& options,
@@ -15,6 +17,9 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
 // Closes the connection and throws unless this is still that database, and still usable.
 void verify_database(Connection& connection, const DriverOptions& options,
                      const std::string& identity);
+std::uint32_t schema_version(Connection& connection);
+// Whether a restore of the cluster has begun and not finished.
+bool is_restoring(Connection& connection, const DriverOptions& options);
 RowTypes read_row_types(Connection& connection);
 
 }  // namespace shardbus::store::postgresql

@@ -26,16 +26,18 @@ class ServerSession final : public Session {
         identity_(std::move(identity)) {}
 
   bool connected() override { return db_->connected(); }
+  Connection* server() override { return db_.get(); }
 
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                               const std::vector<LeaseRequest>& requests) override {
     verify_database(*db_, options_, identity_);
-    RowArray rows(row_types_, "request");
+    RowArray rows(row_types_, "mapped_request");
     for (const LeaseRequest& one : requests) {
-      rows.add({ensure_type(one.type), one.shard, one.displace, one.pinned, one.layout});
+      rows.add({ensure_type(one.type), one.shard, one.displace, one.pinned, one.layout,
+                sql_bound(one.map_version)});
     }
     const Rows result =
-        db_->call("CALL shardbus.acquire($1, $2, $3, $4, $5, $6, NULL, NULL)",
+        db_->call("CALL shardbus.acquire_mapped($1, $2, $3, $4, $5, $6, NULL, NULL)",
                   {owner.key, owner.name, owner.incarnation, duration.count(), rows.value()});
     const std::string_view epochs = result.view(1);
     if (epochs.size() != requests.size() * 8) {
@@ -48,8 +50,24 @@ class ServerSession final : public Session {
       leases.results.push_back({epoch != 0, epoch, owner, requests[i].layout});
       if (epoch == 0) refused.add({i, type(requests[i].type), requests[i].shard});
     }
-    if (!refused.empty()) find_holders(refused, leases.results);
+    if (refused.empty()) return leases;
+    try {
+      find_holders(refused, leases.results);
+      find_newer_maps(rows, requests, leases.results);
+    } catch (const ResultError& error) {
+      fail(Errc::unknown_outcome, error.status().text());  // The other leases were granted.
+    }
     return leases;
+  }
+
+  Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {
+    verify_database(*db_, options_, identity_);
+    RowArray rows(row_types_, "shard");
+    for (const std::uint32_t shard : shards) rows.add({shard});
+    const Rows result = db_->call(
+        "CALL shardbus.repartition($1, $2, $3, $4, $5, $6, $7, NULL)",
+        {ensure_type(next.type), next.layout, next.root, next.version, next.map, rows.value()});
+    return static_cast<Outcome>(result.i64(0));
   }
 
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override {
@@ -182,11 +200,19 @@ class ServerSession final : public Session {
   }
 
   void find_holders(const RowArray& refused, std::vector<Lease>& leases) {
-    try {
-      Rows rows = db_->query("SELECT * FROM shardbus.holders($1)", {refused.value()});
-      while (rows.next()) leases.at(rows.u64(5)) = read_lease(rows);
-    } catch (const ResultError& error) {
-      fail(Errc::unknown_outcome, error.status().text());  // The other leases were granted.
+    Rows rows = db_->query("SELECT * FROM shardbus.holders($1)", {refused.value()});
+    while (rows.next()) leases.at(rows.u64(5)) = read_lease(rows);
+  }
+
+  void find_newer_maps(const RowArray& sent, const std::vector<LeaseRequest>& requests,
+                       std::vector<Lease>& leases) {
+    Rows rows = db_->query("SELECT * FROM shardbus.newer_maps($1)", {sent.value()});
+    while (rows.next()) {
+      const LeaseRequest& request = requests.at(rows.u64(2) - 1);
+      Lease& lease = leases.at(rows.u64(2) - 1);
+      if (lease.granted) continue;  // That map came after the grant.
+      lease.partition = {request.type, request.layout, root_of(request.shard), rows.u64(0),
+                         rows.bytes(1)};
     }
   }
 

@@ -1,5 +1,3 @@
-#include <set>
-
 #include "store/pooled_store.hpp"
 #include "store/sqlite/file_lock.hpp"
 #include "store/sqlite/schema.hpp"
@@ -34,6 +32,11 @@ constexpr const char* kDeadLettersSql = R"(
   FROM dead_letters CROSS JOIN types USING (type)
   WHERE cluster = CAST(? AS TEXT) AND number > ? ORDER BY number LIMIT ?)";
 
+// Beside max(), SQLite takes the other columns from the row that has the maximum.
+constexpr const char* kNewestMapsSql = R"(
+  SELECT name, p.layout, root, max(version), map FROM types JOIN partitions p USING (type)
+  WHERE cluster = CAST(? AS TEXT) GROUP BY name, p.layout ORDER BY name, p.layout)";
+
 // The one session on a file. Each of its connections belongs to one lane, and so to one thread.
 class FileSession final : public Session {
  public:
@@ -47,15 +50,19 @@ class FileSession final : public Session {
   }
 
   explicit FileSession(DriverOptions options) : options_(std::move(options)) {
+    if (is_restoring(inspector_, options_)) refuse_unfinished_restore(options_.location);
     Rows rows = inspector_.query(
         "SELECT name FROM types t WHERE cluster = CAST(? AS TEXT) AND EXISTS (SELECT 1 FROM "
         "entities WHERE type = t.type)",
         {options_.cluster});
     while (rows.next()) types_.push_back(rows.bytes(0));
+    if (schema_ == 1) return;
+    Rows maps = inspector_.query(kNewestMapsSql, {options_.cluster});
+    while (maps.next()) partitions_.push_back(read_partition(maps));
   }
 
   [[nodiscard]] Description describe() const {
-    return {"sqlite", options_.location, identity_, kSchemaVersion, false, types_};
+    return {"sqlite", options_.location, identity_, schema_, false, types_, partitions_};
   }
 
   void interrupt() {
@@ -94,6 +101,13 @@ class FileSession final : public Session {
     return outcomes;
   }
 
+  Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {
+    Tables tables = writing();
+    const Outcome outcome = tables.repartition(next, shards);
+    tables.commit();
+    return outcome;
+  }
+
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
     Tables tables = reading(reader_);
     std::vector<StoredEntity> entities;
@@ -123,12 +137,12 @@ class FileSession final : public Session {
   std::vector<std::string> find_due(const DueQuery& query) override {
     Tables tables = reading(reader_);
     const Tables::Type& type = tables.type(query.type);
-    const std::set<std::uint32_t> shards(query.shards.begin(), query.shards.end());
+    const std::set<std::uint32_t> roots = roots_of(query.shards);
     const std::string first = first_id(query);
     Rows rows = reader_.query(kDueSql, {type.number, first, query.until_ms});
     std::vector<std::string> ids;
     while (ids.size() < query.limit && rows.next()) {
-      if (!shards.contains(rows.u32(1)) && rows.view(2) == type.layout) continue;
+      if (!roots.contains(root_of(rows.u32(1))) && rows.view(2) == type.layout) continue;
       if (ids.empty() || ids.back() != rows.view(0)) ids.push_back(rows.bytes(0));
     }
     return ids;
@@ -176,14 +190,17 @@ class FileSession final : public Session {
                                        std::uint32_t shard_count) override {
     Tables tables = reading(reader_);
     const std::int64_t of = tables.type(type).number;
-    const auto last = reader_.number("SELECT max(shard) FROM remembered WHERE type = ?", {of});
     std::vector<RememberedId> ids;
-    for (std::int64_t at = shard; at <= last; at += shard_count) {
+    for (std::int64_t at = shard; true;) {
       Rows rows =
           reader_.query("SELECT shard, id FROM remembered WHERE type = ? AND shard = ?", {of, at});
       while (rows.next()) ids.push_back({rows.u32(0), rows.bytes(1)});
+      // Shard numbers may have gaps of billions.
+      const std::int64_t next = reader_.number(
+          "SELECT min(shard) FROM remembered WHERE type = ? AND shard > ?", {of, at});
+      if (next == 0) return ids;
+      at += (next - at + shard_count - 1) / shard_count * shard_count;
     }
-    return ids;
   }
 
   void remember(const std::vector<RememberChange>& changes) override {
@@ -214,10 +231,12 @@ class FileSession final : public Session {
   FileLock lock_{options_};
   Connection writer_{options_};  // closes last, and checkpoints
   std::string identity_ = prepare_file(writer_, options_);
+  std::uint32_t schema_ = schema_version(writer_);
   Connection checker_{options_};
   Connection reader_{options_};
   Connection inspector_{options_};
   std::vector<std::string> types_;
+  std::vector<Partition> partitions_;
 };
 
 class FileSource final : public SessionSource {

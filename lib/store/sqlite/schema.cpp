@@ -24,9 +24,15 @@ std::int64_t size_of_file(const std::string& path) {
 void create_schema(Connection& connection) {
   Transaction transaction(connection, Transaction::Mode::write);
   connection.script(schema_sql());
-  connection.script(("PRAGMA application_id = " + std::to_string(kApplicationId) +
-                     "; PRAGMA user_version = " + std::to_string(kSchemaVersion))
-                        .c_str());
+  connection.script(
+      ("PRAGMA application_id = " + std::to_string(kApplicationId) + "; PRAGMA user_version = 1")
+          .c_str());
+  transaction.commit();
+}
+
+void upgrade_schema(Connection& connection) {
+  Transaction transaction(connection, Transaction::Mode::write);
+  connection.script(upgrade_sql());
   transaction.commit();
 }
 
@@ -91,9 +97,20 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   }
   if (!options.read_only) {
     check_pages(connection, options, size);
+    if (schema_version(connection) == 1) upgrade_schema(connection);
     start_writing(connection, options);
   }
   return identity;
+}
+
+std::uint32_t schema_version(Connection& connection) {
+  if (connection.number("SELECT 1 FROM sqlite_master WHERE name = 'migrations'") == 0) return 1;
+  return static_cast<std::uint32_t>(connection.number("SELECT max(version) FROM migrations"));
+}
+
+bool is_restoring(Connection& connection, const DriverOptions& options) {
+  return schema_version(connection) > 1 &&
+         connection.number("SELECT 1 FROM restores WHERE cluster = ?", {options.cluster}) != 0;
 }
 
 }  // namespace shardbus::store::sqlite

@@ -49,8 +49,10 @@ Lease Tables::acquire(const Owner& owner, const LeaseRequest& request) {
     of.layout = request.layout;
     db_.run("UPDATE types SET layout = ? WHERE type = ?", {of.layout, of.number});
   }
+  Partition newer =
+      partition(request.type, request.layout, root_of(request.shard), request.map_version);
   const bool granted =
-      of.layout == request.layout &&
+      of.layout == request.layout && newer.version == 0 &&
       db_.run(kGrantSql, {of.number, request.shard, owner.key, owner.name, owner.incarnation,
                           request.pinned, request.displace}) > 0;
   Rows row = db_.query(
@@ -58,7 +60,31 @@ Lease Tables::acquire(const Owner& owner, const LeaseRequest& request) {
       {of.layout, of.number, request.shard});
   Lease lease = row.next() ? read_lease(row) : Lease{.layout = of.layout};
   lease.granted = granted;
+  lease.partition = std::move(newer);
   return lease;
+}
+
+Partition Tables::partition(const std::string& name, const std::string& layout, std::uint32_t root,
+                            std::uint64_t known) {
+  Rows row = db_.query(
+      "SELECT version, map FROM partitions WHERE (type, layout, root) = (?, ?, ?) AND version > ?",
+      {type(name).number, layout, root, sql_bound(known)});
+  return row.next() ? Partition{name, layout, root, row.u64(0), row.bytes(1)} : Partition{};
+}
+
+Outcome Tables::repartition(const Partition& next, const std::vector<std::uint32_t>& shards) {
+  const std::int64_t of = ensure_type(next.type).number;
+  if (const auto outcome = settled_by(partition(next.type, next.layout, next.root, 0), next)) {
+    return *outcome;
+  }
+  for (const std::uint32_t shard : shards) {
+    if (db_.number("SELECT held FROM leases WHERE type = ? AND shard = ?", {of, shard}) != 0) {
+      return Outcome::stale;
+    }
+  }
+  db_.run("REPLACE INTO partitions VALUES (?, ?, ?, ?, ?)",
+          {of, next.layout, next.root, next.version, next.map});
+  return Outcome::committed;
 }
 
 Outcome Tables::check(const Fence& fence) {
