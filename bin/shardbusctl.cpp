@@ -17,6 +17,7 @@
 #include "ctl/commands.hpp"
 #include "ctl/keygen.hpp"
 #include "ctl/keys/command.hpp"
+#include "ctl/partitions.hpp"
 #include "ctl/session.hpp"
 #include "ctl/spread.hpp"
 #include "ctl/store/commands.hpp"
@@ -152,6 +153,7 @@ int run(int count, char** arguments) {
     add_commands(app, globals);
     add_store_commands(app, globals);
     add_spread(app, globals);
+    add_partition_commands(app, globals);
     add_keys(app, globals);
     add_keygen(app, globals);
     bench::add_bench(app, globals);

@@ -2,7 +2,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +12,7 @@
 #include "ctl/move_watch.hpp"
 #include "ctl/render.hpp"
 #include "ctl/render_moves.hpp"
+#include "ctl/shard_argument.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -36,24 +36,6 @@ void add_actor(CLI::App& command, OperateArguments& arguments) {
   arguments.actor = default_actor();
   command.add_option("--actor", arguments.actor, "Who the history says it was.")
       ->capture_default_str();
-}
-
-struct ShardArgument {
-  std::string type;
-  std::uint32_t number = 0;
-};
-
-ShardArgument parse_shard(const std::string& text) {
-  const std::size_t colon = text.rfind(':');
-  ShardArgument shard;
-  if (colon != std::string::npos && colon != 0) {
-    shard.type = text.substr(0, colon);
-    const char* end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data() + colon + 1, end, shard.number);
-    if (parsed.ec == std::errc{} && parsed.ptr == end) return shard;
-  }
-  fail(Exit::usage, "'" + text + "' is no shard; give TYPE:NUMBER, such as counter:17 (see " +
-                        "`shardbusctl shards --type TYPE`)");
 }
 
 Json order(const std::string& name, const OperateArguments& given) {

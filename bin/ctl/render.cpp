@@ -91,10 +91,18 @@ std::string render_owners(const Json& types) {
   std::vector<std::vector<std::string>> rows{{"TYPE", "OWNER", "SHARDS", "OF"}};
   for (const Json& type : types) {
     std::map<std::string, std::size_t> owned;
-    for (const Json& shard : member(type, "shards")) ++owned[cell(shard.at(1))];
+    std::size_t shards = 0;
+    for (const Json& shard : member(type, "shards")) {
+      if (shard.back() == "unused") continue;
+      ++owned[cell(shard.at(1))];
+      ++shards;
+    }
+    // Splits add to the type's shard_count.
+    const Json& declared = member(type, "shard_count");
+    const Json total = declared < shards ? Json(shards) : declared;
     for (const auto& [owner, count] : owned)
       rows.push_back({cell(member(type, "type")), owner == "-" ? "(nobody)" : owner,
-                      std::to_string(count), cell(member(type, "shard_count"))});
+                      std::to_string(count), cell(total)});
   }
   return table(rows);
 }

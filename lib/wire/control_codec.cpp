@@ -1,7 +1,8 @@
-// Kinds 50..63: between coordinators, regions and control loops.
+// Kinds 50..65: between coordinators, regions and control loops.
 #include "base/model/keys.hpp"
 #include "wire/codec.hpp"
 #include "wire/fields.hpp"
+#include "wire/partition_codec.hpp"
 
 namespace shardbus::wire {
 namespace {
@@ -59,7 +60,7 @@ Errc read(const Envelope& in, RehomeShard& out) {
   out.generation = read_generation(from);
   out.shard_count = read_shard_count(from);
   out.frozen = read_generation(from);
-  check_shard(from, out.shard.shard, out.shard_count);
+  check_split_shard(from, out.shard.shard, out.shard_count);
   return from.error();
 }
 
@@ -141,7 +142,7 @@ void write(Writer& out, const RegionReport& m) {
     keys.add(row.generation.claimant);
     keys.add(row.other);
   }
-  out.envelope(Kind::report, 5);
+  out.envelope(Kind::report, m.maps.empty() ? 5 : 6);
   out.uint(m.term.value);
   write_key(out, m.claimant);
   write_key(out, m.node);
@@ -156,6 +157,7 @@ void write(Writer& out, const RegionReport& m) {
     out.array(static_cast<std::size_t>(end - starts[i]));
     for (ShardRow row = starts[i]; row != end; ++row) write_row(out, *row, keys);
   }
+  if (!m.maps.empty()) write_type_maps(out, m.maps);
 }
 
 void read_report_type(Cursor& in, const KeyList& keys, std::vector<ReportedShard>& out) {
@@ -169,7 +171,7 @@ void read_report_type(Cursor& in, const KeyList& keys, std::vector<ReportedShard
       row.shard.type = type;
       row.shard_count = shard_count;
       read_row(in, keys, row);
-      check_shard(in, row.shard.shard, shard_count);
+      check_split_shard(in, row.shard.shard, shard_count);
     }
   });
 }
@@ -184,13 +186,14 @@ Errc read(const Envelope& in, RegionReport& out) {
   out.shards.clear();
   const std::uint32_t types = from.array(kTypesMax);
   for (std::uint32_t i = 0; i < types && from.ok(); ++i) read_report_type(from, keys, out.shards);
+  if (in.body_items > 5) read_type_maps(from, out.maps);
   return from.error();
 }
 
 // --- joining and the table ---
 
 void write(Writer& out, const JoinRequest& m) {
-  out.envelope(Kind::join, 4);
+  out.envelope(Kind::join, m.maps.empty() ? 4 : 5);
   out.str(m.cluster);
   write_node(out, m.node);
   write_types(out, m.hosts);
@@ -200,6 +203,7 @@ void write(Writer& out, const JoinRequest& m) {
     out.str(setting.name);
     out.str(setting.value);
   }
+  if (!m.maps.empty()) write_type_maps(out, m.maps);
 }
 
 Errc read(const Envelope& in, JoinRequest& out) {
@@ -215,6 +219,7 @@ Errc read(const Envelope& in, JoinRequest& out) {
       read_string(from, kTextBytesMax, setting.value);
     });
   });
+  if (in.body_items > 4) read_type_maps(from, out.maps);
   return from.error();
 }
 
@@ -296,7 +301,7 @@ Errc read(const Envelope& in, TablePart& out) {
 }
 
 void write(Writer& out, const TableDelta& m) {
-  out.envelope(Kind::table_delta, 4);
+  out.envelope(Kind::table_delta, m.maps.empty() ? 4 : 5);
   write_version(out, m.from);
   write_version(out, m.to);
   out.array(m.changes.size());
@@ -309,8 +314,8 @@ void write(Writer& out, const TableDelta& m) {
     out.uint(static_cast<std::uint64_t>(change.cause));
     out.str(change.actor);
   }
-  if (!m.new_orders) return out.nil();
-  write_orders(out, m.orders);
+  m.new_orders ? write_orders(out, m.orders) : out.nil();
+  if (!m.maps.empty()) write_type_maps(out, m.maps);
 }
 
 Errc read(const Envelope& in, TableDelta& out) {
@@ -323,13 +328,14 @@ Errc read(const Envelope& in, TableDelta& out) {
       change.shard_count = read_shard_count(from);
       change.entry.owner = read_key(from);
       change.entry.generation = read_generation(from);
-      check_shard(from, change.shard.shard, change.shard_count);
-      change.cause = static_cast<Cause>(from.uint(static_cast<std::uint64_t>(Cause::unhosted)));
+      check_split_shard(from, change.shard.shard, change.shard_count);
+      change.cause = static_cast<Cause>(from.uint(static_cast<std::uint64_t>(Cause::merged)));
       read_string(from, kActorBytesMax, change.actor);
     });
   });
   out.new_orders = !from.take_nil();
   if (out.new_orders) read_orders(from, out.orders);
+  if (in.body_items > 4) read_type_maps(from, out.maps);
   return from.error();
 }
 
@@ -518,6 +524,10 @@ Errc decode(const Envelope& in, ControlMessage& out) {
       return read_as<Digest>(in, out);
     case Kind::table_delta:
       return read_as<TableDelta>(in, out);
+    case Kind::partition:
+      return read_as<PartitionCommand>(in, out);
+    case Kind::partitioned:
+      return read_as<PartitionAnswer>(in, out);
     default:
       return Errc::unknown_kind;
   }

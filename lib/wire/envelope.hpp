@@ -67,6 +67,8 @@ enum class Kind : std::uint8_t {
   down = 61,
   digest = 62,
   table_delta = 63,
+  partition = 64,
+  partitioned = 65,
   // workers
   restore = 70,
   release = 71,
@@ -86,7 +88,7 @@ constexpr bool is_stream(Kind kind) {
   return kind >= Kind::stream_start && kind <= Kind::stream_records;
 }
 constexpr bool is_control(Kind kind) {
-  return kind >= Kind::begin && kind <= Kind::table_delta;
+  return kind >= Kind::begin && kind <= Kind::partitioned;
 }
 // Falls under the credit of a session between nodes.
 constexpr bool is_counted(Kind kind) {

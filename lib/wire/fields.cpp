@@ -2,6 +2,8 @@
 
 #include "base/hash.hpp"
 #include "base/model/features.hpp"
+#include "base/model/table.hpp"
+#include "wire/partition_codec.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::wire {
@@ -36,13 +38,19 @@ void read_entry(Cursor& in, const KeyList& keys, TableEntry& out) {
 }
 
 void read_type_table(Cursor& in, const KeyList& keys, TypeTable& out) {
-  read_array(in, 3, [&] {
-    read_type(in, out.name);
-    out.shard_count = read_shard_count(in);
-    const std::uint32_t count = in.array(kShardCountMax);
-    if (count != out.shard_count) return in.fail();
-    read_items(in, count, out.entries, [&](TableEntry& entry) { read_entry(in, keys, entry); });
-  });
+  const std::uint32_t items = in.array();
+  if (items < 3) return in.fail();
+  read_type(in, out.name);
+  out.shard_count = read_shard_count(in);
+  const bool split = items >= 5;
+  const std::uint32_t count = in.array(kShardCountMax);
+  if (count < out.shard_count || count > out.shard_count + (split ? kCutsMax : 0)) return in.fail();
+  read_items(in, count, out.entries, [&](TableEntry& entry) { read_entry(in, keys, entry); });
+  if (!split) return in.skip(items - 3);
+  read_partition_map(in, out.shard_count, out.map);
+  read_shard_ids(in, out.shard_count, out.unsettled);
+  if (in.ok() && slots_of(out.map, out.shard_count) > count) in.fail();
+  in.skip(items - 5);
 }
 
 void read_rebalance(Cursor& in, RebalancePolicy& out) {
@@ -344,11 +352,15 @@ void write_table(Writer& out, const AllocationTable& table) {
   keys.write(out);
   out.array(table.types.size());
   for (const TypeTable& type : table.types) {
-    out.array(3);
+    const bool split = is_repartitioned(type);
+    out.array(split ? 5 : 3);
     out.str(type.name);
     out.uint(type.shard_count);
     out.array(type.entries.size());
     for (const TableEntry& entry : type.entries) write_entry(out, entry, keys);
+    if (!split) continue;
+    write_partition_map(out, type.map);
+    write_shard_ids(out, type.unsettled);
   }
 }
 

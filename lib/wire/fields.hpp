@@ -102,6 +102,10 @@ std::uint32_t read_shard_count(Cursor& in);
 inline void check_shard(Cursor& in, ShardId shard, std::uint32_t shard_count) {
   if (in.ok() && shard.value >= shard_count) in.fail();
 }
+// Between nodes a type also has the shards that were split off.
+inline void check_split_shard(Cursor& in, ShardId shard, std::uint32_t shard_count) {
+  check_shard(in, shard, shard_count + kCutsMax);
+}
 
 void write_version(Writer& out, const TableVersion& version);
 void read_version(Cursor& in, TableVersion& out);

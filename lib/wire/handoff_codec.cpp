@@ -52,7 +52,7 @@ Errc decode(const Envelope& in, StreamStart& out) {
       mark.generation = read_generation(from);
     });
   });
-  check_shard(from, out.shard.shard, out.shard_count);
+  check_split_shard(from, out.shard.shard, out.shard_count);
   return from.error();
 }
 

@@ -60,6 +60,8 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::down:
     case Kind::digest:
     case Kind::table_delta:
+    case Kind::partition:
+    case Kind::partitioned:
     case Kind::restore:
     case Kind::release:
     case Kind::released:

@@ -28,7 +28,7 @@ Errc decode(const Envelope& in, StatePart& out) {
   out.size = from.uint();
   out.bytes = from.bytes(kPayloadBytesMax);
   out.last = from.boolean();
-  check_shard(from, out.shard.shard, out.shard_count);
+  check_split_shard(from, out.shard.shard, out.shard_count);
   return from.error();
 }
 

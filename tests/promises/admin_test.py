@@ -54,10 +54,14 @@ def test_a_reply_has_the_documented_keys(peer, method):
 
 def test_the_remaining_methods(peer):
     assert set(RESULTS) - set(QUERIES) == {"down", "load", "events", "move_faults", "deduplicates",
-                                           "store_dead_letters", "store_remove_dead_letters"}
+                                           "store_dead_letters", "store_remove_dead_letters",
+                                           "repartition", "partitions"}
     assert peer.admin("down", {"node": "nobody"}) == error("no_such_node")
     shard = peer.admin("where", ENTITY)["shard"]
     assert [row[:3] for row in peer.admin("load", {"type": "counter"})] == [["counter", shard, 1]]
+    planned = peer.admin("repartition", {"order": "isolate", "dry_run": True, **ENTITY})
+    assert set(planned) == documented_keys(RESULTS["repartition"])
+    assert set(peer.admin("partitions", {})) == documented_keys(RESULTS["partitions"])
     assert peer.admin("move_faults", {"after": 0}) == []
     assert peer.admin("deduplicates", {"since_ms": 1000}) is True
     assert query(peer, "store_dead_letters", {"after": 0}) == []
@@ -103,12 +107,12 @@ def test_a_node_without_a_store_says_so(node, connect):
     assert connect(node).admin("store_status") == error("config_mismatch")
 
 
-def test_a_node_outside_a_cluster_answers_all_but_five_methods(connect, tmp_path):
+def test_a_node_outside_a_cluster_answers_all_but_seven_methods(connect, tmp_path):
     address, absent = (f"tcp://127.0.0.1:{free_port()}" for _ in range(2))
     with Daemon("--seeds", absent, "--store", f"sqlite:{tmp_path}/data.db", listen=address) as lone:
         lone.fields["listen"] = address
         peer = connect(lone)
         assert peer.admin("status")["ready"] is False
         assert query(peer, "store_status")["kind"] == "sqlite"
-        for method in ("down", "order", "plan", "moves", "history"):
+        for method in ("down", "order", "plan", "moves", "history", "repartition", "partitions"):
             assert peer.admin(method, {}) == error("not_ready")

@@ -4,6 +4,7 @@ add_library(shardbus_sim STATIC account.cpp bank.cpp books.cpp database.cpp
             breaks.cpp checker.cpp client.cpp counter.cpp faults.cpp
             features.cpp frame_text.cpp front_wires.cpp growth.cpp increments.cpp ledger.cpp
             lifecycle_ledger.cpp local_counter.cpp minimise.cpp network.cpp process.cpp runner.cpp
+            repartitions.cpp
             scenario.cpp shard_worker.cpp turn_worker.cpp wires.cpp worker_calls.cpp
             worker_session.cpp workload.cpp world.cpp world_network.cpp world_peers.cpp
             world_process.cpp)
@@ -40,3 +41,10 @@ shardbus_command_test(sim durable_3000 COMMAND shardbus-sim --durable --seeds 30
                       TIMEOUT 900 SLOTS 4 FULL)
 shardbus_command_test(sim seeds_3000 COMMAND shardbus-sim --seeds 3000 --jobs 2 TIMEOUT 2400 SLOTS 4
                       FULL)
+shardbus_command_test(sim splits COMMAND shardbus-sim --splits --seeds 30 --jobs 1)
+shardbus_command_test(sim durable_splits COMMAND shardbus-sim --splits --durable --seeds 30 --jobs 1)
+shardbus_command_test(sim splits_3000 COMMAND shardbus-sim --splits --seeds 3000 --jobs 2
+                      TIMEOUT 2400 SLOTS 4 FULL)
+shardbus_command_test(sim durable_splits_3000
+                      COMMAND shardbus-sim --splits --durable --seeds 3000 --jobs 2
+                      TIMEOUT 1200 SLOTS 4 FULL)

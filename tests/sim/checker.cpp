@@ -11,7 +11,7 @@ std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
   std::vector<OwnedShard> owned;
   owned.reserve(12);  // this runs after every event
   for (const runtime::Type& type : data.shards().types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const core::Region& region = type.shards[i].region;
       if (region.owns()) owned.push_back({{type.name, ShardId{i}}, region.generation()});
     }

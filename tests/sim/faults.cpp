@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/model/text.hpp"
+#include "sim/repartitions.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -16,7 +17,8 @@ constexpr std::array<const char*, kKinds> kNames = {
     "drift",        "split",        "one_way",    "isolate",     "lossy",        "bad_link",
     "clog",         "reset",        "garble",     "leave",       "hosts",        "down",
     "stuck",        "moves",        "drain",      "front_reset", "client_reset", "worker_crash",
-    "worker_leave", "store_outage", "store_slow", "store_flaky", "firewall",     "stalled_lookup"};
+    "worker_leave", "store_outage", "store_slow", "store_flaky", "firewall",     "stalled_lookup",
+    "repartition",  "aimed_crash"};
 
 // How long what a fault does goes on, in milliseconds.
 struct Range {
@@ -24,14 +26,14 @@ struct Range {
   std::uint64_t high = 0;
 };
 constexpr std::array<Range, kKinds> kLasts = {
-    {{5, 4000},    {0, 0},      {100, 5000}, {200, 6000}, {200, 6000}, {10, 2000},
-     {0, 0},       {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},
-     {100, 12000}, {0, 0},      {0, 0},      {0, 0},      {5, 4000},   {0, 0},
-     {2500, 7000}, {0, 60},     {5, 4000},   {0, 0},      {0, 0},      {0, 0},
-     {0, 0},       {20, 8000},  {100, 6000}, {100, 8000}, {100, 7000}, {100, 7000}}};
+    {{5, 4000},   {0, 0},      {100, 5000}, {200, 6000}, {200, 6000},  {10, 2000},   {0, 0},
+     {100, 7000}, {100, 6000}, {100, 7000}, {500, 8000}, {500, 6000},  {100, 12000}, {0, 0},
+     {0, 0},      {0, 0},      {5, 4000},   {0, 0},      {2500, 7000}, {0, 60},      {5, 4000},
+     {0, 0},      {0, 0},      {0, 0},      {0, 0},      {20, 8000},   {100, 6000},  {100, 8000},
+     {100, 7000}, {100, 7000}, {0, 0},      {5, 4000}}};
 
 // Drawn apart, by add_orders and the functions after it.
-constexpr std::size_t kSeparateKinds = 11;
+constexpr std::size_t kSeparateKinds = 13;
 constexpr std::int64_t kDriftMax = 30'000;  // ppm
 
 bool is_gentle(Fault kind) {
@@ -257,6 +259,10 @@ void FaultDriver::begin(const PlannedFault& fault) {
       return of_store(fault);
     case Fault::firewall:
       return firewall(fault);
+    case Fault::repartition:
+      return order_repartition(world_, fault);
+    case Fault::aimed_crash:
+      return crash_at_a_step(world_, fault, over_);
     case Fault::stalled_lookup:
       world_.ledger().count("stalled_lookups");
       return world_.network().stall_lookups(fault.machine, world_.now() + fault.lasts);

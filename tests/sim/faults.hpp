@@ -43,6 +43,8 @@ enum class Fault : std::uint8_t {
   store_flaky,
   firewall,        // a split in which connections are refused
   stalled_lookup,  // a machine's name does not resolve; open connections go on
+  repartition,     // an operator splits, merges, isolates or moves the result
+  aimed_crash,     // at one step of the next split or merge
   count_of_faults,
 };
 

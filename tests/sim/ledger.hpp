@@ -36,7 +36,7 @@ enum class Sender : std::uint8_t {
 };
 
 // How often things happened, by name.
-using Activity = std::map<std::string_view, std::uint64_t>;
+using Activity = std::map<std::string, std::uint64_t, std::less<>>;
 
 // Names one message; it travels as the payload, and an answer brings the nonce back.
 struct Ticket {
@@ -113,7 +113,7 @@ class Ledger {
     if (config_.trace) config_.trace(kNoNode, name(entity) + " " + what);
   }
   [[nodiscard]] bool tracing() const { return config_.trace != nullptr; }
-  void count(const char* what) { ++activity_[what]; }
+  void count(const std::string& what) { ++activity_[what]; }
   [[nodiscard]] const Activity& activity() const { return activity_; }
   [[nodiscard]] const std::string& name(std::uint32_t entity) const {
     return config_.entities.at(entity);

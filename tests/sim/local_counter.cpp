@@ -57,7 +57,8 @@ class LocalCounter final : public Entity {
         process_(process),
         strict_(strict),
         counter_(workload, id, [this](const Ticket& ticket, std::uint64_t count) {
-          const Generation generation = process_.generation(workload_.shard(ticket.entity));
+          const Generation generation =
+              process_.generation(process_.shard_of(workload_, ticket.entity));
           workload_.ledger().handled(process_.key(), generation, ticket, count);
         }) {}
   // Without hooks, the only sign of a passivation is that the object ends outside a move.
@@ -65,8 +66,10 @@ class LocalCounter final : public Entity {
     const Features& features = workload_.features();
     const bool running = process_.messenger->plane == &process_.data;
     if (!running || !features.passivation || features.behaviour.hooks) return;
-    const core::Region& region = process_.region(workload_.shard(counter_.entity()));
-    if (!counter_.dormant() || (region.owns() && !region.stopping() && !saved_))
+    const ShardName name = process_.shard_of(workload_, counter_.entity());
+    const runtime::Shard& shard =
+        process_.data.shards().find_type(name.type)->shards[name.shard.value];
+    if (!counter_.dormant() || (shard.region.owns() && !shard.region.stopping() && !saved_))
       counter_.stop(StopReason::idle);
   }
 

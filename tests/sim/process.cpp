@@ -1,5 +1,7 @@
 #include "sim/process.hpp"
 
+#include "sim/workload.hpp"
+
 namespace shardbus::sim {
 
 Process::Process(runtime::DataConfig data_config, SimWire& wire, ProcessOptions options)
@@ -20,10 +22,17 @@ const core::Region& Process::region(const ShardName& shard) {
   return data.shards().find_type(shard.type)->shards[shard.shard.value].region;
 }
 
+ShardName Process::shard_of(const Workload& workload, std::uint32_t entity) {
+  ShardName shard = workload.shard(entity);
+  if (const runtime::Type* type = data.shards().find_type(shard.type))
+    shard.shard = type->info->shard_of(workload.id(entity));
+  return shard;
+}
+
 std::string Process::state_text() const {
   std::string out = "  data";
   for (const runtime::Type& type : data.shards().types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const runtime::Shard& shard = type.shards[i];
       const bool dull =
           shard.region.state() == RegionState::none && shard.route.may_send() && shard.held.empty();

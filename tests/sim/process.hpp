@@ -17,6 +17,8 @@
 
 namespace shardbus::sim {
 
+class Workload;
+
 // The data plane's exit to the network.
 class SimWire final : public runtime::WirePort {
  public:
@@ -178,6 +180,8 @@ struct Process {
     data.end();
   }
   [[nodiscard]] const core::Region& region(const ShardName& shard);
+  // By the partition map that this process has.
+  [[nodiscard]] ShardName shard_of(const Workload& workload, std::uint32_t entity);
   [[nodiscard]] std::string state_text() const;
 
   Notes notes;

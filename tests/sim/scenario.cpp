@@ -6,6 +6,7 @@
 #include "base/model/text.hpp"
 #include "sim/bank.hpp"
 #include "sim/faults.hpp"
+#include "sim/repartitions.hpp"
 #include "sim/world.hpp"
 
 namespace shardbus::sim {
@@ -29,6 +30,7 @@ constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
 constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
 constexpr std::uint64_t kFloodSalt = 0xf100d;
 constexpr std::uint64_t kLookupSalt = 0x100c0b;
+constexpr std::uint64_t kSplitsSalt = 0x5b117;
 constexpr std::uint64_t kStoreFaultsSalt = 0x5707e;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
@@ -64,6 +66,8 @@ class Scenario {
     if (!mix_.lossless && !mix_.resets_only && Random(~options_.seed ^ kLookupSalt).chance(0.25)) {
       add_stalled_lookups(options_.seed ^ kLookupSalt, world_.machines(), safety_phase(), plan_);
     }
+    if (options_.splits)
+      add_repartitions(options_.seed ^ kSplitsSalt, mix_, world_.machines(), safety_phase(), plan_);
     for (int i = 1; i < world_.machines(); ++i) {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
     }
@@ -89,6 +93,8 @@ class Scenario {
     types_.front().placement.strict = Random(options_.seed ^ kStrictSalt).chance(0.4);
     config.lossless = random_.chance(0.25);
     mix_ = draw_mix(random_, config.lossless);
+    if (options_.splits && !config.lossless && !mix_.has(Fault::crash))
+      mix_.kinds.push_back(Fault::crash);
     config.overlap_allowed = mix_.overlap_allowed();
     config.workload.entities =
         static_cast<std::uint32_t>(random_.between(4, config.durable ? 16 : 30));
@@ -105,6 +111,8 @@ class Scenario {
       draw_floods(config);
     }
     draw_firewall(config);
+    if (options_.splits && !config.durable)
+      config.data.traits.features.emplace_back(kPartitionsFeature);
     config.types = types_;
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
@@ -163,7 +171,7 @@ class Scenario {
     Random random(options_.seed ^ kPeersSalt);
     if (random.chance(0.6)) clients_ = static_cast<int>(random.between(1, 3));
     if (random.chance(0.4)) workers_ = static_cast<int>(random.between(1, 4));
-    if (!config.workload.features.any())
+    if (!config.workload.features.any() && !options_.splits)
       old_workers_ = random.chance(0.5) ? workers_ : workers_ / 2;
     types_.back().attached = workers_ > 0;
     // Clients take a share of the load instead of adding to it.

@@ -23,6 +23,7 @@ struct ScenarioOptions {
   bool calm = false;           // a network that loses and delays nothing but by faults
   bool plain = false;          // only nodes with plain handlers: no clients or workers
   bool durable = false;        // the bank instead of the counters
+  bool splits = false;         // shards are split and merged, too
   std::string break_name;      // empty, or one of breaks.hpp
   // Of static_quorum the size is a majority of the machines where it is 0.
   downing::Rules downing{};

@@ -44,7 +44,8 @@ class Workload {
   void go_on(Line via);
   // What is still outstanding; empty if nothing is.
   [[nodiscard]] std::string unfinished() const;
-  [[nodiscard]] ShardName shard(std::uint32_t entity) const;
+  [[nodiscard]] ShardName shard(std::uint32_t entity) const;  // the original one
+  [[nodiscard]] std::string_view id(std::uint32_t entity) const { return targets_[entity].id; }
   [[nodiscard]] Duration pause();
   [[nodiscard]] bool threaded() const { return config_.threaded; }
   // Mostly short; where a message may be lost, now and then longer than a move waits for it.

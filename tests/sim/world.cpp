@@ -412,9 +412,21 @@ std::string World::unsettled_owners(const AllocationTable& table) const {
     }
   }
   for (const HostedType& type : config_.types) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    const TypeTable* const rows = find_type(table, type.name);
+    if (rows == nullptr) return type.name + " has no owners";
+    if (!rows->unsettled.empty()) return type.name + " has an unsettled map";
+    for (const Node& node : nodes_) {
+      const runtime::Type* const known = node.data().shards().find_type(type.name);
+      if (known == nullptr || known->info->map() != rows->map)
+        return node.name + " has another map of " + type.name;
+    }
+    for (std::uint32_t i = 0; i < rows->entries.size(); ++i) {
       const ShardName name{type.name, ShardId{i}};
       const TableEntry* entry = find_entry(table, name);
+      if (!in_use(*rows, i)) {
+        if (owners.contains(name)) return to_text(name) + " is not in the map, but has an owner";
+        continue;
+      }
       if (entry == nullptr || entry->owner == kNoNode) return to_text(name) + " has no owner";
       if (!owners.contains(name)) return to_text(name) + " is run by nobody";
     }

@@ -112,6 +112,7 @@ class World : private WireEvents {
   [[nodiscard]] const std::optional<std::string>& broken() const { return broken_; }
   [[nodiscard]] Network& network() { return network_; }
   [[nodiscard]] Random& random() { return random_; }
+  [[nodiscard]] const Workload& workload() const { return workload_; }
   [[nodiscard]] Checker& checker() { return checker_; }
   [[nodiscard]] Database& database() { return database_; }
   [[nodiscard]] const WorldConfig& config() const { return config_; }

@@ -18,6 +18,8 @@ void World::observe(const Node& node, const control::ControlOutput& output) {
     hash(text);
     if (!std::holds_alternative<control::PublishDigest>(output)) trace(node, text);
   }
+  const auto* event = std::get_if<control::Event>(&output);
+  if (event != nullptr && event->name.starts_with("partition.")) ledger_.count(event->name);
   const auto* command = std::get_if<control::TellRegion>(&output);
   if (command != nullptr && config_.breaks.command_forged) forge(node, command->message);
 }

@@ -23,7 +23,7 @@ FrontWires::Nodes World::front_nodes() {
 void World::on_front_send(const Node& node, std::string_view frame) {
   if (workers_.empty()) return;
   for (const Ticket& ticket : tickets_in(frame)) {
-    const ShardName shard = workload_.shard(ticket.entity);
+    const ShardName shard = node.process->shard_of(workload_, ticket.entity);
     ledger_.sent_to_worker(ticket, node.retiring == kNoNode
                                        ? checker_.last_owned(node, shard)
                                        : checker_.last_owned(node.retiring, shard));

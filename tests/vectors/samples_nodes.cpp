@@ -95,6 +95,29 @@ void add_handoff_samples(Samples& samples) {
   samples.add("stream_ack", [&](std::string& out) { wire::encode(out, ack, Kind::stream_ack); });
 }
 
+static void add_partition_samples(Samples& samples, AllocationTable table) {
+  const NodeKey a = node_a().key;
+  TypeTable& rows = table.types.front();
+  const ShardId half{rows.shard_count}, root{1};
+  const TableEntry entry{a, sample_generation(8)};
+  rows.entries.push_back(entry);
+  rows.map = {1, {{half, root, root, 1}}};
+  rows.unsettled = {root, half};
+  const TypeMap type{rows.name, rows.shard_count, rows.map};
+  const Generation ticket = sample_generation(9);
+  samples.add("partition", control(PartitionCommand{
+                               PartitionCommand::Step::change, ticket, type, {root, half}, entry}));
+  samples.add("partitioned", control(PartitionAnswer{ticket, a, {rows.name, rows.shard_count}}));
+  samples.add("partitioned: stored map", control(PartitionAnswer{{}, a, type}));
+  samples.add("table_part: split", control(TablePart{table}));
+  TableDelta delta{{Term{3}, a, 12}, {Term{3}, a, 13}, {}};
+  delta.changes = {{{rows.name, half}, rows.shard_count, entry, Cause::split}};
+  delta.maps = {type};
+  samples.add("table_delta: split", control(delta));
+  samples.add("report: split", control(RegionReport{Term{3}, a, a, {}, {type}}));
+  samples.add("join: stored map", control(JoinRequest{"shop", node_b(), {}, {}, {type}}));
+}
+
 void add_control_samples(Samples& samples, const AllocationTable& table) {
   const NodeKey a = node_a().key, b = node_b().key;
   samples.file("control");
@@ -127,6 +150,7 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   delta.new_orders = true;
   delta.orders = ordered.orders;
   samples.add("table_delta: orders", control(delta));
+  add_partition_samples(samples, table);
 }
 
 }  // namespace shardbus::test

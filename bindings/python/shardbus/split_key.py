@@ -111,13 +111,17 @@ class SplitKey:
         return [type(entity)(entity._caller, entity.type, entity_id)
                 for entity_id in await self._resolve(calls)]
 
+    async def _spreader(self, calls: FanOut) -> Spreader:
+        """A copy whose shard was split may be in the new half, which only a node knows."""
+        ids = {(await self._where(calls, entity_id))["shard"]: entity_id
+               for entity_id in await self._resolve(calls)}
+        return Spreader(calls, self._entity.type, ids)
+
     async def _place(self, calls: FanOut, repin: bool) -> list[CopyPlacement]:
-        await self._resolve(calls)
-        return await Spreader(calls, self._entity.type, self._ids).place(repin)
+        return await (await self._spreader(calls)).place(repin)
 
     async def _unplace(self, calls: FanOut) -> list[CopyPlacement]:
-        await self._resolve(calls)
-        return await Spreader(calls, self._entity.type, self._ids).unplace()
+        return await (await self._spreader(calls)).unplace()
 
     async def _in_turn(self, calls: FanOut) -> list[bytes]:
         """Returns all ids, beginning with the copy whose turn it is."""

@@ -39,7 +39,7 @@ class Spreader {
     return {copies_.via, std::clamp(time_until(deadline_), milliseconds(100), kDefaultAskTimeout)};
   }
   void order(const SpreadView& view, const char* what, std::size_t copy, const std::string& node) {
-    const ShardOrder order{what, copies_.type, copies_.shards[copy], node, options_.actor};
+    const ShardOrder order{what, copies_.type, view.copies[copy].shard, node, options_.actor};
     (void)admin().ask(view.coordinator, "order", pack(order));
   }
   [[nodiscard]] SpreadInput input_from(const SpreadView& view) const;
@@ -68,10 +68,12 @@ void check_spread_options(const SpreadOptions& options) {
 std::vector<CopyPlacement> Spreader::run(Round round) {
   check_spread_options(options_);
   deadline_ = transport::now() + options_.timeout;
+  std::vector<std::uint32_t> shards;
   for (milliseconds pause{5};; pause = std::min(2 * pause, milliseconds(100))) {
     std::string waiting;
     try {
-      SpreadView view = read_spread(admin(), copies_);
+      if (shards.empty()) shards = current_shards(admin(), copies_);
+      SpreadView view = read_spread(admin(), copies_, shards);
       waiting = (this->*round)(view);
       if (waiting.empty()) return std::move(view.copies);
     } catch (const ResultError& error) {

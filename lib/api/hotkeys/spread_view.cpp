@@ -10,6 +10,11 @@ struct TypeQuery {
   MSGPACK_DEFINE_MAP(type)
 };
 
+struct CopyQuery {
+  std::string type, id;
+  MSGPACK_DEFINE_MAP(type, id)
+};
+
 // By shard; empty where there is no living owner.
 std::vector<std::string> owners_known_to(const AdminClient& admin, const std::string& node,
                                          const std::string& type) {
@@ -39,7 +44,19 @@ std::vector<std::string> owners_known_to(const AdminClient& admin, const std::st
 
 }  // namespace
 
-SpreadView read_spread(const AdminClient& admin, const Copies& copies) {
+std::vector<std::uint32_t> current_shards(const AdminClient& admin, const Copies& copies) {
+  std::vector<std::uint32_t> shards = copies.shards;
+  for (std::size_t copy = 0; copy < shards.size(); ++copy) {
+    const AdminReply where = admin.ask("", "where", pack(CopyQuery{copies.type, copies.ids[copy]}));
+    if (where["shard"].nil()) continue;
+    const auto shard = where["shard"].as<std::uint32_t>();
+    if (shard >= where["shard_count"].as<std::uint32_t>()) shards[copy] = shard;
+  }
+  return shards;
+}
+
+SpreadView read_spread(const AdminClient& admin, const Copies& copies,
+                       const std::vector<std::uint32_t>& shards) {
   const Status undecided(Errc::not_ready, "the cluster has no coordinator");
   SpreadView view;
   for (const AdminMember& member : admin.members()) {
@@ -56,7 +73,7 @@ SpreadView read_spread(const AdminClient& admin, const Copies& copies) {
   const auto local = owners_known_to(admin, "", copies.type);
   view.hosting.insert(owners.begin(), owners.end());
   for (std::size_t copy = 0; copy < copies.ids.size(); ++copy) {
-    const std::uint32_t shard = copies.shards[copy];
+    const std::uint32_t shard = shards[copy];
     if (shard >= std::min(owners.size(), local.size())) {
       throw ResultError({Errc::invalid_argument, "the type has " + std::to_string(owners.size()) +
                                                      " shards; give the key that shard count"});

@@ -22,6 +22,9 @@ struct SpreadView {
 };
 
 // Throws ResultError; not_ready while there is no coordinator.
-SpreadView read_spread(const AdminClient& admin, const Copies& copies);
+SpreadView read_spread(const AdminClient& admin, const Copies& copies,
+                       const std::vector<std::uint32_t>& shards);
+// By copy. A copy whose shard was split may be in the new half.
+std::vector<std::uint32_t> current_shards(const AdminClient& admin, const Copies& copies);
 
 }  // namespace shardbus::detail

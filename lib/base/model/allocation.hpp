@@ -9,6 +9,7 @@
 
 #include "base/ids.hpp"
 #include "base/model/cluster.hpp"
+#include "base/model/partition.hpp"
 
 namespace shardbus {
 
@@ -29,7 +30,10 @@ struct TableEntry {
 struct TypeTable {
   std::string name;
   std::uint32_t shard_count = 0;
-  std::vector<TableEntry> entries;  // indexed by shard, `shard_count` long
+  // Indexed by shard. Beyond `shard_count` come those that are, or have been, split off.
+  std::vector<TableEntry> entries;
+  PartitionMap map{};
+  std::vector<ShardId> unsettled{};  // see TypeMap
   friend bool operator==(const TypeTable&, const TypeTable&) = default;
 };
 
@@ -70,6 +74,8 @@ enum class Cause : std::uint8_t {
   undone = 7,    // a move was called off, and the old owner goes on
   reported = 8,  // a new coordinator learned it from the owner
   unhosted = 9,  // no node hosts its type any more
+  split = 10,    // it gives ids to a new shard, or is that one
+  merged = 11,   // it takes the ids of another shard, or is that one
 };
 
 // One changed entry of the table. `actor`: the operator behind it; empty: the coordinator alone.
@@ -89,7 +95,8 @@ struct TableDelta {
   TableVersion to;
   std::vector<TableChange> changes;
   bool new_orders = false;
-  Orders orders{};  // all of them, where they changed
+  Orders orders{};              // all of them, where they changed
+  std::vector<TypeMap> maps{};  // those that changed
   friend bool operator==(const TableDelta&, const TableDelta&) = default;
 };
 
@@ -129,7 +136,22 @@ struct RehomeShard {  // to any node: own it afresh
       frozen;  // of a handoff that was called off: who still sends it takes back what it sent
   friend bool operator==(const RehomeShard&, const RehomeShard&) = default;
 };
-using RegionCommand = std::variant<BeginHandoff, PrepareHandoff, FreezeShard, RehomeShard>;
+struct PartitionCommand {
+  enum class Step : std::uint8_t {
+    prepare =
+        0,       // to every member: send `shards` straight to `entry`, with nothing on other routes
+    change = 1,  // to their owner: move the ids from the first of `shards` to the second
+    adopt = 2,   // to every member: use the map, with nothing under way that used an older one
+  };
+  Step step = Step::prepare;
+  Generation ticket;  // unique; the answer repeats it
+  TypeMap type;       // the next map for `change`, else the current one
+  std::vector<ShardId> shards;
+  TableEntry entry;  // of all `shards`; empty for `adopt`
+  friend bool operator==(const PartitionCommand&, const PartitionCommand&) = default;
+};
+using RegionCommand =
+    std::variant<BeginHandoff, PrepareHandoff, FreezeShard, RehomeShard, PartitionCommand>;
 
 // --- what a region tells the coordinator. ---
 enum class RegionAnswerKind : std::uint8_t {
@@ -145,6 +167,14 @@ struct RegionAnswer {
   Generation generation;
   NodeKey node;
   friend bool operator==(const RegionAnswer&, const RegionAnswer&) = default;
+};
+
+struct PartitionAnswer {
+  Generation ticket;  // unknown: no answer, but a map that the store has and the node lacks
+  NodeKey node;
+  TypeMap type;           // the map is filled only without a ticket
+  std::string refusal{};  // why the command was not carried out, with the remedy; empty: it was
+  friend bool operator==(const PartitionAnswer&, const PartitionAnswer&) = default;
 };
 
 // One shard in a region's report to a new coordinator.
@@ -166,6 +196,7 @@ struct RegionReport {
   NodeKey claimant;
   NodeKey node;
   std::vector<ReportedShard> shards;  // every shard whose state is not `none`, ordered
+  std::vector<TypeMap> maps{};        // of the types that have one
   friend bool operator==(const RegionReport&, const RegionReport&) = default;
 };
 
@@ -180,6 +211,7 @@ struct JoinRequest {  // from a node that is in no cluster to the coordinator it
   NodeInfo node;
   std::vector<HostedType> hosts;
   std::vector<Setting> settings{};  // that all nodes of a cluster should have alike
+  std::vector<TypeMap> maps{};      // that its store has kept
   friend bool operator==(const JoinRequest&, const JoinRequest&) = default;
 };
 struct JoinRefused {  // the text shows both values
@@ -202,6 +234,6 @@ struct DownRequest {  // an operator's word that a member is dead
 using ControlMessage =
     std::variant<BeginHandoff, PrepareHandoff, FreezeShard, RehomeShard, RegionAnswer,
                  ReportRequest, RegionReport, JoinRequest, JoinRefused, TablePull, TablePart,
-                 DownRequest, Digest, TableDelta>;
+                 DownRequest, Digest, TableDelta, PartitionCommand, PartitionAnswer>;
 
 }  // namespace shardbus

@@ -15,6 +15,7 @@ inline constexpr std::string_view kLifecycleFeature = "lifecycle";
 inline constexpr std::string_view kDurableFeature = "durable";
 // The node finds the other side of a split brain by itself, and gives up if that outranks it.
 inline constexpr std::string_view kHealingFeature = "healing";
+inline constexpr std::string_view kPartitionsFeature = "partitions";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

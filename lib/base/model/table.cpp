@@ -36,6 +36,20 @@ std::uint64_t mix(std::uint64_t hash, const Orders& orders) {
   return hash;
 }
 
+std::uint64_t mix_map(std::uint64_t hash, const TypeTable& type) {
+  if (type.map.version == 0) return hash;
+  for (const Cut& cut : type.map.cuts) {
+    hash = mix(mix(fnv1a64(cut.key, hash), cut.shard.value), cut.parent.value);
+  }
+  return mix(mix(hash, type.map.version), type.unsettled.size());
+}
+
+TypeTable& ensure_rows(AllocationTable& table, const std::string& name, std::uint32_t shard_count) {
+  const auto type = place_of(table.types, name);
+  if (type != table.types.end() && type->name == name) return *type;
+  return *table.types.insert(type, {name, shard_count, std::vector<TableEntry>(shard_count)});
+}
+
 }  // namespace
 
 const TypeTable* find_type(const AllocationTable& table, const std::string& name) {
@@ -50,18 +64,27 @@ const TableEntry* find_entry(const AllocationTable& table, const ShardName& shar
 }
 
 void set_entry(AllocationTable& table, const TableChange& change) {
-  auto type = place_of(table.types, change.shard.type);
-  if (type == table.types.end() || type->name != change.shard.type) {
-    type = table.types.insert(type, TypeTable{change.shard.type, change.shard_count, {}});
-    type->entries.resize(change.shard_count);
+  TypeTable& type = ensure_rows(table, change.shard.type, change.shard_count);
+  const std::size_t shard = change.shard.shard.value;
+  if (shard >= type.entries.size()) {
+    if (change.shard_count != type.shard_count || shard >= type.shard_count + kCutsMax) return;
+    type.entries.resize(shard + 1);
   }
-  if (change.shard.shard.value >= type->entries.size()) return;
-  type->entries[change.shard.shard.value] = change.entry;
+  type.entries[shard] = change.entry;
+}
+
+void set_map(AllocationTable& table, const TypeMap& type) {
+  TypeTable& rows = ensure_rows(table, type.type, type.shard_count);
+  if (rows.shard_count != type.shard_count) return;
+  rows.map = type.map;
+  rows.unsettled = type.unsettled;
+  rows.entries.resize(std::max<std::size_t>(rows.entries.size(), slots_of(type.map, 0)));
 }
 
 bool apply(AllocationTable& table, const TableDelta& delta) {
   if (delta.from != table.version) return false;
   for (const TableChange& change : delta.changes) set_entry(table, change);
+  for (const TypeMap& type : delta.maps) set_map(table, type);
   if (delta.new_orders) table.orders = delta.orders;
   table.version = delta.to;
   return true;
@@ -70,7 +93,7 @@ bool apply(AllocationTable& table, const TableDelta& delta) {
 std::uint64_t table_hash(const AllocationTable& table) {
   std::uint64_t hash = fnv1a64("");
   for (const TypeTable& type : table.types) {
-    hash = mix(fnv1a64(type.name, hash), type.shard_count);
+    hash = mix_map(mix(fnv1a64(type.name, hash), type.shard_count), type);
     for (const TableEntry& entry : type.entries) {
       hash = mix(hash, entry.owner.value);
       hash = mix(hash, entry.generation.term.value);

@@ -11,9 +11,20 @@ namespace shardbus {
 const TableEntry* find_entry(const AllocationTable& table, const ShardName& shard);
 const TypeTable* find_type(const AllocationTable& table, const std::string& name);
 
-// Sets one entry; adds the type where it is new, keeping types ordered. A change whose shard is
-// outside the type's count is ignored.
+// Sets one entry; adds the type where it is new, keeping types ordered. A change of a shard
+// that the type cannot have is ignored.
 void set_entry(AllocationTable& table, const TableChange& change);
+// Likewise for a type's partition map.
+void set_map(AllocationTable& table, const TypeMap& type);
+
+// False for an entry that a merge has left behind, or that a split is about to use.
+inline bool in_use(const TypeTable& type, std::size_t shard) {
+  return has_shard(type.map, type.shard_count, ShardId{static_cast<std::uint32_t>(shard)});
+}
+// Whether a node needs the `partitions` feature to read it.
+inline bool is_repartitioned(const TypeTable& type) {
+  return type.map.version > 0 || type.entries.size() > type.shard_count;
+}
 
 // Applies `delta` if it starts at the table's version. Returns whether it did.
 bool apply(AllocationTable& table, const TableDelta& delta);

@@ -26,6 +26,19 @@ std::string text(const RehomeShard& m) {
   return "rehome " + to_text(m.shard) + " " + to_text(m.generation) +
          (m.frozen.known() ? " frozen " + to_text(m.frozen) : "");
 }
+std::string text(const PartitionCommand& m) {
+  static constexpr std::array kSteps = {"prepare", "change", "adopt"};
+  std::string out = std::string("partition ") + kSteps.at(static_cast<std::size_t>(m.step)) + " " +
+                    m.type.type + " map " + std::to_string(m.type.map.version);
+  for (const ShardId shard : m.shards) out += " :" + std::to_string(shard.value);
+  return out + " " + to_text(m.ticket);
+}
+std::string text(const PartitionAnswer& m) {
+  if (!m.ticket.known())
+    return "stored map " + std::to_string(m.type.map.version) + " " + m.type.type;
+  return "partitioned " + m.type.type + " " + to_text(m.ticket) + " " + to_text(m.node) +
+         (m.refusal.empty() ? "" : " refused: " + m.refusal);
+}
 std::string text(const RegionAnswer& m) {
   return std::string(to_text(m.kind)) + " " + to_text(m.shard) + " " + to_text(m.generation) +
          " by " + to_text(m.node);
@@ -191,12 +204,17 @@ std::string to_text(const TableDelta& delta) {
     out += " " + to_text(change.shard) + "=" + to_text(change.entry) + " " + to_text(change.cause);
     if (!change.actor.empty()) out += " by " + change.actor;
   }
+  for (const TypeMap& type : delta.maps) {
+    out += " " + type.type + " map " + std::to_string(type.map.version) +
+           (type.unsettled.empty() ? "" : " unsettled");
+  }
   return delta.new_orders ? out + " " + to_text(delta.orders) : out;
 }
 
 const char* to_text(Cause cause) {
-  static constexpr std::array kNames = {"placed",  "lost",   "balance", "leaving",  "drained",
-                                        "ordered", "pinned", "undone",  "reported", "unhosted"};
+  static constexpr std::array kNames = {"placed",   "lost",     "balance", "leaving",
+                                        "drained",  "ordered",  "pinned",  "undone",
+                                        "reported", "unhosted", "split",   "merged"};
   return kNames.at(static_cast<std::size_t>(cause));
 }
 

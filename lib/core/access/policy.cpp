@@ -14,6 +14,7 @@ constexpr std::array kMonitoring{"status", "members", "shards",       "owners",
                                  "stats",  "metrics", "store_status", "store_types"};
 constexpr std::array kAudited{"down",
                               "order",
+                              "repartition",
                               "store_state",
                               "store_events",
                               "store_dead_letters",

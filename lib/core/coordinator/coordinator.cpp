@@ -28,6 +28,8 @@ std::vector<Output> Coordinator::step(Time now, const Input& input) {
                         [&](const RegionReport& i) { note_report(i); },
                         [&](const RegionAnswer& i) { note_answer(now, i); },
                         [&](const Order& i) { out.emplace_back(order(now, i)); },
+                        [&](const PartitionAnswer& i) { note_partitioned(i); },
+                        [&](const StoredMaps& i) { note_stored(i.types); },
                         [&](const Tick&) { tick(now, out); }},
              input);
   return out;
@@ -46,6 +48,7 @@ void Coordinator::decide(const Decide& input) {
   dirty_ = true;
   term_ = input.term;
   changes_.clear();
+  changed_maps_.clear();
   orders_changed_ = false;
   ordered_by_.clear();  // others may have decided meanwhile, and undone or repeated the orders
   pinned_by_.clear();
@@ -101,10 +104,20 @@ void Coordinator::note_report(const RegionReport& report) {
   dirty_ = true;
   for (const ReportedShard& line : report.shards) {
     Type* type = ensure_type(line.shard.type, line.shard_count);
-    if (type == nullptr || line.shard.shard.value >= type->shards.size()) continue;
-    type->shards[line.shard.shard.value].claims.push_back(
-        Claim{report.node, line.state, line.generation, line.other});
+    if (type == nullptr || line.shard.shard.value >= type->count() + kCutsMax) continue;
+    type->grow(line.shard.shard)
+        .claims.push_back(Claim{report.node, line.state, line.generation, line.other});
   }
+  for (const TypeMap& known : report.maps) {
+    if (Type* type = ensure_type(known.type, known.shard_count)) learn_map(*type, known.map);
+  }
+}
+
+// A member that has not reported may own the shards that the map adds.
+void Coordinator::learn_map(Type& type, const PartitionMap& map) {
+  type.map.learn(map);
+  while (type.shards.size() < slots_of(type.map.type().map, type.count()))
+    type.shards.emplace_back().held = true;
 }
 
 // Its report may have left before the table reached it: then it is asked again.
@@ -225,7 +238,7 @@ Duration Coordinator::usual_move() const {
 void Coordinator::set_entry(const ShardName& name, Shard& shard, const TableEntry& entry,
                             Cause cause, const std::string& actor) {
   shard.entry = entry;
-  const auto count = static_cast<std::uint32_t>(types_.at(name.type).shards.size());
+  const auto count = types_.at(name.type).count();
   const TableEntry* published = find_entry(table_, name);
   if (published != nullptr ? *published == entry : entry == TableEntry{}) return;
   changes_.push_back(TableChange{name, count, entry, cause, actor});
@@ -255,7 +268,7 @@ void Coordinator::tick(Time now, std::vector<Output>& out) {
 }
 
 void Coordinator::publish(std::vector<Output>& out) {
-  if (changes_.empty() && !new_version_ && !orders_changed_) return;
+  if (changes_.empty() && changed_maps_.empty() && !new_version_ && !orders_changed_) return;
   new_version_ = false;
   TableDelta delta;
   delta.from = table_.version;
@@ -263,6 +276,7 @@ void Coordinator::publish(std::vector<Output>& out) {
   delta.to = table_.version;
   delta.changes = std::move(changes_);
   changes_.clear();
+  delta.maps = std::exchange(changed_maps_, {});
   delta.new_orders = std::exchange(orders_changed_, false);
   if (delta.new_orders) delta.orders = table_.orders;
   out.emplace_back(Publish{std::move(delta)});
@@ -293,13 +307,12 @@ Coordinator::Shard* Coordinator::find(const ShardName& name) {
 
 // nullptr where the type is known with another count: the first one stays.
 Coordinator::Type* Coordinator::ensure_type(const std::string& name, std::uint32_t shard_count) {
-  const auto [found, added] = types_.try_emplace(name);
+  const auto [found, added] = types_.try_emplace(name, name, shard_count);
   Type& type = found->second;
-  if (added) type.shards.resize(shard_count);
   // A member that has not reported may own shards of a type that this node hears of only now.
   const bool unsure = mode_ == Mode::active && !missing_.empty();
   for (std::size_t i = 0; added && unsure && i < shard_count; ++i) type.shards[i].held = true;
-  return type.shards.size() == shard_count ? &type : nullptr;
+  return type.count() == shard_count ? &type : nullptr;
 }
 
 bool Coordinator::drained(NodeKey node) const {

@@ -18,6 +18,7 @@
 #include "base/model/placement.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator_types.hpp"
+#include "core/coordinator/repartitioner.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::coordinator {
@@ -71,6 +72,7 @@ class Coordinator {
   [[nodiscard]] bool drained(NodeKey node) const;
   [[nodiscard]] std::vector<Handoff> handoffs() const;
   [[nodiscard]] Plan plan(Time now) const;
+  [[nodiscard]] std::vector<MapChange> map_changes() const;
   // Moves that operators wanted and that have not begun.
   [[nodiscard]] std::size_t waiting_moves() const;
   // Half of the last moves took no longer than this; zero: there was none.
@@ -103,16 +105,32 @@ class Coordinator {
   };
   using Loads = std::map<NodeKey, std::uint64_t>;  // shards of all types
   struct Type {
-    std::vector<Shard> shards;
+    Type(const std::string& name, std::uint32_t count) : shards(count), map(name, count) {}
+    [[nodiscard]] std::uint32_t count() const { return map.type().shard_count; }
+    Shard& grow(ShardId shard) {
+      if (shard.value >= shards.size()) shards.resize(shard.value + 1);
+      return shards[shard.value];
+    }
+    // Not for placement or operators to move now.
+    [[nodiscard]] bool reserves(ShardId shard) const {
+      return awaits_map || !map.uses(shard) || map.ties(shard);
+    }
+
+    std::vector<Shard> shards;  // `count`, and those that are or have been split off
+    Repartitioner map;
+    bool awaits_map = false;
     Time unhosted_since = kNever;
     bool strict = false;
   };
+  class TypeShards;
+  static constexpr std::size_t kStoredMapsMax = 1024;
 
   // coordinator.cpp
   void decide(const Decide& input);
   void set_view(const View& view);
   void end_rests();
   void note_report(const RegionReport& report);
+  static void learn_map(Type& type, const PartitionMap& map);
   void note_former(const RegionReport& report);
   void note_answer(Time now, const RegionAnswer& answer);
   void note_from_old_owner(Time now, Shard& shard, const RegionAnswer& answer);
@@ -198,6 +216,15 @@ class Coordinator {
   std::size_t start_wanted(Time now, std::size_t budget);
   [[nodiscard]] std::string why_frozen() const;
 
+  // partitions.cpp
+  void note_stored(const std::vector<TypeMap>& types);
+  void note_partitioned(const PartitionAnswer& answer);
+  [[nodiscard]] std::string why_no_maps() const;
+  bool restore_map(const std::string& name, Type& type);
+  void repartition(Time now, const std::string& name, Type& type, std::vector<Output>& out);
+  [[nodiscard]] Ordered check_map_change(const std::string& name, const Type& type) const;
+  [[nodiscard]] Ordered order_map(Time now, const Order& order);
+
   Config config_;
   Mode mode_ = Mode::idle;
   bool stopped_ = true;
@@ -215,16 +242,18 @@ class Coordinator {
   Time ask_former_at_{};
   AllocationTable table_;
   std::map<std::string, Type> types_;
+  std::map<std::pair<std::string, std::uint32_t>, PartitionMap> stored_maps_;  // by shard count too
   // Who ordered what the planner carries out: of nodes their last order, of shards their pin. Known
   // to the coordinator that took it; a later one names nobody.
   std::map<std::string, std::string> ordered_by_;
   std::map<ShardName, std::string> pinned_by_;
   std::string resumed_by_;
-  std::vector<TableChange> changes_;  // since the last publication
-  bool orders_changed_ = false;       // likewise
-  std::deque<Duration> move_times_;   // of the last moves
-  bool new_version_ = false;          // publish even without a change
-  bool dirty_ = false;                // something was heard, or done, since the last tick began
+  std::vector<TableChange> changes_;   // since the last publication
+  std::vector<TypeMap> changed_maps_;  // likewise
+  bool orders_changed_ = false;        // likewise
+  std::deque<Duration> move_times_;    // of the last moves
+  bool new_version_ = false;           // publish even without a change
+  bool dirty_ = false;                 // something was heard, or done, since the last tick began
   Time deadline_ = kNever;
   Time next_look_{};
   std::vector<Note> notes_;

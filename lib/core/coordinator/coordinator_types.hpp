@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -56,6 +57,10 @@ enum class OrderKind : std::uint8_t {
   unpin,    // shard
   apply,    // the moves of `plan`, if that still is the plan
   confirm,  // for the member set, not for shards: whom evidence removed is gone for good
+  split,    // shard
+  merge,    // shard: undoes its last split, or its isolation
+  isolate,  // the shard's type, and id
+  release,  // likewise: undoes `isolate`
 };
 struct Order {
   OrderKind kind = OrderKind::resume;
@@ -63,8 +68,41 @@ struct Order {
   ShardName shard;
   std::string plan;
   std::string actor;
+  std::string id{};
+  bool dry_run = false;  // for the last four kinds
 };
-using Input = std::variant<Decide, Stop, View, RegionReport, RegionAnswer, Order, Tick>;
+// Maps that a store has kept. One counts only for a type that has never had an owner.
+struct StoredMaps {
+  std::vector<TypeMap> types;
+};
+using Input = std::variant<Decide, Stop, View, RegionReport, RegionAnswer, Order, Tick,
+                           PartitionAnswer, StoredMaps>;
+
+// One change of a partition map: ids go from one shard to another. One of the two begins or ends.
+struct MapChange {
+  enum class Phase : std::uint8_t {
+    planned,     // a dry run
+    gathering,   // both shards come to one node, under one generation
+    preparing,   // members route straight to that node
+    changing,    // it moves the ids
+    publishing,  // members adopt the map
+    done,
+    failed,  // the map is as before
+  };
+  Generation ticket;
+  OrderKind kind = OrderKind::split;
+  std::string type{};
+  ShardId from{};
+  ShardId to{};
+  std::string key{};  // the hash tag that is isolated or released
+  NodeKey node{};     // where it happens
+  NodeKey source{};   // the owner of `from` when it was ordered
+  std::uint64_t version = 0;
+  Phase phase = Phase::planned;
+  std::string failure{};
+  std::string actor{};
+  Time started{};
+};
 
 // --- outputs ---
 struct Command {
@@ -85,6 +123,7 @@ struct Note {
 struct Ordered {  // the answer to an order; `code` ok: it is in the table, or under way
   Errc code = Errc::ok;
   std::string text;
+  std::optional<MapChange> change{};
 };
 using Output = std::variant<Command, AskReport, Publish, Note, Ordered>;
 

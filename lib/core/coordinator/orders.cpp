@@ -71,6 +71,11 @@ Ordered Coordinator::order(Time now, const Order& order) {
       return order_shard(order);
     case OrderKind::apply:
       return order_plan(now, order);
+    case OrderKind::split:
+    case OrderKind::merge:
+    case OrderKind::isolate:
+    case OrderKind::release:
+      return order_map(now, order);
     case OrderKind::confirm:
       break;
   }
@@ -110,7 +115,7 @@ std::string Coordinator::why_not_drain(const Peer& peer) const {
       return shard.entry.owner == peer.key;
     });
     if (!owns) continue;
-    const std::vector<const Peer*> homes = homes_for(name, type.shards.size());
+    const std::vector<const Peer*> homes = homes_for(name, type.count());
     const bool other = std::any_of(homes.begin(), homes.end(), [&](const Peer* one) {
       return one->key != peer.key && !cordoned(*one);
     });
@@ -123,15 +128,18 @@ std::string Coordinator::why_not_drain(const Peer& peer) const {
 
 Ordered Coordinator::order_shard(const Order& order) {
   Shard* shard = find(order.shard);
-  if (shard == nullptr) {
+  if (shard == nullptr || !types_.at(order.shard.type).map.uses(order.shard.shard)) {
     const auto type = types_.find(order.shard.type);
     if (type == types_.end()) {
       return refused(Errc::no_such_type,
                      order.shard.type + "; `shardbusctl shards` lists the types");
     }
-    return refused(Errc::invalid_argument, "there is no shard " + shardbus::to_text(order.shard) +
-                                               ": they are 0.." +
-                                               std::to_string(type->second.shards.size() - 1));
+    return refused(
+        Errc::invalid_argument,
+        "there is no shard " + shardbus::to_text(order.shard) + ": they are 0.." +
+            std::to_string(type->second.count() - 1) +
+            (type->second.map.type().map.cuts.empty() ? ""
+                                                      : " and those in `shardbusctl partitions`"));
   }
   Orders orders = table_.orders;
   std::erase_if(orders.pins, [&](const Pin& pin) { return pin.shard == order.shard; });
@@ -155,7 +163,7 @@ Ordered Coordinator::order_shard(const Order& order) {
   if (peer == nullptr) {
     return refused(Errc::no_such_node, "no member is named '" + order.node + "'");
   }
-  const std::size_t count = types_.at(order.shard.type).shards.size();
+  const std::size_t count = types_.at(order.shard.type).count();
   if (!may_own(*peer, order.shard.type, count)) {
     return refused(Errc::invalid_argument, why_not_own(*peer, order.shard.type));
   }
@@ -223,9 +231,9 @@ std::size_t Coordinator::start_wanted(Time now, std::size_t budget) {
     for (Shard& shard : type.shards) {
       if (!shard.wanted || shard.op.kind != OpKind::none) continue;
       const PlannedMove move = *shard.wanted;
+      if (type.map.ties(move.shard.shard)) continue;
       const Peer* to = find(move.to);
-      const bool possible = to != nullptr && !draining(*to) &&
-                            may_own(*to, name, type.shards.size()) &&
+      const bool possible = to != nullptr && !draining(*to) && may_own(*to, name, type.count()) &&
                             shard.entry.owner != move.to && usable(shard.entry.owner);
       if (!possible) {
         if (shard.entry.owner != move.to) {

@@ -12,7 +12,9 @@ void Coordinator::adopt(const AllocationTable& known) {
   for (const TypeTable& rows : table_.types) {
     Type* type = ensure_type(rows.name, rows.shard_count);
     if (type == nullptr) continue;
-    for (std::size_t i = 0; i < type->shards.size(); ++i) type->shards[i].entry = rows.entries[i];
+    for (std::uint32_t i = 0; i < rows.entries.size(); ++i)
+      type->grow(ShardId{i}).entry = rows.entries[i];
+    type->map.adopt(rows.map, rows.unsettled);
   }
 }
 

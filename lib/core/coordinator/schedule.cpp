@@ -33,6 +33,7 @@ void Coordinator::schedule(Time now, std::vector<Output>& out) {
       if (type.shards[i].op.kind == OpKind::handoff && !durable) ++moving;
     }
     shards += type.shards.size();
+    repartition(now, name, type, out);
   }
   const std::size_t limit =
       std::clamp(shards * config_.moves_percent / 100, config_.moves_min, config_.moves_max);
@@ -139,7 +140,7 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
   PlacementSnapshot view;
   view.type = name;
   view.move_limit = budget;
-  const std::vector<const Peer*> homes = homes_for(name, type.shards.size());
+  const std::vector<const Peer*> homes = homes_for(name, type.count());
   // All say the same, but for a moment when two begin to host it at once.
   if (!homes.empty()) view.settings = find_hosted(homes.front()->hosts, name)->placement;
   view.rebalance = view.settings.rebalance.enabled && why_frozen().empty();
@@ -179,12 +180,12 @@ bool Coordinator::may_rehome(const std::string& name) const {
 // Whether nothing is to be done with a shard now. `owner`: the one it has, or gets.
 bool Coordinator::fixed(const ShardName& name, const Shard& shard, const Peer* owner) const {
   const bool busy = shard.op.kind != OpKind::none || shard.held || shard.wanted;
-  if (busy || alive(shard.former)) return true;
+  if (busy || alive(shard.former) || types_.at(name.type).reserves(name.shard)) return true;
   if (!first_homes_ && !shard.entry.generation.known()) return true;
   if (owner == nullptr || owner->dead) return !may_rehome(name.type);
   if (!owner->reachable || !owner->heard) return true;
   // What a cordoned node has, it keeps.
-  const std::size_t count = types_.at(name.type).shards.size();
+  const std::size_t count = types_.at(name.type).count();
   const Peer* pin = find(pin_of(name));
   const bool wanted =
       pin != nullptr && pin != owner && !cordoned(*pin) && may_own(*pin, name.type, count);
@@ -385,8 +386,11 @@ void Coordinator::send_due(Time now, const ShardName& name, Shard& shard,
                            std::vector<Output>& out) {
   Op& op = shard.op;
   if (op.kind == OpKind::none) return;
-  if (now >= op.resend_at) {
-    const auto count = static_cast<std::uint32_t>(types_.at(name.type).shards.size());
+  const Type& type = types_.at(name.type);
+  // Without the map, the next owner would look for the shard's ids elsewhere.
+  const bool waits = op.kind != OpKind::freeze && !type.map.has_map(op.to);
+  if (!waits && now >= op.resend_at) {
+    const std::uint32_t count = type.count();
     op.resend_at = now + config_.resend;
     switch (op.kind) {
       case OpKind::rehome:
@@ -404,7 +408,7 @@ void Coordinator::send_due(Time now, const ShardName& name, Shard& shard,
         break;
     }
   }
-  deadline_ = std::min(deadline_, op.resend_at);
+  if (!waits) deadline_ = std::min(deadline_, op.resend_at);
   if (op.kind != OpKind::handoff) return;
   for (const Time change : {slow_at(op), timeout_at(op)}) {
     if (now < change) deadline_ = std::min(deadline_, change);

@@ -30,8 +30,10 @@ std::string to_text(const Output& output) {
 
 std::string to_text(const Order& order) {
   static constexpr std::array kNames = {"cordon", "drain", "uncordon", "suspend", "resume",
-                                        "move",   "pin",   "unpin",    "apply",   "confirm"};
+                                        "move",   "pin",   "unpin",    "apply",   "confirm",
+                                        "split",  "merge", "isolate",  "release"};
   std::string out = kNames.at(static_cast<std::size_t>(order.kind));
+  if (!order.id.empty()) return out + " " + order.shard.type + " " + order.id;
   if (!order.shard.type.empty()) out += " " + shardbus::to_text(order.shard);
   if (!order.node.empty()) out += " " + order.node;
   if (!order.plan.empty()) out += " " + order.plan;

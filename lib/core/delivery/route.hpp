@@ -49,6 +49,12 @@ class Route {
   // The table, a "moved" notice, or a fence's answer told of an entry. Older ones are ignored.
   // `rebuilt`: the term of the coordinator whose table it is.
   Step on_entry(const TableEntry& entry, Term rebuilt = {});
+  // Holds new messages until all that went to `via` have reached the owner. Only if `may_send`.
+  Step flush(NodeKey via) {
+    via_ = via;
+    used_ = true;
+    return open_fence();
+  }
   // Whoever told of the entry is no more, so the next one counts, whatever its generation.
   void forget_owner() { entry_ = {}; }
   // The answer to a fence. Answers to other fences are ignored (rule 16). `there`: the answerer can

@@ -114,6 +114,8 @@ class Region {
     return !owns() && generation_ < move && frozen_ < move && term_ <= move.term;
   }
   [[nodiscard]] bool owns() const { return state_ == RegionState::owner; }
+  // It owns the shard, and holds no message back.
+  [[nodiscard]] bool serves() const { return owns() && !stopping_ && own_fence_ == 0; }
   // What others send through here goes there, now or once our fence is through.
   [[nodiscard]] bool passes_to(NodeKey node) const {
     return passes() && (other_ == node || (past_ && past_->owner == node));

@@ -9,6 +9,7 @@ import { byName, showName } from "./text.js";
  * @typedef {object} TypeAllocation
  * @property {(string | null)[]} owners By shard.
  * @property {Map<string | null, number>} counts Shards per owner.
+ * @property {Set<number>} unused Shard numbers that merges have left free.
  */
 
 // A large table is read less often: the largest possible one about every 5 s.
@@ -26,7 +27,8 @@ export class Allocation {
   }
 
   total() {
-    return [...this.types.values()].reduce((sum, type) => sum + type.owners.length, 0);
+    return [...this.types.values()]
+      .reduce((sum, type) => sum + type.owners.length - type.unused.size, 0);
   }
 
   /** @param {string | null} node Null counts the shards without an owner. */
@@ -38,10 +40,13 @@ export class Allocation {
 /** @param {Owners} reply @returns {[string, TypeAllocation][]} */
 function entriesOf({ nodes, types }) {
   const names = nodes.map(showName);
-  return types.map(({ type, owners: indexes }) => {
+  return types.map(({ type, owners: indexes, unused: free }) => {
     const owners = indexes.map((index) => (index === null ? null : names[index]));
     const counts = new Map();
-    for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + 1);
-    return [showName(type), { owners, counts }];
+    const unused = new Set(free);
+    for (const [shard, owner] of owners.entries()) {
+      if (!unused.has(shard)) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    }
+    return [showName(type), { owners, counts, unused }];
   });
 }

@@ -43,7 +43,7 @@ export class MapByOwner {
    * @param {string[]} members Numbering all of them keeps a node's colour the same in each type.
    * @returns {(shard: number) => Cell}
    */
-  prepare({ owners, counts }, members) {
+  prepare({ owners, counts, unused }, members) {
     const names = new Set([...members, ...counts.keys()].filter((name) => name !== null));
     /** @type {Map<string | null, Cell>} */
     const cells = new Map([...names].sort(byName).map((name, index) =>
@@ -56,7 +56,7 @@ export class MapByOwner {
     const dimmed = { fill: "idle" };
     return (shard) => {
       const shown = !this.#highlighted || this.#highlighted === (owners[shard] ?? NOBODY);
-      return (shown && cells.get(owners[shard])) || dimmed;
+      return (shown && !unused.has(shard) && cells.get(owners[shard])) || dimmed;
     };
   }
 }

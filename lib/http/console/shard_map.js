@@ -112,7 +112,9 @@ export class ShardMapPanel {
   /** @param {number} shard */
   #describe(shard) {
     const { allocation, traffic: { value: traffic } } = this.#cluster;
-    const owner = allocation.types.get(this.#type)?.owners[shard];
+    const type = allocation.types.get(this.#type);
+    if (type?.unused.has(shard)) return `${this.#type}:${shard} is not in use`;
+    const owner = type?.owners[shard];
     const place = `${this.#type}:${shard} ${owner ? `on ${owner}` : "has no owner"}`;
     const load = this.#loads.get(shard);
     if (load) {

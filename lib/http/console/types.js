@@ -12,7 +12,8 @@
  *   coordinator: boolean, zone: string, roles: string[], version: Bytes, cordoned: boolean,
  *   draining: boolean}} Member
  *
- * @typedef {{nodes: string[], types: {type: Bytes, owners: (number | null)[]}[]}} Owners
+ * @typedef {{nodes: string[], types: {type: Bytes, owners: (number | null)[],
+ *   unused?: number[]}[]}} Owners
  *
  * @typedef {{node: string, rate: number, share: number, queued: number}} NodeLoad
  * @typedef {NodeLoad & {type: Bytes, shard: number}} ShardLoad

@@ -21,7 +21,7 @@ const CustomPartitioner* partitioner_for(const std::vector<CustomPartitioner>& p
 }  // namespace
 
 Result<ShardId> TypeInfo::partition(std::string_view id) const {
-  if (partitioner == nullptr) return shardbus::shard_of(id, shard_count);
+  if (partitioner == nullptr) return shard_of(id);
   std::string fault;
   try {
     const detail::OwnPackBuffer own;
@@ -38,9 +38,42 @@ Result<ShardId> TypeInfo::partition(std::string_view id) const {
                 "for id '" + std::string(id) + "', partitioner '" + partitioner->id + "' " + fault);
 }
 
-std::optional<ShardId> TypeInfo::find_custom_shard(std::string_view id) const {
+std::optional<ShardId> TypeInfo::find_indirect_shard(std::string_view id) const {
+  if (partitioner == nullptr) {
+    const ShardId root = shardbus::shard_of(id, shard_count);
+    const std::vector<Cut>& cuts = cuts_of(root);
+    return cuts.empty() ? root : leaf_of(cuts, root, id);
+  }
   const Result<ShardId> shard = partition(id);
   return shard ? std::optional(*shard) : std::nullopt;
+}
+
+void TypeInfo::set_map(PartitionMap next) {
+  map_ = std::move(next);
+  families_.clear();
+  for (const Cut& cut : map_.cuts) families_[cut.root].push_back(cut);
+  indirect = partitioner != nullptr || !families_.empty();
+}
+
+ShardId TypeInfo::root_of(ShardId shard) const {
+  const Cut* const cut = shard.value < shard_count ? nullptr : find_cut(map_, shard);
+  return cut == nullptr ? shard : cut->root;
+}
+
+const std::vector<Cut>& TypeInfo::cuts_of(ShardId root) const {
+  static const std::vector<Cut> kNone;
+  const auto found = families_.find(root);
+  return found == families_.end() ? kNone : found->second;
+}
+
+std::uint32_t TypeInfo::store_number(ShardId shard) const {
+  const Cut* const cut = shard.value < shard_count ? nullptr : find_cut(map_, shard);
+  return cut == nullptr ? shard.value : cut->root.value + cut->place * store::kFamilyStride;
+}
+
+std::string TypeInfo::layout() const {
+  const std::string shards = std::to_string(shard_count) + " shards";
+  return partitioner == nullptr ? shards : shards + " by " + partitioner->id;
 }
 
 HostedType hosted_type(const EntityType& definition,
@@ -61,9 +94,13 @@ HostedType hosted_type(const EntityType& definition,
 TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   if (!has_room(shard_count)) return nullptr;
   shards_ += shard_count;
-  types_.push_back({std::string(name), static_cast<std::uint32_t>(types_.size()), shard_count});
-  types_.back().partitioner = partitioner_for(context_.config.partitioners, name);
-  return &types_.back();
+  TypeInfo& type = types_.emplace_back();
+  type.name = name;
+  type.index = static_cast<std::uint32_t>(types_.size() - 1);
+  type.shard_count = shard_count;
+  type.partitioner = partitioner_for(context_.config.partitioners, name);
+  type.set_map({});
+  return &type;
 }
 
 bool Catalog::resize(TypeInfo& type, std::uint32_t shard_count) {
@@ -71,6 +108,7 @@ bool Catalog::resize(TypeInfo& type, std::uint32_t shard_count) {
   if (total > wire::kShardsMax) return false;
   shards_ = total;
   type.shard_count = shard_count;
+  type.set_map({});
   return true;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 
 #include "base/hash.hpp"
 #include "base/model/behaviour.hpp"
+#include "base/model/partition.hpp"
 #include "runtime/shared/context.hpp"
 #include "shardbus/entity.hpp"
 
@@ -17,8 +19,8 @@ namespace shardbus::runtime {
 struct TypeInfo {
   // None: the custom partitioner refuses the id, and `partition` says why.
   [[nodiscard]] std::optional<ShardId> find_shard(std::string_view id) const {
-    if (partitioner != nullptr) [[unlikely]]
-      return find_custom_shard(id);
+    if (indirect) [[unlikely]]
+      return find_indirect_shard(id);
     return shardbus::shard_of(id, shard_count);
   }
   // For an id that `find_shard` has accepted.
@@ -29,6 +31,19 @@ struct TypeInfo {
   Result<ShardId> partition(std::string_view id) const;
   [[nodiscard]] bool hosted() const { return local || attached; }
 
+  void set_map(PartitionMap next);
+  [[nodiscard]] const PartitionMap& map() const { return map_; }
+  [[nodiscard]] bool uses(ShardId shard) const { return has_shard(map_, shard_count, shard); }
+  // The original shard that it was split off, or itself.
+  [[nodiscard]] ShardId root_of(ShardId shard) const;
+  // The original shard of an id that `find_shard` has accepted.
+  [[nodiscard]] ShardId root_of(std::string_view id) const { return root_of(shard_of(id)); }
+  // Those of a root.
+  [[nodiscard]] const std::vector<Cut>& cuts_of(ShardId root) const;
+  // How stores name the shard, and the way from ids to original shards.
+  [[nodiscard]] std::uint32_t store_number(ShardId shard) const;
+  [[nodiscard]] std::string layout() const;
+
   std::string name;
   std::uint32_t index = 0;
   std::uint32_t shard_count = 0;
@@ -37,9 +52,13 @@ struct TypeInfo {
   bool attached = false;                           // hosted by workers of this node
   bool owned_elsewhere = false;                    // another node has some of its shards
   const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
+  bool indirect = false;                           // it has a partitioner or cuts
 
  private:
-  [[nodiscard]] std::optional<ShardId> find_custom_shard(std::string_view id) const;
+  [[nodiscard]] std::optional<ShardId> find_indirect_shard(std::string_view id) const;
+
+  PartitionMap map_;
+  std::map<ShardId, std::vector<Cut>> families_;  // by root
 };
 
 // What a node tells others of a type.

@@ -39,7 +39,9 @@ Allocator::Allocator(ControlContext& context, Outbox& outbox, Directory& directo
       own_types_(own_types),
       known_(known),
       strict_(strict),
-      coordinator_(coordinator_config(context_.config)) {}
+      coordinator_(coordinator_config(context_.config)) {
+  on_stored_maps(context_.config.stored_maps);
+}
 
 void Allocator::decide() {
   strict_.note_removals();
@@ -65,6 +67,7 @@ coordinator::Ordered Allocator::order(const coordinator::Order& order) {
     if (auto* ordered = std::get_if<coordinator::Ordered>(&output)) answer = std::move(*ordered);
   }
   const bool taken = answer.code == Errc::ok;
+  if (order.dry_run) return answer;
   outbox_.event(Severity::info, taken ? "order.taken" : "order.refused",
                 to_text(order) + (order.actor.empty() ? "" : " by " + order.actor) +
                     (taken ? "" : ": " + answer.text));
@@ -83,7 +86,8 @@ void Allocator::command(NodeKey from, Term term, ControlMessage message) {
   }
 }
 
-void Allocator::on_answer(NodeKey from, const RegionAnswer& answer) {
+template <class Answer>
+void Allocator::pass_to_coordinator(NodeKey from, const Answer& answer) {
   const NodeKey coordinator = leadership_.election().coordinator();
   if (leadership_.deciding()) {
     carry_out(coordinator_.step(context_.now, answer));
@@ -92,6 +96,19 @@ void Allocator::on_answer(NodeKey from, const RegionAnswer& answer) {
   } else {
     ++context_.ignored.not_deciding;
   }
+}
+
+void Allocator::on_answer(NodeKey from, const RegionAnswer& answer) {
+  pass_to_coordinator(from, answer);
+}
+
+void Allocator::on_answer(NodeKey from, const PartitionAnswer& answer) {
+  if (takes_part(roster_.set(), from)) return pass_to_coordinator(from, answer);
+  ++context_.ignored.unknown_sender;
+}
+
+void Allocator::on_stored_maps(const std::vector<TypeMap>& types) {
+  if (!types.empty()) carry_out(coordinator_.step(context_.now, coordinator::StoredMaps{types}));
 }
 
 void Allocator::on_report(NodeKey from, const RegionReport& report) {
@@ -111,7 +128,7 @@ std::string Allocator::held_back() const {
   const auto waits = [this](const HostedType& type) {
     const TypeTable* table = find_type(replica_.table(), type.name);
     return table == nullptr ||
-           std::any_of(table->entries.begin(), table->entries.end(),
+           std::any_of(table->entries.begin(), table->entries.begin() + table->shard_count,
                        [](const TableEntry& entry) { return !entry.generation.known(); });
   };
   if (std::none_of(own_types_.announced().begin(), own_types_.announced().end(), waits)) return {};
@@ -137,7 +154,8 @@ void Allocator::carry_out(std::vector<coordinator::Output> outputs) {
                           },
                           [](coordinator::Ordered&) {},  // order() has taken it
                           [&](coordinator::Note& o) {
-                            const bool failed = o.name == "coordinator.planner_failed";
+                            const bool failed = o.name == "coordinator.planner_failed" ||
+                                                o.name == "partition.failed";
                             outbox_.event(failed ? Severity::warn : Severity::info, o.name.c_str(),
                                           std::move(o.text));
                           }},

@@ -29,12 +29,16 @@ class Allocator {
   coordinator::Ordered order(const coordinator::Order& order);
   void command(NodeKey from, Term term, ControlMessage message);
   void on_answer(NodeKey from, const RegionAnswer& answer);
+  void on_answer(NodeKey from, const PartitionAnswer& answer);
+  void on_stored_maps(const std::vector<TypeMap>& types);
   void on_report(NodeKey from, const RegionReport& report);
   [[nodiscard]] std::string held_back() const;
 
   [[nodiscard]] const coordinator::Coordinator& core() const { return coordinator_; }
 
  private:
+  template <class Answer>
+  void pass_to_coordinator(NodeKey from, const Answer& answer);
   void carry_out(std::vector<coordinator::Output> outputs);
   [[nodiscard]] coordinator::View coordinator_view() const;
   void note_held_back();

@@ -91,7 +91,7 @@ void Applicant::ask() {
   if (roster_.cluster_id() != 0 || contacts_.empty() || context_.now < join_at_) return;
   join_at_ = context_.now + context_.config.join_interval;
   JoinRequest request{context_.config.cluster, context_.config.self, own_types_.announced(),
-                      join_settings(context_.config)};
+                      join_settings(context_.config), context_.config.stored_maps};
   for (const std::string& feature : context_.config.traits.features) {
     request.settings.push_back({kFeatureSetting, feature});
   }

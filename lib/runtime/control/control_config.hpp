@@ -37,6 +37,7 @@ struct ControlConfig {
   Planner planner;                                             // empty: as the types' settings say
   bool break_repeat_lower_term = false;                        // demonstration only, see election
   bool break_answer_unchecked = false;  // demonstration only, see coordinator
+  std::vector<TypeMap> stored_maps{};   // for a cluster that starts afresh
 };
 
 }  // namespace shardbus::control

@@ -27,13 +27,20 @@ struct Recipient {
     parts.allocator.command(from, parts.leadership.vote().term, m);
   }
   void operator()(const ReportRequest& m) const { parts.allocator.command(from, m.term, m); }
+  void operator()(const PartitionCommand& m) const {
+    parts.allocator.command(from, m.ticket.term, m);
+  }
+  void operator()(const PartitionAnswer& m) const { parts.allocator.on_answer(from, m); }
   void operator()(const RegionAnswer& m) const { parts.allocator.on_answer(from, m); }
   void operator()(const RegionReport& m) const { parts.allocator.on_report(from, m); }
   void operator()(const TablePull& m) const { parts.replica.on_pull(from, m); }
   void operator()(const TablePart& m) const { parts.replica.adopt(from, m.table); }
   void operator()(const TableDelta& m) const { parts.replica.on_delta(from, m); }
   void operator()(const Digest& m) const { parts.intake.on_linked(from, m); }
-  void operator()(const JoinRequest& m) const { parts.desk.on_request(from, m); }
+  void operator()(const JoinRequest& m) const {
+    if (m.cluster == parts.context.config.cluster) parts.allocator.on_stored_maps(m.maps);
+    parts.desk.on_request(from, m);
+  }
   void operator()(const JoinRefused& m) const { parts.applicant.on_refusal(m); }
   void operator()(const DownRequest& m) const {
     if (takes_part(parts.roster.set(), from)) parts.deaths.learn(m.node, "operator");

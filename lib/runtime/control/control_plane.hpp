@@ -78,6 +78,8 @@ class ControlPlane {
   [[nodiscard]] Time strict_until() const;
   [[nodiscard]] const IgnoredInputs& ignored() const;
   [[nodiscard]] coordinator::Plan plan(Time now) const;
+  // Splits and merges that this node has coordinated lately, or coordinates now.
+  [[nodiscard]] std::vector<coordinator::MapChange> map_changes() const;
   // Of this node, a member, or one that was lately; else its key.
   [[nodiscard]] std::string name_of(NodeKey node) const;
   [[nodiscard]] Duration usual_move() const;

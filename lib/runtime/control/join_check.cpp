@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <algorithm>
+
 #include "base/model/features.hpp"
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
@@ -106,6 +108,12 @@ std::string JoinCheck::check_features(const JoinRequest& request) const {
   NodeFeatures features;
   for (const Setting& setting : request.settings) {
     if (setting.name == kFeatureSetting) features.push_back(setting.value);
+  }
+  const std::vector<TypeTable>& types = replica_.table().types;
+  const auto split = std::ranges::find_if(types, is_repartitioned);
+  if (split != types.end() && std::ranges::count(features, kPartitionsFeature) == 0) {
+    return "shards of '" + split->name + "' have been split, which node '" + request.node.name +
+           "' does not support; upgrade it";
   }
   for (const HostedType& type : known_.types()) {
     std::string why = missing_feature("node '" + request.node.name + "'", features, type);

@@ -153,6 +153,10 @@ std::string ControlPlane::name_of(NodeKey node) const {
   return parts_->directory.name_of(node);
 }
 
+std::vector<coordinator::MapChange> ControlPlane::map_changes() const {
+  return parts_->allocator.core().map_changes();
+}
+
 Duration ControlPlane::usual_move() const {
   return parts_->allocator.core().usual_move();
 }

@@ -42,10 +42,14 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       regions_(context_, links_, asks_, shards_, entities_),
       gauge_(context_, links_, shards_, held_, entities_),
       router_(context_, routing()),
-      topology_(context_, catalog_, routing(), router_,
+      partition_routes_(context_, routing(), router_),
+      partition_owner_(context_, routing(), entities_, partition_routes_, messenger),
+      topology_(context_, catalog_, routing(), router_, partition_owner_,
                 [this](NodeKey node) { peers_.close(node); }),
       front_(context_, catalog_, routing(), router_, remote_),
-      peers_(context_, routing(), router_, topology_) {
+      peers_(context_, routing(), router_, topology_),
+      partition_commands_(context_, {shards_, router_, partition_routes_, partition_owner_,
+                                     remote_.workers(), front_}) {
   context_.wire = &wire;
   context_.listener = &listener;
   links_.set_events(topology_);
@@ -72,6 +76,11 @@ void DataPlane::end() {
   run(budget);
   if (context_.now >= next_tick_) {
     tick();
+    run(budget);
+  }
+  if (repartitions()) [[unlikely]] {
+    partition_owner_.step();
+    partition_routes_.step();
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
@@ -125,12 +134,12 @@ void DataPlane::tick() {
 Time DataPlane::next_deadline() {
   if (held()) return context_.now + kHeldLook;
   if (more_) return context_.now;
-  const Time next =
-      std::min({asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
-                entities_.table.next_sweep(), entities_.moves.next_deadline(),
-                regions_.next_deadline(), entities_.activations.next_idle(),
-                remote_.next_deadline(), links_.next_deadline(), front_.next_deadline(),
-                peers_.next_deadline(), has_singletons_ ? context_.now + kSingletonCheck : kNever});
+  const Time next = std::min(
+      {asks_.next_deadline(), router_.next_deadline(), topology_.next_deadline(),
+       entities_.table.next_sweep(), entities_.moves.next_deadline(), regions_.next_deadline(),
+       entities_.activations.next_idle(), remote_.next_deadline(), links_.next_deadline(),
+       front_.next_deadline(), peers_.next_deadline(), repartitions() ? context_.now : kNever,
+       has_singletons_ ? context_.now + kSingletonCheck : kNever});
   const Time stored =
       storage_ ? std::min(storage_->next_deadline(), std::max(next_claim_, next_tick_)) : kNever;
   return std::min({std::max(next, next_tick_), stored, local_.next_wake(), sessions_.next_send(),
@@ -168,6 +177,17 @@ void DataPlane::on_table(const AllocationTable& table) {
                                rows.name + "'");
   }
   topology_.on_table(table);
+  for (const Type& type : shards_.types()) partition_commands_.dismiss_old_workers(*type.info);
+}
+
+void DataPlane::on_region_command(NodeKey from, const ControlMessage& command) {
+  if (const auto* partition = std::get_if<PartitionCommand>(&command)) {
+    if (!abandoned_) partition_commands_.on_command(*partition);
+    return;
+  }
+  const auto* request = std::get_if<ReportRequest>(&command);
+  if (request == nullptr || partition_owner_.settle_for(request->term))
+    regions_.on_region_command(from, command);
 }
 
 void DataPlane::send_workers_away(const std::vector<std::string>& types) {
@@ -192,6 +212,7 @@ std::vector<ShardLoad> DataPlane::loads(const std::string& type) {
 
 void DataPlane::end_entities() {
   abandoned_ = true;
+  partition_owner_.abandon();
   if (!std::exchange(ended_, true)) entities_.shut_down();
 }
 
@@ -258,6 +279,7 @@ void DataPlane::refuse_late(ReplyCallback& done) {
 void DataPlane::abandon(Errc code, std::string_view text) {
   entities_.replies.release();
   abandoned_ = true;
+  partition_owner_.abandon();
   if (storage_) storage_->abandon(text);
   front_.dispatch().abandon();
   held_.drop_held_tells(code);
@@ -290,7 +312,7 @@ void DataPlane::count_on(const DataPlane& former) {
 Marks DataPlane::marks() const {
   Marks all = context_.rare;
   for (const Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       all.add(type.shards[i].region.marks());
       all.add(type.shards[i].route.marks());
     }

@@ -14,6 +14,7 @@
 
 #include "runtime/backends/local_backend.hpp"
 #include "runtime/data/front_door.hpp"
+#include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/entity/inspection.hpp"
@@ -129,9 +130,7 @@ class DataPlane {
   void set_strict_until(Time until);
   void set_known_types(std::vector<HostedType> types);
   void on_table(const AllocationTable& table);
-  void on_region_command(NodeKey from, const ControlMessage& command) {
-    regions_.on_region_command(from, command);
-  }
+  void on_region_command(NodeKey from, const ControlMessage& command);
   // This node leaves the cluster: workers that are not here yet go elsewhere.
   void begin_leave() {
     front_.refuse_workers();
@@ -196,6 +195,9 @@ class DataPlane {
   Errc tell_under_pressure(wire::Message& message);
   void run(std::size_t& budget);
   void tick();
+  [[nodiscard]] bool repartitions() const {
+    return partition_owner_.busy() || partition_routes_.busy();
+  }
   void dismiss_workers(const TypeInfo& type, const std::string& why);
   void add_entity_counters(DataStatus& status);
   void refuse_late(ReplyCallback& done);
@@ -214,9 +216,12 @@ class DataPlane {
   Regions regions_;
   PressureGauge gauge_;
   Router router_;
+  PartitionRoutes partition_routes_;
+  PartitionOwner partition_owner_;
   Topology topology_;
   FrontDoor front_;
   PeerDoor peers_;
+  PartitionCommands partition_commands_;
   std::unique_ptr<Storage> storage_;
   Time next_claim_{};
   bool has_singletons_ = false;

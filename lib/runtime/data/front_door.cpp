@@ -387,6 +387,11 @@ void FrontDoor::send_table(FrontSession& session) {
     std::erase_if(table.table.types,
                   [&](const TypeTable& type) { return type.name == custom.type; });
   }
+  // Clients know only the original shards. The owner of each forwards for those split off it.
+  for (TypeTable& type : table.table.types) {
+    type.entries.resize(type.shard_count);
+    type.map = {};
+  }
   table.nodes = links_.nodes();
   table.nodes.push_back(context_.config.self);
   std::string envelope;

@@ -7,6 +7,7 @@
 #include "base/model/text.hpp"
 #include "base/overloaded.hpp"
 #include "runtime/data/data_plane.hpp"
+#include "runtime/driver/stored_maps.hpp"
 #include "wire/codec.hpp"
 #include "wire/limits.hpp"
 
@@ -26,6 +27,7 @@ std::string side_text(const ClusterSide& side) {
 
 Driver::Driver(control::ControlConfig config, DriverPort& port, std::shared_ptr<Store> store)
     : config_(std::move(config)), port_(port), store_(std::move(store)) {
+  if (store_ != nullptr) config_.stored_maps = decode_stored_maps(store_->describe().partitions);
   if (store_ != nullptr && config_.downing.policy == DowningPolicy::lease_majority) {
     config_.downing_store = store_->describe().identity;
   }
@@ -35,6 +37,7 @@ void Driver::start(Time now, bool bootstrap) {
   config_.bootstrap = bootstrap;
   if (bootstrap) config_.probation = {};
   downing_lease_.reset();
+  if (table_ != nullptr) keep_maps_of(*table_, config_.stored_maps);
   control_ = std::make_unique<control::ControlPlane>(now, config_);
   table_ = std::make_shared<AllocationTable>();
 }

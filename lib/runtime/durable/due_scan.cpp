@@ -22,7 +22,7 @@ void DueScan::plan() {
       const std::int64_t until = parts_.link.store_time(context_.now + Reminders::kHorizon);
       scan = scans_.insert(scan, {&shard.entities.kind, {shard.type(), {}, until}});
     }
-    scan->query.shards.push_back(shard.entities.id.value);
+    scan->query.shards.push_back(shard.number);
   }
 }
 

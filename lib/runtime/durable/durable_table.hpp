@@ -103,12 +103,13 @@ struct DurableShard {
 
   DurableShard(EntityShard& of, std::uint64_t secret) : entities(of), records(0, Hash{secret}) {}
   [[nodiscard]] const std::string& type() const { return entities.kind.info->name; }
-  [[nodiscard]] store::Fence fence() const { return {type(), entities.id.value, epoch}; }
+  [[nodiscard]] store::Fence fence() const { return {type(), number, epoch}; }
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
 
   EntityShard& entities;
-  std::uint64_t epoch = 0;  // 0: no lease
-  Time valid_until{};       // for reads from memory
+  std::uint32_t number = 0;  // in the store; a split or merge changes it between leases
+  std::uint64_t epoch = 0;   // 0: no lease
+  Time valid_until{};        // for reads from memory
   bool wanted = false;
   bool acquiring = false;
   bool releasing = false;

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
+#include "wire/partition_codec.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
 
 std::string layout_of(const DurableShard& shard) {
-  const TypeInfo& type = *shard.entities.kind.info;
-  const std::string shards = std::to_string(type.shard_count) + " shards";
-  return type.partitioner == nullptr ? shards : shards + " by " + type.partitioner->id;
+  return shard.entities.kind.info->layout();
 }
 
 std::string describe_lease(const DurableShard& shard) {
@@ -118,8 +118,11 @@ void Leases::acquire() {
     // The leases of an embedded store never expire, so a pin would lock out the next incarnation.
     shard.pinned = shared_ && shard.entities.kind.behaviour.durability.reads == Reads::leased;
     asked.push_back(&shard);
-    requests.push_back({shard.type(), shard.entities.id.value, layout_of(shard),
-                        may_displace(shard.holder) ? shard.holder.key : 0, shard.pinned});
+    const TypeInfo& type = *shard.entities.kind.info;
+    shard.number = type.store_number(shard.entities.id);
+    requests.push_back({shard.type(), shard.number, layout_of(shard),
+                        may_displace(shard.holder) ? shard.holder.key : 0, shard.pinned,
+                        type.map().version});
   }
   if (asked.empty()) return;
   acquiring_ = true;
@@ -156,6 +159,7 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
 
 void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   context_.count(Count::lease_retries);
+  if (lease.partition.version > 0) return report_stored_map(shard, lease.partition);
   const bool is_new = std::exchange(shard.holder, lease.holder).key != lease.holder.key;
   if (is_new && may_displace(lease.holder)) {
     next_acquire_ = context_.now;
@@ -171,6 +175,16 @@ void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   last_logged_ = context_.now;
   context_.listener->log(LogLevel::warn, "lease.waiting",
                          describe_lease(shard) + " reason=" + shard.refusal);
+}
+
+// The owner that stored it may have died before it could tell anybody.
+void Leases::report_stored_map(DurableShard& shard, const store::Partition& stored) {
+  PartitionAnswer found{{}, context_.self(), {}};
+  const bool readable = wire::decode_stored_map(stored.map, found.type) == Errc::ok;
+  shard.refusal = "the store has partition map " + std::to_string(stored.version) +
+                  (readable ? ", which this node has not adopted yet; all nodes must support splits"
+                            : ", which this node cannot read; upgrade it");
+  if (readable) context_.listener->on_control(context_.self(), std::move(found));
 }
 
 // A tenth of the lease allows for clocks that run at different rates.

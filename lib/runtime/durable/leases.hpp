@@ -37,6 +37,7 @@ class Leases {
   void acquire();
   void on_grant(DurableShard& shard, const store::Lease& lease, Time sent);
   void on_refusal(DurableShard& shard, const store::Lease& lease);
+  void report_stored_map(DurableShard& shard, const store::Partition& stored);
   [[nodiscard]] bool may_displace(const store::Owner& holder) const;
   void renew();
   void extend(DurableShard& shard, Time sent) const;

@@ -63,6 +63,7 @@ EntityKind& EntityTable::kind(const TypeInfo& type) {
 
 EntityShard& EntityTable::shard(const TypeInfo& type, ShardId id) {
   EntityKind& of = kind(type);
+  if (id.value >= of.shards.size()) of.shards.resize(id.value + 1);  // it was split off
   std::unique_ptr<EntityShard>& found = of.shards[id.value];
   if (found == nullptr) found = std::make_unique<EntityShard>(of, id, context_.config.id_secret);
   if (found->backend == nullptr) bind(*found);

@@ -58,31 +58,47 @@ std::optional<StoppedShard> ShardMoves::take_stopped(const Clear& clear) {
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size();) {
     EntityShard& shard = *draining_[i];
-    const bool stopped = shard.active == 0 && shard.turns == 0 && !shard.releasing;
+    const bool stopped = has_stopped(shard);
     const Clearance clearance = shard.mode == Mode::moving ? clear(shard, stopped) : Clearance::go;
     if (clearance == Clearance::stay) {
-      // So that it is claimed again, which restarts the entities that had no state.
-      if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
-      resume(shard);
+      call_off(shard);
       return StoppedShard{.type = shard.kind.info, .id = shard.id, .stays = true};
     }
     if (!may_finish(shard, stopped, clearance)) {
       ++i;
       continue;
     }
-    std::erase(draining_, &shard);
-    shard.backend->detach(shard, Backend::Ending::drained);
-    if (shard.mode != Mode::moving) {
-      serve_again(shard);
-      continue;
-    }
-    if (shard.strict) {
-      if (!context_.held) parts_.replies.release();  // into the operation window
-      shard.gate->close();
-    }
-    return vacate(shard);
+    close(shard);
+    if (shard.mode == Mode::moving) return vacate(shard);
+    serve_again(shard);
   }
   return std::nullopt;
+}
+
+void ShardMoves::close(EntityShard& shard) {
+  std::erase(draining_, &shard);
+  shard.backend->detach(shard, Backend::Ending::drained);
+  if (shard.mode != Mode::moving || !shard.strict) return;
+  if (!context_.held) parts_.replies.release();  // into the operation window
+  shard.gate->close();
+}
+
+std::vector<StoppedShard> ShardMoves::take_together(const std::vector<EntityShard*>& shards) {
+  const Raised queue_only(context_.in_user_code);
+  for (EntityShard* const shard : shards) {
+    release_dormant(*shard);
+    close(*shard);
+  }
+  std::vector<StoppedShard> stopped;
+  stopped.reserve(shards.size());
+  for (EntityShard* const shard : shards) stopped.push_back(vacate(*shard));
+  return stopped;
+}
+
+void ShardMoves::call_off(EntityShard& shard) {
+  // So that it is claimed again, which restarts the entities that had no state.
+  if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
+  resume(shard);
 }
 
 bool ShardMoves::may_finish(EntityShard& shard, bool stopped, Clearance clearance) {
@@ -119,7 +135,6 @@ void ShardMoves::resume(EntityShard& shard) {
   draining_.push_back(&shard);
 }
 
-// False: the next owner could not start at once, or would miss something.
 bool ShardMoves::leave_stores(EntityShard& shard) {
   if (!shard.kind.was_stored) return true;
   const EntityTable& table = parts_.table;
@@ -220,6 +235,10 @@ void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
   if (wire::decode_records(saved.state, records) != Errc::ok) {
     return context_.count(Count::malformed_frames);
   }
+  restore(shard, std::move(records));
+}
+
+void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
   parts_.operations.restore(shard, std::move(records.operations));
   for (SavedTimer& one : records.timers) {
     Work& work = parts_.table.work(shard, shard.cell(one.entity));

@@ -46,6 +46,18 @@ class ShardMoves {
   [[nodiscard]] const std::vector<EntityShard*>& draining() const { return draining_; }
   [[nodiscard]] bool any_draining() const { return !draining_.empty(); }
   void restore(EntityShard& shard, core::SavedEntity saved);
+  void restore(EntityShard& shard, ShardRecords records);
+
+  // --- for moving shards that `clear` keeps waiting, because their ids go to another shard ---
+  static bool has_stopped(const EntityShard& shard) {
+    return shard.active == 0 && shard.turns == 0 && !shard.releasing;
+  }
+  // False: the next owner could not start at once, or would miss something.
+  bool leave_stores(EntityShard& shard);
+  // No application code runs once the first of them is empty.
+  std::vector<StoppedShard> take_together(const std::vector<EntityShard*>& shards);
+  // Its entities serve again.
+  void call_off(EntityShard& shard);
 
   // Starts to load states for a shard that this node is about to own. `adopt` or `turn_away`
   // follow.
@@ -75,7 +87,7 @@ class ShardMoves {
   void discard(EntityShard& shard, Cell& cell, std::string_view why);
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
   void discard_entities(EntityShard& shard, std::string_view why);
-  bool leave_stores(EntityShard& shard);
+  void close(EntityShard& shard);
   void refuse_queued(EntityShard& shard, std::string_view why);
   void lose_saved(EntityShard& shard);
   void release_dormant(EntityShard& shard);

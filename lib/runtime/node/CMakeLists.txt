@@ -3,5 +3,5 @@ shardbus_module(runtime_node SOURCES
   blocking_pool.cpp lane.cpp memory_watch.cpp node_access.cpp readiness.cpp
   repeats.cpp seed_lookup.cpp seeds.cpp
   admin_changes.cpp admin_entities.cpp admin_history.cpp
-  admin_parts.cpp admin_store.cpp admin_store_query.cpp admin_traffic.cpp
+  admin_partitions.cpp admin_parts.cpp admin_store.cpp admin_store_query.cpp admin_traffic.cpp
   DEPS Threads::Threads)

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/hash.hpp"
+#include "base/model/table.hpp"
 #include "runtime/node/admin_entities.hpp"
 #include "runtime/node/admin_traffic.hpp"
 #include "runtime/node/admin_writer.hpp"
@@ -212,14 +213,16 @@ void AdminAnswers::shards(const std::string& only) {
     out_.entry("type", type.name);
     out_.entry("shard_count", type.shard_count);
     out_.value(std::string_view("shards"));
-    out_.array(type.entries.size());
-    for (std::size_t i = 0; i < type.entries.size(); ++i) {
+    const std::size_t slots = slots_of(type.map, type.shard_count);
+    out_.array(slots);
+    for (std::size_t i = 0; i < slots; ++i) {
       out_.array(4);
       out_.value(static_cast<std::uint64_t>(i));
       owner(type.entries[i].owner);
       generation(type.entries[i].generation);
       const bool known = local != nullptr && i < local->shards.size();
-      out_.value(region_name(known ? local->shards[i].region.state() : RegionState::none));
+      const RegionState state = known ? local->shards[i].region.state() : RegionState::none;
+      out_.value(in_use(type, i) ? std::string_view(region_name(state)) : "unused");
     }
   }
 }
@@ -252,12 +255,18 @@ void AdminAnswers::owners(const std::string& only) {
   out_.array(static_cast<std::size_t>(std::ranges::count_if(view_.table->types, wanted)));
   for (const TypeTable& type : view_.table->types) {
     if (!wanted(type)) continue;
-    out_.map(2);
+    const std::uint32_t slots = slots_of(type.map, type.shard_count);
+    std::vector<std::uint32_t> unused;
+    for (std::uint32_t i = type.shard_count; i < slots; ++i) {
+      if (!in_use(type, i)) unused.push_back(i);
+    }
+    out_.map(unused.empty() ? 2 : 3);
     out_.entry("type", type.name);
+    if (!unused.empty()) out_.entry("unused", unused);
     out_.value(std::string_view("owners"));
-    out_.array(type.entries.size());
-    for (const TableEntry& entry : type.entries) {
-      const auto found = index.find(entry.owner);
+    out_.array(slots);
+    for (std::uint32_t i = 0; i < slots; ++i) {
+      const auto found = index.find(type.entries[i].owner);
       found == index.end() ? out_.nil() : out_.value(found->second);
     }
   }
@@ -291,6 +300,10 @@ Status AdminAnswers::where(const EntityName& entity) {
   generation(route.generation());
   std::string why = custom != nullptr ? "the custom partitioner gives the shard; "
                                       : "shard = fnv1a64(tag) mod shard_count; ";
+  if (shard.value >= type->shard_count) {
+    why = "fnv1a64(tag) mod shard_count is " + std::to_string(type->info->root_of(shard).value) +
+          ", and the partition map gives the shard; ";
+  }
   if (route.owner() == kNoNode) {
     why += "the shard has no owner now, messages wait";
   } else if (!route.may_send()) {
@@ -348,7 +361,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, down, order, plan, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
-         "deduplicates and store_*",
+         "deduplicates, partitions, repartition and store_*",
          {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});

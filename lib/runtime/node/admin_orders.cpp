@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/model/text.hpp"
+#include "runtime/node/admin_partitions.hpp"
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/fields.hpp"
@@ -242,7 +243,7 @@ std::optional<Result<std::string>> answer_orders(const AdminCall& call, Time now
   if (call.method == "plan") return answers.plan();
   if (call.method == "moves") return answers.moves();
   if (call.method == "history") return answers.history(call.payload);
-  return std::nullopt;
+  return answer_partitions(call, now, plane);
 }
 
 }  // namespace shardbus::runtime

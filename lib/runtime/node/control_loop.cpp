@@ -231,7 +231,8 @@ void ControlLoop::take(Leave& input) {
 
 // What only members can do. It says why this node cannot, rather than whom it does not know.
 bool ControlLoop::refuse_outside(const AdminCall& call) {
-  static constexpr std::array kOfMembers{"down", "order", "plan", "moves", "history"};
+  static constexpr std::array kOfMembers{"down",    "order",       "plan",      "moves",
+                                         "history", "repartition", "partitions"};
   const bool outside = !driver_.in_cluster();
   if (!outside || std::find(kOfMembers.begin(), kOfMembers.end(), call.method) == kOfMembers.end())
     return false;

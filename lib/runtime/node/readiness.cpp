@@ -1,8 +1,10 @@
 #include "runtime/node/readiness.hpp"
 
 #include <algorithm>
+
 #include <map>
 #include <utility>
+#include "base/model/table.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -106,11 +108,11 @@ std::string why_not_ready(const ClusterView& view, std::uint32_t members) {
     }
   }
   for (const TypeTable& type : view.table->types) {
-    const auto unowned =
-        std::count_if(type.entries.begin(), type.entries.end(),
-                      [](const TableEntry& entry) { return entry.owner == kNoNode; });
+    std::size_t unowned = 0;
+    for (std::size_t i = 0; i < type.entries.size(); ++i)
+      unowned += type.entries[i].owner == kNoNode && in_use(type, i) ? 1 : 0;
     // Of a type that lost its last host nobody owns anything: that holds up nobody else.
-    const bool hosted = unowned < static_cast<std::ptrdiff_t>(type.entries.size()) ||
+    const bool hosted = unowned < type.shard_count + type.map.cuts.size() ||
                         std::any_of(view.hosts.begin(), view.hosts.end(),
                                     [&](const HostedType& host) { return host.name == type.name; });
     if (unowned > 0 && hosted) {

@@ -9,8 +9,9 @@ void RememberRuntime::set_owned(EntityShard& shard, bool owned) {
   RememberedIds::Shard& known = ids_.shard(shard);
   if (std::exchange(known.owned, owned) == owned) return;
   const TypeInfo& type = *shard.kind.info;
-  if (owned)
-    return loads_.push_back({&known, known.stay, type.name, shard.id.value, type.shard_count});
+  // Ids are stored under their original shard, so that a split rewrites none.
+  const std::uint32_t root = type.root_of(shard.id).value;
+  if (owned) return loads_.push_back({&known, known.stay, type.name, root, type.shard_count});
   ++known.stay;
   known.loaded = false;
   known.ids.clear();
@@ -156,13 +157,13 @@ void RememberRuntime::on_loaded(const Load& load) {
   if (load.stay != shard.stay) return;
   shard.loaded = true;
   for (const RememberedId& stored : load.ids) {
-    const std::optional<ShardId> home = shard.entities->kind.info->find_shard(stored.id);
+    const TypeInfo& type = *shard.entities->kind.info;
+    const std::optional<ShardId> home = type.find_shard(stored.id);
     if (!home) continue;
-    if (home->value != stored.shard) ids_.relocate(load.type, stored, *home);
-    if (home->value != load.number) {
-      restarts_.add_routed(shard, stored.id);
-      continue;
-    }
+    const ShardId root = type.root_of(*home);
+    if (root.value != stored.shard) ids_.relocate(load.type, stored, root);
+    if (root.value != load.number) restarts_.add_routed(shard, stored.id);
+    if (*home != shard.entities->id) continue;
     const auto change = shard.unwritten.find(stored.id);
     if (change != shard.unwritten.end() && !change->second) continue;
     RememberedIds::Entry& entry = shard.ids[stored.id];

@@ -48,8 +48,9 @@ RememberedIds::Write RememberedIds::begin_write() {
     Shard& shard = shards_.at(key);
     for (const auto& [id, wanted] : std::exchange(shard.unwritten, {})) {
       if (Entry* const entry = find(shard, id)) entry->stored = Stored::maybe;
-      write.changes.push_back(
-          {shard.entities->kind.info->name, shard.entities->id.value, id, wanted});
+      const TypeInfo& type = *shard.entities->kind.info;
+      const ShardId root = type.partitioner != nullptr ? shard.entities->id : type.root_of(id);
+      write.changes.push_back({type.name, root.value, id, wanted});
       write.shards.push_back(&shard);
       ++shard.writing;
     }

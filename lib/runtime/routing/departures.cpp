@@ -14,6 +14,8 @@ std::string Departures::name_of(NodeKey node) const {
 }
 
 Clearance Departures::clear(EntityShard& shard, bool stopped) {
+  if (shards_.types()[shard.kind.info->index].shards[shard.id.value].repartitions)
+    return Clearance::wait;
   const core::Region& region = region_of(shard);
   if (!region.stopping() || region.next() == context_.self()) {  // called off
     sender_.remove(shard);

@@ -169,6 +169,25 @@ void HeldQueues::on_new_type(Type& type) {
   if (auto waiting = unknown_.extract(type.name)) adopt(type, std::move(waiting.mapped()));
 }
 
+void HeldQueues::redistribute(Type& type, const std::vector<ShardId>& changed) {
+  HeldMessages waiting;
+  std::set<std::uint64_t> clients;
+  for (const ShardId id : changed) {
+    Shard& shard = type.shards[id.value];
+    waiting.splice(waiting.end(), shard.held);
+    ShardTable::Proxied& proxied = shards_.proxied();
+    auto one = proxied.lower_bound({&shard, 0});
+    for (; one != proxied.end() && one->first.first == &shard; one = proxied.erase(one))
+      clients.insert(one->first.second);
+  }
+  // A client's next fence has to follow its messages, whichever of the shards has them now.
+  for (const ShardId id : changed) {
+    if (!type.info->uses(id)) continue;
+    for (const std::uint64_t client : clients) shards_.note_client(type.shards[id.value], client);
+  }
+  adopt(type, std::move(waiting));
+}
+
 void HeldQueues::reshard(Type& type) {
   HeldMessages waiting;
   std::set<std::uint64_t> clients;  // that sent something of it
@@ -180,6 +199,7 @@ void HeldQueues::reshard(Type& type) {
       return true;
     });
   }
+  shards_.delayed().clear();  // clients repeat their fences
   shards_.fill(type);
   adopt(type, std::move(waiting));
   // Whose messages are where is not known any more: each goes straight to owners only behind all.

@@ -27,6 +27,8 @@ class HeldQueues {
   void on_new_type(Type& type);
   // The catalog has changed its number of shards.
   void reshard(Type& type);
+  // Ids of these shards belong to others among them now.
+  void redistribute(Type& type, const std::vector<ShardId>& changed);
   void expire_held();
   void drop_held_tells(Errc code);
 

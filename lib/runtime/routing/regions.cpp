@@ -16,6 +16,11 @@ bool prepares_late(const core::Region& region, Generation move) {
   return forwards && region.generation() < move;
 }
 
+// False only if a map that a failed node left behind turned up during a move.
+bool belongs(const Type& type, ShardId shard, std::string_view id) {
+  return type.info->map().version == 0 || type.info->find_shard(id) == shard;
+}
+
 }  // namespace
 
 void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
@@ -167,9 +172,10 @@ std::uint32_t Regions::claim_stored_shards() {
     if (!kind.was_stored) continue;
     shards += kind.info->shard_count;
     Type& type = shards_.types()[kind.info->index];
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const core::Region& region = type.shards[i].region;
-      const bool owned = region.owns() && kind.info->hosted();
+      const bool owned = region.owns() && kind.info->hosted() && kind.info->uses(ShardId{i});
+      if (type.shards[i].repartitions) continue;
       if (region.stopping() || (!owned && type.shards[i].entities == nullptr)) continue;
       EntityShard& shard = owned ? entities_of(type, ShardId{i}) : *type.shards[i].entities;
       if (auto* const port = table.durable())
@@ -183,7 +189,7 @@ std::uint32_t Regions::claim_stored_shards() {
 
 void Regions::on_fence(NodeKey from, const wire::Fence& fence) {
   Type* type = shards_.find_type(fence.shard.type);
-  if (type == nullptr || fence.shard.shard.value >= type->shard_count) {
+  if (type == nullptr || fence.shard.shard.value >= type->slots()) {
     wire::FenceOk answer{fence.shard,      fence.id,     fence.sender,
                          fence.generation, fence.target, false};
     if (from == context_.self()) return sender_->on_fence_ok(answer);
@@ -219,7 +225,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
     coordinator_ = from;
     Type* type =
         shard_count > 0 ? sender_->add_type(name.type, shard_count) : shards_.find_type(name.type);
-    if (type == nullptr || name.shard.value >= type->shard_count) return;
+    if (type == nullptr || !shards_.grow(*type, name.shard)) return;
     core::Region::Outputs outputs;
     apply(type->shards[name.shard.value].region, outputs);
     carry_out(*type, name.shard, outputs);
@@ -275,11 +281,11 @@ void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) 
           },
           [&](core::PassFence& o) { pass_fence(type, id, o.to, o.fence); },
           [&](core::RestoreEntity& o) {
+            if (!o.entity.records && !belongs(type, id, o.entity.id))
+              return context_.count(Count::states_lost);
             entities_.moves.restore(entities_of(type, id), std::move(o.entity));
           },
-          [&](core::DeliverParked& o) {
-            entities_.admission.deliver_moved(entities_of(type, id), o.message);
-          },
+          [&](core::DeliverParked& o) { deliver_parked(type, id, o.message); },
           [&](core::FailParked& o) { asks_.refuse(o.message.asker, o.message.slot, o.code, ""); },
           [&](core::DropEntities& o) {
             if (o.fenced) context_.count(Count::shards_fenced);
@@ -290,6 +296,14 @@ void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) 
           },
       },
       output);
+}
+
+void Regions::deliver_parked(Type& type, ShardId id, const core::Parked& parked) {
+  if (type.info->map().version > 0 &&
+      !belongs(type, id, wire::own_envelope(parked.envelope).message.id))
+    return asks_.refuse(parked.asker, parked.slot, Errc::stale_owner,
+                        "the shard was split or merged");
+  entities_.admission.deliver_moved(entities_of(type, id), parked);
 }
 
 // A fence that goes on keeps the node to which the answer is due.
@@ -327,7 +341,7 @@ void Regions::on_stream_envelope(NodeKey from, const wire::Envelope& envelope) {
   Type* type = input->shard_count > 0 ? sender_->add_type(input->name.type, input->shard_count)
                                       : shards_.find_type(input->name.type);
   const ShardId id = input->name.shard;
-  if (type == nullptr || id.value >= type->shard_count) return;
+  if (type == nullptr || !shards_.grow(*type, id)) return;
   core::Region& region = type->shards[id.value].region;
   core::Region::Outputs outputs;
   if (envelope.kind == wire::Kind::stream_ack) {
@@ -348,7 +362,8 @@ void Regions::on_transfer_envelope(NodeKey from, const wire::Envelope& envelope)
     departures_.sender().on_ack(from, ack);
   } else if (envelope.kind == wire::Kind::state_part && wire::decode(envelope, part) == Errc::ok) {
     Type* const type = sender_->add_type(part.shard.type, part.shard_count);
-    if (type != nullptr && type->shard_count == part.shard_count)
+    if (type != nullptr && type->shard_count == part.shard_count &&
+        shards_.grow(*type, part.shard.shard))
       arrivals_.on_part(from, *type, part);
   } else {
     context_.count(Count::malformed_frames);
@@ -375,7 +390,7 @@ void Regions::tell_moved(NodeKey asker, std::uint64_t slot, Type& type, ShardId 
 void Regions::sweep_regions() {
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       if (type.shards[i].region.parked() == 0) continue;
       type.shards[i].region.expire(context_.now, outputs);
       carry_out(type, ShardId{i}, outputs);

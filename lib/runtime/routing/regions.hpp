@@ -36,6 +36,13 @@ class Regions {
 
   void set_sender(LocalSender& sender) { sender_ = &sender; }
 
+  // Binds the shard to a backend if it has none.
+  EntityShard& entities_of(Type& type, ShardId id) {
+    EntityShard*& known = type.shards[id.value].entities;
+    if (known == nullptr || known->backend == nullptr)
+      known = &entities_.table.shard(*type.info, id);
+    return *known;
+  }
   void arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
               Time deadline);
   // Whether the entities could queue a message that arrived now.
@@ -71,12 +78,6 @@ class Regions {
     core::RegionOutput output;
   };
 
-  EntityShard& entities_of(Type& type, ShardId id) {
-    EntityShard*& known = type.shards[id.value].entities;
-    if (known == nullptr || known->backend == nullptr)
-      known = &entities_.table.shard(*type.info, id);
-    return *known;
-  }
   void divert(core::Region::Verdict verdict, Type& type, ShardId id, core::Parked parked,
               const wire::Message& message);
   // Empty: there is room.
@@ -86,6 +87,7 @@ class Regions {
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
+  void deliver_parked(Type& type, ShardId id, const core::Parked& parked);
   void send_item(Type& type, ShardId id, core::SendItem& send);
   void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);
   void pass_fence(Type& type, ShardId id, NodeKey to, const core::PassingFence& fence);

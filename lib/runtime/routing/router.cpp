@@ -134,8 +134,10 @@ Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& messag
   Shard& shard = type->shards[id.value];
   const RegionState state = shard.region.state();
   // One way for all that it sends before its next fence.
-  if (!shard.region.takes() || shards_.proxied().contains({&shard, sender})) {
-    if (moved != nullptr && shard.route.owner() != kNoNode) {
+  if (shard.proxies || !shard.region.takes() || shards_.proxied().contains({&shard, sender})) {
+    const NodeKey owner = shard.route.owner();
+    if (moved != nullptr && owner != kNoNode && owner != context_.self() &&
+        id.value < type->shard_count) {
       moved->shard = {type->name, id};
       moved->entry = {shard.route.owner(), shard.route.generation()};
     }
@@ -157,7 +159,32 @@ Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& messag
 void Router::on_client_fence(const wire::Fence& fence) {
   Type* type = shards_.find_type(fence.shard.type);
   if (type == nullptr || fence.shard.shard.value >= type->shard_count) return;
-  Shard& shard = type->shards[fence.shard.shard.value];
+  const Shard* const root = &type->shards[fence.shard.shard.value];
+  const std::vector<ShardId> branches = used_branches(*type, fence.shard.shard, fence.sender);
+  if (branches.empty()) {
+    shards_.delayed().erase({root, fence.sender});
+    return fence_for_client(*type, fence);
+  }
+  shards_.delayed()[{root, fence.sender}] = fence;
+  for (const ShardId id : branches) {
+    const core::Route& route = type->shards[id.value].route;
+    fence_for_client(
+        *type, {{type->name, id}, fence.id, fence.sender, route.generation(), route.owner(), {}});
+  }
+}
+
+// The shards split off a root to which this node has proxied messages of the client.
+std::vector<ShardId> Router::used_branches(const Type& type, ShardId root, std::uint64_t client) {
+  std::vector<ShardId> used;
+  for (const Cut& cut : type.info->cuts_of(root)) {
+    if (shards_.proxied().contains({&type.shards[cut.shard.value], client}))
+      used.push_back(cut.shard);
+  }
+  return used;
+}
+
+void Router::fence_for_client(Type& type, const wire::Fence& fence) {
+  Shard& shard = type.shards[fence.shard.shard.value];
   // Noted on arrival, so that a later message keeps the client proxied even if this fence waits.
   const auto proxied = shards_.proxied().find({&shard, fence.sender});
   if (proxied != shards_.proxied().end()) proxied->second = fence.id;
@@ -187,6 +214,14 @@ void Router::pass_client_fence(Shard& shard, const wire::Fence& fence) {
 void Router::on_client_fence_ok(const Shard& shard, const wire::FenceOk& answer) {
   const auto ours = shards_.proxied().find({&shard, answer.sender});
   if (ours != shards_.proxied().end() && ours->second == answer.id) shards_.proxied().erase(ours);
+}
+
+void Router::on_branch_fence_ok(Type& type, const wire::FenceOk& answer) {
+  const ShardId root = type.info->root_of(answer.shard.shard);
+  const auto waiting = shards_.delayed().find({&type.shards[root.value], answer.sender});
+  if (waiting == shards_.delayed().end() || !used_branches(type, root, answer.sender).empty())
+    return;
+  fence_for_client(type, shards_.delayed().extract(waiting).mapped());
 }
 
 void Router::act(Type& type, ShardId id, core::Route::Step step) {
@@ -272,9 +307,10 @@ void Router::send_fence(Type& type, ShardId id) {
 void Router::on_fence_ok(const wire::FenceOk& answer) {
   Type* type = shards_.find_type(answer.shard.type);
   const ShardId id = answer.shard.shard;
-  const bool known = type != nullptr && id.value < type->shard_count;
+  const bool known = type != nullptr && id.value < type->slots();
   if (answer.sender != context_.self().value) {
     if (known) on_client_fence_ok(type->shards[id.value], answer);
+    if (known && id.value >= type->shard_count) return on_branch_fence_ok(*type, answer);
     return sessions_.on_fence_ok(answer);
   }
   if (answer.lost && answer.id == 0) return check_fences();  // see Topology::on_death
@@ -303,7 +339,7 @@ void Router::on_moved(const wire::Moved& moved) {
   trails_.follow(moved.slot, owner);
   if (!moved.entry.generation.known()) return;
   Type* type = shards_.find_type(moved.shard.type);
-  if (type == nullptr || moved.shard.shard.value >= type->shard_count) return;
+  if (type == nullptr || moved.shard.shard.value >= type->slots()) return;
   act(*type, moved.shard.shard, type->shards[moved.shard.shard.value].route.on_entry(moved.entry));
 }
 

@@ -73,6 +73,9 @@ class Router final : public LocalSender {
   void send_held(Type& type, Shard& shard, const HeldMessage& held);
   void send_fence(Type& type, ShardId id);
   void check_fences();
+  std::vector<ShardId> used_branches(const Type& type, ShardId root, std::uint64_t client);
+  void fence_for_client(Type& type, const wire::Fence& fence);
+  void on_branch_fence_ok(Type& type, const wire::FenceOk& answer);
   void pass_client_fence(Shard& shard, const wire::Fence& fence);
   void on_client_fence_ok(const Shard& shard, const wire::FenceOk& answer);
   Errc route_admin(const wire::Message& message, std::uint64_t slot);

@@ -22,11 +22,18 @@ Type* ShardTable::add(std::string_view name, std::uint32_t shard_count) {
 void ShardTable::fill(Type& type) {
   type.shard_count = type.info->shard_count;
   type.shards.clear();
-  type.shards.reserve(type.shard_count);
-  for (std::uint32_t i = 0; i < type.shard_count; ++i) {
-    type.shards.emplace_back(context_.self(), context_.config.buffered_messages);
-    type.shards.back().region.on_term(highest_term_);
+  type.shards.reserve(type.shard_count + kCutsMax);  // untouched, the spare pages cost nothing
+  grow(type, ShardId{type.shard_count - 1});
+}
+
+bool ShardTable::grow(Type& type, ShardId id) {
+  if (id.value >= type.shard_count + kCutsMax) return false;
+  while (type.slots() <= id.value) {
+    Shard& shard = type.shards.emplace_back(context_.self(), context_.config.buffered_messages);
+    shard.region.on_term(highest_term_);
+    shard.proxies = type.slots() > type.shard_count;
   }
+  return true;
 }
 
 // A shard without an owner in the table is one that no member hosts; it may be that one just comes.
@@ -34,7 +41,9 @@ Errc ShardTable::ends_in(const Type& type, const Shard& shard) const {
   const TypeTable* rows = shardbus::find_type(table_, type.name);
   const auto index = static_cast<std::size_t>(&shard - type.shards.data());
   if (rows == nullptr) return type.info->hosted() ? Errc::expired : Errc::no_such_type;
-  const bool owned = index >= rows->entries.size() || rows->entries[index].owner != kNoNode;
+  const bool splitting = !rows->unsettled.empty() || rows->map.version != type.info->map().version;
+  const bool owned =
+      splitting || index >= rows->entries.size() || rows->entries[index].owner != kNoNode;
   return owned ? Errc::expired : Errc::no_such_type;
 }
 
@@ -49,6 +58,7 @@ void ShardTable::note_term(Term term) {
 
 void ShardTable::forget_sender(std::uint64_t sender) {
   std::erase_if(proxied_, [sender](const auto& one) { return one.first.second == sender; });
+  std::erase_if(delayed_, [sender](const auto& one) { return one.first.second == sender; });
   for (Type& type : types_) {
     for (Shard& shard : type.shards) shard.region.forget_sender(sender);
   }
@@ -57,7 +67,9 @@ void ShardTable::forget_sender(std::uint64_t sender) {
 RegionReport ShardTable::report(Term term, NodeKey claimant) const {
   RegionReport answer{term, claimant, context_.self(), {}};
   for (const Type& type : types_) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    if (type.info->map().version > 0)
+      answer.maps.push_back({type.name, type.shard_count, type.info->map()});
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const core::Region& region = type.shards[i].region;
       const bool lost = region.state() == RegionState::none && region.lost_to() != kNoNode;
       if (region.state() == RegionState::none && !lost) continue;
@@ -114,11 +126,12 @@ std::string ShardTable::unsettled(bool internals) const {
   std::string text;
   std::size_t more = 0;
   for (const Type& type : types_) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const Shard& shard = type.shards[i];
       const RegionState state = shard.region.state();
-      const bool moving = shard.region.stopping() || state == RegionState::sending ||
-                          state == RegionState::incoming;
+      if (!type.info->uses(ShardId{i})) continue;
+      const bool moving = shard.repartitions || shard.region.stopping() ||
+                          state == RegionState::sending || state == RegionState::incoming;
       if (!moving && shard.route.may_send()) continue;
       if (!moving && ends_in(type, shard) == Errc::no_such_type) continue;  // the table says enough
       if (!text.empty()) {

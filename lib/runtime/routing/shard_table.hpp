@@ -36,15 +36,21 @@ struct Shard {
   HeldMessages held;  // beside the route: every message asks both
   core::Route route;
   EntityShard* entities = nullptr;  // once it has been owned here
+  // Smart clients' messages take this node's route, never its region: their fences know only the
+  // original shards, so they could not keep the order across a split.
+  bool proxies = false;
+  bool repartitions = false;  // its entities are stopping because ids change their shard
   core::Region region;
 };
 
 struct Type {
+  [[nodiscard]] std::uint32_t slots() const { return static_cast<std::uint32_t>(shards.size()); }
+
   TypeInfo* info = nullptr;  // the next three are copies, for the lookup of every message
   std::string name;
   std::uint32_t index = 0;
   std::uint32_t shard_count = 0;
-  std::vector<Shard> shards;
+  std::vector<Shard> shards;  // `shard_count`, then split ones; addresses are stable
 };
 
 class ShardTable {
@@ -59,6 +65,8 @@ class ShardTable {
   Type* add(std::string_view name, std::uint32_t shard_count);
   // Makes the shards of a type anew, as many as the catalog says.
   void fill(Type& type);
+  // Adds shards up to this one. False: the type cannot have it.
+  bool grow(Type& type, ShardId id);
   [[nodiscard]] std::deque<Type>& types() { return types_; }
   [[nodiscard]] const std::deque<Type>& types() const { return types_; }
 
@@ -76,6 +84,9 @@ class ShardTable {
   void note_client(const Shard& shard, std::uint64_t client) {
     if (client != 0) proxied_[{&shard, client}] = 0;
   }
+  // Clients' fences of original shards that wait for the fences of shards split off those.
+  using Delayed = std::map<std::pair<const Shard*, std::uint64_t>, wire::Fence>;
+  [[nodiscard]] Delayed& delayed() { return delayed_; }
   void forget_sender(std::uint64_t sender);
 
   [[nodiscard]] RegionReport report(Term term, NodeKey claimant) const;
@@ -99,6 +110,7 @@ class ShardTable {
   AllocationTable table_;
   Term highest_term_;
   Proxied proxied_;
+  Delayed delayed_;
   core::RegionCounters former_;
 };
 

@@ -13,7 +13,7 @@ constexpr Duration kDeparture = std::chrono::seconds(3);
 void Topology::on_link_opened(NodeKey node) {
   asks_.send_early_replies(node);
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       if (type.shards[i].route.via() == node) router_.act(type, ShardId{i}, {.release = true});
     }
   }
@@ -36,7 +36,7 @@ void Topology::on_way_lost(NodeKey node, const std::vector<std::string>& unsent)
   held_.put_back(unsent);
   asks_.fail_target(node, Errc::unknown_outcome, "the link to the owner's node was given up");
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       router_.act(type, ShardId{i}, type.shards[i].route.on_way_lost(node));
     }
   }
@@ -50,7 +50,7 @@ void Topology::resend_streams(NodeKey node) {
   regions_.on_link_reset(node);
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       type.shards[i].region.on_link_reset(node, outputs);
       if (!outputs.empty()) regions_.carry_out(type, ShardId{i}, outputs);
       outputs.clear();
@@ -60,7 +60,7 @@ void Topology::resend_streams(NodeKey node) {
 
 void Topology::on_link_ready(NodeKey node) {
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       router_.act(type, ShardId{i}, type.shards[i].route.on_link_reset(node));
     }
   }
@@ -91,7 +91,7 @@ bool Topology::quiet(NodeKey node) {
 void Topology::go_past(NodeKey leaver) {
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       Shard& shard = type.shards[i];
       const TableEntry owner{shard.route.owner(), shard.route.generation()};
       if (shard.region.other() != leaver || !links_.takes(owner.owner)) continue;
@@ -130,7 +130,7 @@ void Topology::on_gone(NodeKey node, std::string_view why) {
   asks_.fail_target(node, Errc::unknown_outcome, why);
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
-    for (std::uint32_t i = 0; i < type.shard_count; ++i) {
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
       Shard& shard = type.shards[i];
       shard.region.on_dead(node, outputs);
       if (!outputs.empty()) regions_.carry_out(type, ShardId{i}, outputs);
@@ -172,7 +172,9 @@ void Topology::on_table(const AllocationTable& table) {
     type.info->owned_elsewhere = std::ranges::any_of(rows.entries, [this](const TableEntry& entry) {
       return entry.owner != kNoNode && entry.owner != context_.self();
     });
-    for (std::uint32_t i = 0; i < rows.shard_count; ++i) {
+    shards_.grow(type, ShardId{static_cast<std::uint32_t>(rows.entries.size() - 1)});
+    partitions_.adopt(type, rows.map);  // first: no message may use a newer entry with an older map
+    for (std::uint32_t i = 0; i < rows.entries.size(); ++i) {
       Shard& shard = type.shards[i];
       shard.region.on_table(rows.entries[i], outputs);
       if (!outputs.empty()) regions_.carry_out(type, ShardId{i}, outputs);

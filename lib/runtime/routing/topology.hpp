@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/routing/router.hpp"
+#include "runtime/routing/partition_owner.hpp"
 
 namespace shardbus::runtime {
 
@@ -14,7 +14,7 @@ class Topology final : public LinkEvents {
  public:
   // `gone`: called first for a node that is gone, so that nothing more is read from it.
   Topology(DataContext& context, Catalog& catalog, const RoutingParts& parts, Router& router,
-           std::function<void(NodeKey)> gone)
+           PartitionOwner& partitions, std::function<void(NodeKey)> gone)
       : context_(context),
         catalog_(catalog),
         links_(parts.links),
@@ -24,6 +24,7 @@ class Topology final : public LinkEvents {
         held_(parts.held),
         regions_(parts.regions),
         router_(router),
+        partitions_(partitions),
         gone_(std::move(gone)) {}
 
   void on_table(const AllocationTable& table);
@@ -68,6 +69,7 @@ class Topology final : public LinkEvents {
   HeldQueues& held_;
   Regions& regions_;
   Router& router_;
+  PartitionOwner& partitions_;
   std::function<void(NodeKey)> gone_;
   std::map<NodeKey, Departure> departing_;
 };

@@ -1,0 +1,213 @@
+#include "core/coordinator/repartitioner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/model/features.hpp"
+
+namespace shardbus::coordinator {
+namespace {
+
+using Phase = MapChange::Phase;
+using Step = PartitionCommand::Step;
+
+constexpr Duration kPollInterval = std::chrono::milliseconds(250);
+// A fence waits behind all earlier messages, and a shard is split because it has many.
+constexpr Duration kPreparePatience = std::chrono::seconds(30);
+constexpr std::size_t kEndedMax = 16;
+
+}  // namespace
+
+bool has_partitions_feature(const Peer& peer) {
+  return std::ranges::count(peer.traits.features, kPartitionsFeature) > 0;
+}
+
+void Repartitioner::adopt(const PartitionMap& map, const std::vector<ShardId>& unsettled) {
+  if (map < type_.map || map.version == 0) return;
+  type_.map = map;
+  type_.unsettled = unsettled;
+  orderly_ = false;
+  adoption_ = {};
+}
+
+void Repartitioner::learn(const PartitionMap& map) {
+  if (map <= type_.map) return;
+  // The store may tell of the change before its owner does.
+  const bool expected = change_ && change_->phase == Phase::changing && map == next_;
+  if (change_ && !expected) end(Phase::failed, "a newer map was found; try again");
+  orderly_ = expected;
+  set_map(map);
+}
+
+void Repartitioner::set_map(PartitionMap map) {
+  std::vector<ShardId>& unsettled = type_.unsettled;
+  for (const ShardId shard : changed_shards(type_.map, map)) {
+    if (std::ranges::count(unsettled, shard) == 0) unsettled.push_back(shard);
+  }
+  type_.map = std::move(map);
+  adoption_ = {};
+  if (change_) change_->phase = Phase::publishing;
+}
+
+void Repartitioner::begin(MapChange& change, std::vector<Cut> cuts) {
+  change.version = tried_version_ = next_version();
+  change.phase = Phase::gathering;
+  change_ = change;
+  next_ = {change.version, std::move(cuts)};
+  shared_ = {};
+  moved_ = false;
+  step_ = {};
+}
+
+void Repartitioner::on_answer(const PartitionAnswer& answer) {
+  if (!answer.ticket.known()) return learn(answer.type.map);
+  if (answer.ticket == adoption_.ticket) insert(adoption_.confirmed, answer.node);
+  if (!change_ || answer.ticket != step_.ticket || change_->phase == Phase::publishing) return;
+  if (!answer.refusal.empty()) return end(Phase::failed, answer.refusal);
+  insert(step_.confirmed, answer.node);
+  if (change_->phase == Phase::changing) learn(next_);
+}
+
+Time Repartitioner::step(const Round& round) {
+  deadline_ = kNever;
+  if (change_) {
+    if (std::string why = objection(round); !why.empty()) end(Phase::failed, std::move(why));
+  }
+  const auto in = [this](Phase phase) { return change_ && change_->phase == phase; };
+  const auto command = [this](Step step, const PartitionMap& map) {
+    return PartitionCommand{
+        step, {}, {type_.type, type_.shard_count, map}, {change_->from, change_->to}, shared_};
+  };
+  if (in(Phase::gathering)) gather(round);
+  if (in(Phase::preparing) && poll(round, step_, command(Step::prepare, type_.map))) {
+    change_->phase = Phase::changing;
+    step_ = {};
+  }
+  if (in(Phase::changing)) poll(round, step_, command(Step::change, next_), change_->node);
+  if (type_.map.version > 0) settle(round);
+  for (Note& note : std::exchange(notes_, {})) round.out.emplace_back(std::move(note));
+  return deadline_;
+}
+
+// Once its owner has the command, only that node can tell whether the map has changed.
+std::string Repartitioner::objection(const Round& round) const {
+  if (change_->phase == Phase::publishing) return {};
+  const auto owner = std::ranges::find(round.peers, change_->node, &Peer::key);
+  if (owner == round.peers.end() || owner->dead) return "the shard's owner is gone; try again";
+  if (change_->phase == Phase::changing) return {};
+  std::string late;
+  for (const Peer& peer : round.peers) {
+    const std::string node = "node '" + peer.name + "' ";
+    const bool owns =
+        peer.key == change_->node || peer.key == round.shards.entry(change_->from).owner;
+    if (owns && (peer.leaving || peer.dead)) return node + "is leaving; try again";
+    if (peer.dead) continue;
+    if (peer.heard && !has_partitions_feature(peer))
+      return node + "cannot split shards; upgrade it";
+    if (!peer.reachable) return node + "is unreachable; try again when it is back or removed";
+    if (!contains(step_.confirmed, peer.key)) late = node;
+  }
+  if (round.now < change_->started + kPreparePatience) return {};
+  return (change_->phase == Phase::preparing ? late + "still has earlier messages under way"
+                                             : "the shards are still moving") +
+         " after 30 s; try again under less load";
+}
+
+void Repartitioner::gather(const Round& round) {
+  ShardControl& shards = round.shards;
+  const MapChange& change = *change_;
+  deadline_ = std::min(deadline_, change.started + kPreparePatience);
+  if (shards.busy(change.from) || shards.busy(change.to)) return;
+  const TableEntry from = shards.entry(change.from);
+  const TableEntry to = shards.entry(change.to);
+  const char* const moved_meanwhile = "a shard changed its owner meanwhile; try again";
+  if (shared_.generation.known()) {
+    if (from != shared_ || to != shared_) return end(Phase::failed, moved_meanwhile);
+    change_->phase = Phase::preparing;
+    return;
+  }
+  const bool to_is_ready = to.owner == change.node || (to.owner == kNoNode && !uses(change.to));
+  if (!to_is_ready || from.owner == kNoNode) return end(Phase::failed, moved_meanwhile);
+  if (from.owner != change.node) {
+    if (!uses(change.to)) return end(Phase::failed, moved_meanwhile);
+    if (std::exchange(moved_, true)) {
+      return end(Phase::failed, "shard " + type_.type + ":" + std::to_string(change.from.value) +
+                                    " could not be moved; `shardbusctl move` on it shows why");
+    }
+    return shards.hand_off(change.from, change.node, cause(), change.actor);
+  }
+  // An owner refuses a sender's older stamp, so ids of both shards must carry the same one.
+  shared_ = {change.node, shards.fresh_generation()};
+  shards.rehome(change.from, shared_, cause(), change.actor);
+  shards.rehome(change.to, shared_, cause(), change.actor);
+}
+
+// True: all have confirmed.
+bool Repartitioner::poll(const Round& round, Poll& poll, PartitionCommand command, NodeKey only) {
+  if (round.now >= poll.repeat_at) {
+    poll.asked.clear();
+    poll.repeat_at = round.now + kPollInterval;
+  }
+  bool complete = true;
+  for (const Peer& peer : round.peers) {
+    if (peer.dead || contains(poll.confirmed, peer.key)) continue;
+    if (only != kNoNode && peer.key != only) continue;
+    complete = false;
+    if (!poll.ticket.known()) poll.ticket = round.shards.fresh_generation();
+    command.ticket = poll.ticket;
+    if (peer.reachable && insert(poll.asked, peer.key))
+      round.out.emplace_back(Command{peer.key, command});
+  }
+  if (!complete) deadline_ = std::min(deadline_, poll.repeat_at);
+  return complete;
+}
+
+// Also asks members that join later, and all of them in a new term.
+void Repartitioner::settle(const Round& round) {
+  const auto lacks = [this](const Peer& peer) { return !peer.dead && !has_map(peer.key); };
+  if (std::ranges::any_of(round.peers, lacks)) {
+    poll(round, adoption_,
+         {Step::adopt, {}, {type_.type, type_.shard_count, type_.map}, type_.unsettled, {}});
+    return;
+  }
+  for (const ShardId shard : std::exchange(type_.unsettled, {})) {
+    const NodeKey owner = round.shards.entry(shard).owner;
+    const auto peer = std::ranges::find(round.peers, owner, &Peer::key);
+    if (orderly_ || !uses(shard) || round.shards.busy(shard)) continue;
+    // It may have seen the higher stamp of another shard, and would refuse its own for ever.
+    if (peer != round.peers.end() && !peer->dead)
+      round.shards.rehome(shard, {owner, round.shards.fresh_generation()}, Cause::reported, {});
+  }
+  if (change_ && change_->phase == Phase::publishing) end(Phase::done);
+}
+
+void Repartitioner::end(Phase phase, std::string failure) {
+  MapChange change = *std::exchange(change_, std::nullopt);
+  change.phase = phase;
+  change.failure = std::move(failure);
+  const std::string text = type_.type + ":" + std::to_string(change.from.value) + " to " +
+                           std::to_string(change.to.value) + ", map " +
+                           std::to_string(change.version);
+  notes_.push_back(phase == Phase::done ? Note{"partition.changed", text}
+                                        : Note{"partition.failed", text + ": " + change.failure});
+  if (ended_.size() == kEndedMax) ended_.pop_front();
+  ended_.push_back(std::move(change));
+}
+
+bool Repartitioner::ties(ShardId shard) const {
+  if (change_ && (shard == change_->from || shard == change_->to)) return true;
+  return std::ranges::count(type_.unsettled, shard) > 0;
+}
+
+Cause Repartitioner::cause() const {
+  const bool adds = change_->kind == OrderKind::split || change_->kind == OrderKind::isolate;
+  return adds ? Cause::split : Cause::merged;
+}
+
+std::vector<MapChange> Repartitioner::changes() const {
+  std::vector<MapChange> all(ended_.begin(), ended_.end());
+  if (change_) all.push_back(*change_);
+  return all;
+}
+
+}  // namespace shardbus::coordinator

@@ -1,0 +1,325 @@
+"""`split`, `merge` and `isolate` on real brokers, with entities in Python workers."""
+
+import concurrent.futures
+import contextlib
+import threading
+
+import pytest
+import shardbus
+from cluster import Cluster
+from daemons import PATIENCE, ctl, ctl_json
+from postgres import Postgres
+from raw_peer import HELLO, REJECT, WELCOME, RawPeer, pack, wait_until
+
+IDS = [f"box-{number}" for number in range(40)]
+RETRY = shardbus.RetryPolicy(backoff_max=0.1)
+
+
+def box_type(**options):
+    @shardbus.host("box", shards=2, **options)
+    class Box:
+        started = set()
+
+        def __init__(self, context):
+            self.context = context
+            self.state = {"total": 0, "rung": 0, "broken": False, "data": b""}
+            self.started.add(context.id)
+
+        def add(self, amount=1):
+            self.state["total"] += amount
+            return self.state["total"]
+
+        def get(self, field="total"):
+            return self.state[field]
+
+        def put(self, **fields):
+            self.state.update(fields)
+
+        def fill(self, size):
+            self.state["data"] = bytes(size)
+
+        def size(self):
+            return len(self.state["data"])
+
+        async def add_all(self, names):
+            return [await self.context.entity("box", name).ask_async("add") for name in names]
+
+        def ring_later(self, seconds, durable=False):
+            set_one = self.context.set_reminder if durable else self.context.set_timer
+            set_one("bell", seconds, "ring")
+
+        def ring(self):
+            self.state["rung"] += 1
+
+        def save(self):
+            if self.state["broken"]:
+                raise OSError("the disk is on fire")
+            return self.state
+
+        def load(self, state):
+            self.state = state
+
+    return Box
+
+
+class Boxes:
+    def __init__(self, size, folder, flags=(), **options):
+        self.stack = contextlib.ExitStack()
+        self.cluster = Cluster(size, folder, flags=["--builtin-types", "false", *flags],
+                               workers=False)
+        self.type = box_type(**options)
+        self.attach()
+
+    def attach(self):
+        for member in self.cluster.members:
+            self.stack.enter_context(shardbus.Worker(member.address, [self.type]))
+        self.cluster.wait_whole()
+        self.client = self.stack.enter_context(
+            shardbus.connect(self.address, timeout=PATIENCE, route="owners"))
+
+    def restart(self):
+        for member in self.cluster.members:
+            member.kill()
+        self.stack.close()
+        self.type.started.clear()
+        self.cluster.start_all()
+        self.attach()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stack.close()
+        self.cluster.close()
+
+    @property
+    def address(self):
+        return self.cluster[1].address
+
+    def run(self, *arguments):
+        return ctl_json(*arguments, node=self.address)
+
+    def refusal(self, *arguments):
+        done = ctl(*arguments, node=self.address)
+        assert done.returncode != 0, done.stdout
+        return done.returncode, done.stderr
+
+    def ask(self, name, method, payload=None, **options):
+        return self.client.entity("box", name).ask(method, payload, PATIENCE, **options)
+
+    def all(self, method, payload=None, **options):
+        return [self.ask(name, method, payload, **options) for name in IDS]
+
+    def shards(self):
+        return [self.client.entity("box", name).shard_id() for name in IDS]
+
+    def cuts(self):
+        return [(row["shard"], row["parent"], row["key"])
+                for row in self.run("partitions", "--type", "box")["types"][0]["shards"]]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    with Boxes(2, tmp_path_factory.mktemp("partitions")) as boxes:
+        yield boxes
+
+
+@pytest.fixture
+def boxes(running):
+    yield running
+    for shard, _, _ in reversed(running.cuts()):
+        running.run("merge", f"box:{shard}")
+    for name in IDS:
+        running.client.entity("box", name).passivate()
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with Postgres() as server:
+        yield server
+
+
+def test_states_timers_and_operation_ids_follow_their_ids(boxes):
+    before = boxes.shards()
+    assert boxes.all("add", operation="once") == [1] * len(IDS)
+    boxes.all("ring_later", {"seconds": 2})
+    change = boxes.run("split", "box:0")
+    assert (change["from"], change["to"], change["state"]) == (0, 2, "done")
+    assert set(zip(before, boxes.shards())) == {(0, 0), (0, 2), (1, 1)}
+    boxes.run("move", "box:2", "n2" if change["node"] == "n1" else "n1")
+    assert boxes.all("add", operation="once") == [1] * len(IDS)
+    assert boxes.run("merge", "box:0")["from"] == 2
+    assert boxes.shards() == before
+    assert boxes.all("add") == [2] * len(IDS)
+    wait_until(lambda: boxes.all("get", "rung") == [1] * len(IDS), "every timer fires once")
+    assert len(boxes.run("shards", "--type", "box")[0]["shards"]) == 2
+    assert {"split", "merged"} <= {row["why"] for row in boxes.run("history")}
+
+
+def test_an_isolated_key_is_alone_until_that_is_undone(boxes):
+    before = boxes.shards()
+    boxes.ask(IDS[0], "fill", 8_000_000)
+    assert boxes.run("isolate", "box", IDS[0])["to"] == 2
+    assert boxes.shards() == [2, *before[1:]]
+    assert f"key {IDS[0]}" in ctl("partitions", node=boxes.address).stdout
+    assert "already isolated in box:2" in boxes.refusal("isolate", "box", IDS[0])[1]
+    assert "cannot be split" in boxes.refusal("split", "box:2")[1]
+    boxes.run("isolate", "box", IDS[0], "--undo")
+    assert boxes.shards() == before
+    assert boxes.ask(IDS[0], "size") == 8_000_000
+
+
+def test_a_dry_run_changes_nothing(boxes):
+    boxes.all("add")
+    before = boxes.run("shards", "--type", "box")
+    for command in (["split", "box:1"], ["isolate", "box", IDS[0]]):
+        assert "would go from" in ctl(*command, "--dry-run", node=boxes.address).stdout
+    assert boxes.cuts() == []
+    assert [row[:3] for row in boxes.run("shards", "--type", "box")[0]["shards"]] == [
+        row[:3] for row in before[0]["shards"]]
+    boxes.run("split", "box:1")
+    assert boxes.run("merge", "box:1", "--dry-run")["state"] == "planned"
+    assert boxes.cuts() == [(2, 1, None)]
+
+
+def test_entities_call_each_other_across_the_changes(boxes):
+    stop = threading.Event()
+
+    def call():
+        rounds = 0
+        while not stop.is_set():
+            rounds += 1
+            assert boxes.ask(IDS[0], "add_all", {"names": IDS[1:9]}) == [rounds] * 8
+        return rounds
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        calls = pool.submit(call)
+        try:
+            for command in ("split", "merge") * 2:
+                for shard in ("box:0", "box:1"):
+                    boxes.run(command, shard)
+        finally:
+            stop.set()
+        assert calls.result() > 0
+
+
+def test_a_state_that_cannot_be_saved_refuses_the_split(boxes):
+    boxes.all("add")
+    boxes.ask(IDS[0], "put", {"broken": True})
+    code, text = boxes.refusal("split", f"box:{boxes.shards()[0]}")
+    assert code == 5 and f"'{IDS[0]}'" in text and "the disk is on fire" in text
+    assert boxes.cuts() == []
+    assert boxes.all("add") == [2] * len(IDS)
+    boxes.ask(IDS[0], "put", {"broken": False})
+    assert boxes.run("split", f"box:{boxes.shards()[0]}")["state"] == "done"
+
+
+@pytest.mark.parametrize("arguments, code, text", [
+    (["split", "box"], 2, "TYPE:NUMBER"),
+    (["split", "box:2"], 1, "there is no shard box:2"),
+    (["split", "crate:0"], 1, "crate"),
+    (["merge", "box:1"], 1, "box:1 is not split"),
+    (["isolate", "box", "x" * 257], 1, "257 bytes"),
+    (["isolate", "box", "x", "--undo"], 1, "not isolated")])
+def test_mistakes_are_named(boxes, arguments, code, text):
+    found_code, found_text = boxes.refusal(*arguments)
+    assert found_code == code and text in found_text, found_text
+
+
+def test_numbers_that_merges_free_are_no_shards(boxes):
+    boxes.run("split", "box:0")
+    boxes.run("split", "box:1")
+    boxes.run("move", "box:2", "n1", "--pin")
+    assert "unpin it first" in boxes.refusal("merge", "box:2")[1]
+    boxes.run("unpin", "box:2")
+    boxes.run("merge", "box:2")
+    boxes.cluster.wait_whole()
+    assert "(nobody)" not in ctl("shards", node=boxes.address).stdout
+    assert "there is no shard box:2" in boxes.refusal("move", "box:2", "n1")[1]
+    assert [one.shard for one in boxes.client.control().allocations("box") if one.owner] == [
+        0, 1, 3]
+    assert boxes.run("split", "box:0")["to"] == 2
+
+
+def test_copies_of_a_key_are_pinned_where_they_are_after_a_split(boxes):
+    key = shardbus.ReplicatedKey(boxes.client.entity("box", "hot"), copies=2)
+    boxes.run("isolate", "box", "hot")
+    assert key.place()[0].shard == 2
+    assert "box:2" in ctl("moves", node=boxes.address).stdout
+    boxes.run("spread", "box", "hot", "--copies", "2", "--undo")
+    assert boxes.run("moves")["pins"] == []
+
+
+def test_a_worker_of_protocol_1_0_and_a_split_exclude_each_other(boxes):
+    def offer(peer):
+        peer.send(pack(HELLO, 0, None, {"version": [1, 0], "role": "worker", "sender": 7,
+                                        "types": [["box", 2]]}))
+        return peer.receive(WELCOME, REJECT)
+
+    with RawPeer(boxes.address) as old:
+        assert offer(old)[0] == WELCOME
+        assert "lacks the lifecycle feature; upgrade it" in boxes.refusal("split", "box:0")[1]
+    wait_until(lambda: ctl("split", "box:0", node=boxes.address).returncode == 0, "a split")
+    with RawPeer(boxes.address) as old:
+        answer = offer(old)
+        assert answer[0] == REJECT and "are split" in answer[4], answer
+
+
+def test_a_node_that_joins_later_takes_split_shards(tmp_path):
+    with Boxes(2, tmp_path) as boxes:
+        boxes.all("add")
+        for shard in (0, 1, 2):
+            boxes.run("split", f"box:{shard}")
+        for member in boxes.cluster.members:
+            assert member.leave() == 0
+            member.start()
+            boxes.cluster.wait_whole()
+            wait_until(lambda member=member: boxes.cluster.status(member)["shards_owned"] > 1,
+                       "it has its share")
+        assert len(boxes.cuts()) == 3
+        assert boxes.all("add", retry=RETRY) == [2] * len(IDS)
+
+
+@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+def test_the_map_and_all_data_survive_a_crash_of_the_cluster(store, postgres, tmp_path):
+    url = postgres.new_database() if store == "postgresql" else f"sqlite:{tmp_path}/boxes.db"
+    flags = ["--store", url, "--lease-time", "2s"]
+    with Boxes(2 if store == "postgresql" else 1, tmp_path, flags, persistence="state") as boxes:
+        assert boxes.all("add", operation="once") == [1] * len(IDS)
+        boxes.all("ring_later", {"seconds": 4, "durable": True})
+        for command in (["split", "box:0"], ["split", "box:2"], ["isolate", "box", IDS[0]],
+                        ["split", "box:1"], ["merge", "box:3"]):
+            boxes.run(*command)
+        cuts, shards = boxes.cuts(), boxes.shards()
+        boxes.restart()
+        wait_until(lambda: boxes.type.started == set(IDS), "reminders wake every entity")
+        assert (boxes.cuts(), boxes.shards()) == (cuts, shards)
+        assert boxes.all("add", operation="once", retry=RETRY) == [1] * len(IDS)
+        wait_until(lambda: boxes.all("get", "rung") == [1] * len(IDS), "each fires once")
+        assert boxes.run("merge", "box:0")["state"] == "done"
+        assert boxes.all("add") == [2] * len(IDS)
+
+
+def test_remembered_entities_restart_under_the_stored_map(tmp_path):
+    with Boxes(1, tmp_path, ["--store", f"sqlite:{tmp_path}/ids.db", "--remember-mode", "strict"],
+               remember=True) as boxes:
+        boxes.all("add")
+        boxes.run("split", "box:0")
+        boxes.run("isolate", "box", IDS[1])
+        boxes.client.entity("box", IDS[2]).passivate()
+        boxes.run("split", "box:1")
+        cuts = boxes.cuts()
+        boxes.restart()
+        wait_until(lambda: len(boxes.type.started) == len(IDS) - 1, "they restart")
+        assert boxes.cuts() == cuts
+
+
+def test_a_store_that_is_down_refuses_the_split(tmp_path):
+    with Postgres() as server, Boxes(1, tmp_path, ["--store", server.url]) as boxes:
+        boxes.all("add")
+        server.stop()
+        assert "the store has not taken the map" in boxes.refusal("split", "box:0")[1]
+        assert boxes.all("add") == [2] * len(IDS)
+        server.start()
+        wait_until(lambda: ctl("split", "box:0", node=boxes.address).returncode == 0, "a split")
+        assert boxes.all("add") == [3] * len(IDS)
