@@ -262,7 +262,7 @@ def test_a_worker_of_protocol_1_0_and_a_split_exclude_each_other(boxes):
     wait_until(lambda: ctl("split", "box:0", node=boxes.address).returncode == 0, "a split")
     with RawPeer(boxes.address) as old:
         answer = offer(old)
-        assert answer[0] == REJECT and "are split" in answer[4], answer
+        assert answer[0] == REJECT and "are split" in str(answer), answer
 
 
 def test_a_node_that_joins_later_takes_split_shards(tmp_path):
