@@ -109,7 +109,8 @@ func (d *driver) tryKeys(ctx context.Context, endpoint string) (end ending) {
 	for pass := 0; pass < 2; pass++ {
 		for _, server := range d.keys.servers {
 			if end = d.connect(ctx, endpoint, server); end.breakage == keyRefused {
-				return authenticationFailed(endpoint, "its access file does not list ClientKey")
+				return authenticationFailed(endpoint, "it does not admit the client key "+
+					d.keys.own.public+"; add that to the access file and reload")
 			} else if end.breakage != handshakeFailed {
 				return end
 			}

@@ -63,6 +63,9 @@ func (e *Entity[S]) Emit(event any) error {
 			return fail(ErrInvalidArgument, "cannot store a %T: %v", event, err).because(err)
 		}
 		if a.kind.persistence == PersistEvents {
+			if err := t.changes.reserve(len(data)); err != nil {
+				return err
+			}
 			t.changes.events = append(t.changes.events, data)
 			a.revision++
 		}
@@ -135,8 +138,11 @@ func (t *turn) effect(what int, timer Timer) error {
 		if err != nil {
 			return err
 		}
-		t.effects = append(t.effects,
-			control(kindEffect, append([]any{t.activation}, fields...)...))
+		effect := control(kindEffect, append([]any{t.activation}, fields...)...)
+		if err := t.changes.reserve(len(effect)); err != nil {
+			return err
+		}
+		t.effects = append(t.effects, effect)
 		t.passivates = t.passivates || what == effectPassivate
 		return nil
 	})
@@ -146,6 +152,9 @@ func (t *turn) remind(what int, timer Timer) error {
 	return t.change("change a reminder", needsStore, func() error {
 		fields, err := timer.fields(what, t.owner.kind)
 		if err != nil {
+			return err
+		}
+		if err := t.changes.reserve(len(pack(fields...))); err != nil {
 			return err
 		}
 		t.changes.reminders = append(t.changes.reminders, fields)

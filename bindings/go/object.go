@@ -19,22 +19,6 @@ type object struct {
 	startError              error
 }
 
-// changes is what one turn of a durable entity commits.
-type changes struct {
-	state            []byte
-	events           [][]byte
-	erase            bool
-	tells, reminders []any
-}
-
-func (c *changes) pack(version int) []byte {
-	if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
-		return nil
-	}
-	return pack(version, c.state, append([][]byte{}, c.events...), c.erase,
-		append([]any{}, c.tells...), append([]any{}, c.reminders...), []any{})
-}
-
 func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id) }
 
 // load makes the state from its encoding, or a new one from nil.
@@ -128,10 +112,13 @@ func (o *object) commit(c *changes) error {
 	if err != nil {
 		return err
 	}
+	if k.persistence == PersistState && sameValue(data, o.saved) {
+		return nil
+	}
+	if err := c.reserve(len(data)); err != nil {
+		return err
+	}
 	if k.persistence == PersistState {
-		if sameValue(data, o.saved) {
-			return nil
-		}
 		o.saved = data
 		o.revision++
 	}

@@ -27,12 +27,14 @@ func (r Ref) WithRetry(policy RetryPolicy) Ref {
 
 // Tell queues a message that gets no answer; Client.Flush confirms it. While the queue is full it
 // waits, and fails with ErrOverloaded when ctx ends. Otherwise an ended ctx does not prevent it.
-// The payload is encoded before Tell returns.
+// The payload is encoded before Tell returns. In a durable handler, an error rolls the entity back.
 func (r Ref) Tell(ctx context.Context, method string, payload any) error {
-	m, sender, err := r.message(ctx, method, payload)
+	m, err := r.message(ctx, method, payload)
 	stored := false
-	if err == nil && sender != nil {
-		stored, err = sender.addTell(m)
+	if sender := r.sender(ctx); sender != nil {
+		if stored, err = sender.addTell(r.typeName, m, err); err == nil && !stored {
+			err = sender.stamp(m)
+		}
 	}
 	if err == nil && !stored {
 		err = r.peer.tell(ctx, m)
@@ -51,7 +53,7 @@ func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, err
 	if err != nil {
 		return none, err
 	}
-	if err := decode(data, &reply); err != nil {
+	if err := decodePayload(data, &reply); err != nil {
 		return none, fail(ErrDecodeFailed, "the reply of %s.%s is not a %T: %v",
 			to.typeName, method, none, err).because(err)
 	}
@@ -59,13 +61,13 @@ func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, err
 }
 
 func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Error) {
-	m, sender, err := r.message(ctx, method, payload)
+	m, err := r.message(ctx, method, payload)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := r.peer.withDeadline(ctx)
 	defer cancel()
-	handler := handlerOf(ctx)
+	handler, sender := handlerOf(ctx), r.sender(ctx)
 	if handler != nil {
 		m.setHeader("$chain", handler.extendedChain())
 	}
@@ -87,26 +89,30 @@ func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Erro
 	return r.peer.ask(ctx, m)
 }
 
-// message also returns the turn that sends it, if that runs in the Ref's own worker.
-func (r Ref) message(ctx context.Context, method string, payload any) (*message, *turn, *Error) {
+func (r Ref) message(ctx context.Context, method string, payload any) (*message, *Error) {
 	if r.peer == nil {
-		return nil, nil, fail(ErrInvalidArgument, "the Ref is empty; get one from Entity")
+		return nil, fail(ErrInvalidArgument, "the Ref is empty; get one from Entity")
 	}
 	if len(r.operation) > maxOperation {
-		return nil, nil, fail(ErrInvalidArgument, "the operation id has %d bytes; use at most %d",
+		return nil, fail(ErrInvalidArgument, "the operation id has %d bytes; use at most %d",
 			len(r.operation), maxOperation)
 	}
 	m, err := newMessage(r.typeName, r.id, method, payload)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if r.operation != "" {
 		m.setHeader("op", []byte(r.operation))
 	}
 	TraceFrom(ctx).addTo(m)
+	return m, nil
+}
+
+// sender returns the turn that is calling, if that runs in the Ref's own worker.
+func (r Ref) sender(ctx context.Context) *turn {
 	// The context comes first: an entity may keep a Ref from an earlier turn in its state.
 	if handler := handlerOf(ctx); handler != nil && handler.turn.peer == r.peer {
-		return m, handler.turn, nil
+		return handler.turn
 	}
-	return m, r.turn, nil
+	return r.turn
 }

@@ -1,6 +1,9 @@
 package shardbus
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
 const (
 	maxChainBytes     = 2048
@@ -77,17 +80,22 @@ func (t *turn) stamp(m *message) *Error {
 	return nil
 }
 
-// addTell returns true if the tell is committed with the turn, instead of being sent.
-func (t *turn) addTell(m *message) (bool, *Error) {
+// addTell returns true if the tell belongs to the turn's commit, instead of being sent. A `problem`
+// with such a tell spoils the turn, which would otherwise commit without it.
+func (t *turn) addTell(typeName string, m *message, problem *Error) (bool, *Error) {
 	t.mu.Lock()
-	stored := t.open && t.owner.kind.durable() && m.typeName[0] != '$'
-	if stored {
+	defer t.mu.Unlock()
+	if !t.open || !t.owner.kind.durable() || strings.HasPrefix(typeName, "$") {
+		return false, problem
+	}
+	if problem == nil {
+		problem = t.changes.reserve(len(m.typeName) + len(m.id) + len(m.method) + len(m.payload))
+	}
+	if problem == nil {
 		t.changes.tells = append(t.changes.tells,
 			[]any{m.typeName, []byte(m.id), m.method, m.headers, m.payload})
+	} else if t.spoiled == nil {
+		t.spoiled = problem
 	}
-	t.mu.Unlock()
-	if stored {
-		return true, nil
-	}
-	return false, t.stamp(m)
+	return true, problem
 }

@@ -67,9 +67,9 @@ func (r *treeReader) read(depth int) (any, error) {
 		_, size, err := r.decoder.DecodeExtHeader()
 		_, err = r.take(size, err)
 		return extension(r.data[start:r.offset()]), err
-	case msgpcode.IsFixedArray(code) || code == msgpcode.Array16 || code == msgpcode.Array32:
+	case isArray(code):
 		return r.readArray(depth)
-	case msgpcode.IsFixedMap(code) || code == msgpcode.Map16 || code == msgpcode.Map32:
+	case isMap(code):
 		return r.readMap(depth)
 	}
 	value, err := r.decoder.DecodeInterfaceLoose()
@@ -77,6 +77,14 @@ func (r *treeReader) read(depth int) (any, error) {
 		return uint64(number), err
 	}
 	return value, err
+}
+
+func isArray(code byte) bool {
+	return msgpcode.IsFixedArray(code) || code == msgpcode.Array16 || code == msgpcode.Array32
+}
+
+func isMap(code byte) bool {
+	return msgpcode.IsFixedMap(code) || code == msgpcode.Map16 || code == msgpcode.Map32
 }
 
 func (r *treeReader) take(size int, err error) ([]byte, error) {

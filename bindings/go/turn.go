@@ -99,7 +99,8 @@ func (t *turn) seal(saves bool) error {
 		err = t.guard("saving", func() error { return t.owner.commit(&t.changes) })
 	}
 	if err == nil {
-		t.outcome, t.data = outcomeDone, t.changes.pack(t.owner.kind.version)
+		t.outcome = outcomeDone
+		t.data, err = t.changes.pack(t.owner.kind.version)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func Handle[S, P, R any](t *Type[S], method string,
 	}
 	t.handlers[method] = handler{bind: func(data []byte) (boundHandler, error) {
 		var payload P
-		err := decode(data, &payload)
+		err := decodePayload(data, &payload)
 		return func(ctx context.Context, turn *turn) (any, error) {
 			return handle(ctx, entityOf[S](turn), payload)
 		}, err

@@ -3,12 +3,11 @@ package shardbus
 import (
 	"bytes"
 	"fmt"
-	"math"
 	"reflect"
-	"strings"
 	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 	"github.com/vmihailenco/tagparser/v2"
 )
 
@@ -44,6 +43,14 @@ func marshal(value any) ([]byte, error) {
 // decode unpacks into what `target` points to. No data counts as nil.
 func decode(data []byte, target any) error { return unmarshal(data, target, false) }
 
+// decodePayload is decode for a message or reply, where a missing number must not become 0.
+func decodePayload[T any](data []byte, target *T) error {
+	if (len(data) == 0 || data[0] == msgpcode.Nil) && needsValue(typeOf[T]()) {
+		return fmt.Errorf("there is no value; send one, or declare a *%v", typeOf[T]())
+	}
+	return decode(data, target)
+}
+
 // unmarshal refuses unknown fields if it is strict, since the next save would drop them for good.
 func unmarshal(data []byte, target any, strict bool) (err error) {
 	if len(data) == 0 {
@@ -55,11 +62,7 @@ func unmarshal(data []byte, target any, strict bool) (err error) {
 		}
 	}()
 	reader := newTreeReader(data)
-	tree, err := reader.read(maxValueDepth)
-	if err == nil {
-		err = checkFit(tree, reflect.TypeOf(target), strict)
-	}
-	if err != nil {
+	if data, err = fit(reader, reflect.TypeOf(target), strict); err != nil {
 		return err
 	}
 	reader.rest.Reset(data)
@@ -77,46 +80,6 @@ func sameValue(a, b []byte) bool {
 	first, errA := newTreeReader(a).read(maxValueDepth)
 	second, errB := newTreeReader(b).read(maxValueDepth)
 	return errA == nil && errB == nil && reflect.DeepEqual(first, second)
-}
-
-// checkFit finds numbers that the library would silently truncate and, if strict, fields that it
-// would skip.
-func checkFit(tree any, target reflect.Type, strict bool) (err error) {
-	if target == nil {
-		return nil
-	}
-	target = pointee(target)
-	strict = strict && storabilityOf(target).decoder == byReflection
-	kind := target.Kind()
-	signed := kind >= reflect.Int && kind <= reflect.Int64
-	unsigned := kind >= reflect.Uint && kind <= reflect.Uint64
-	fits := true
-	switch value := tree.(type) {
-	case int64:
-		fits = !unsigned && !(signed && reflect.Zero(target).OverflowInt(value))
-	case uint64:
-		fits = !(unsigned && reflect.Zero(target).OverflowUint(value)) &&
-			!(signed && (value > math.MaxInt64 || reflect.Zero(target).OverflowInt(int64(value))))
-	case []any:
-		for i := 0; i < len(value) && err == nil; i++ {
-			err = checkFit(value[i], elementType(target, ""), strict)
-		}
-	case map[string]any:
-		for name, item := range value {
-			element := elementType(target, name)
-			if strict && element == nil && kind == reflect.Struct && !strings.HasPrefix(name, "$") {
-				return fmt.Errorf("%v has no field for the stored key %q; add one, or raise "+
-					"Version and drop the key in an Upgrade", target, name)
-			}
-			if err = checkFit(item, element, strict); err != nil {
-				break
-			}
-		}
-	}
-	if !fits {
-		return fmt.Errorf("%v does not fit %v", tree, target)
-	}
-	return err
 }
 
 var fieldTypes sync.Map // from a struct type to the types of its fields, by encoded name

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +13,7 @@ import (
 
 func roundTrip[T any](value any) (result T, err error) {
 	data, _ := encode(value)
-	err = decode(data, &result)
+	err = decodePayload(data, &result)
 	return result, err
 }
 
@@ -26,6 +27,10 @@ func TestIntegersAreNeverTruncated(t *testing.T) {
 		errorOf(roundTrip[int64](uint64(math.MaxUint64))),
 		errorOf(roundTrip[uint64](-1)),
 		errorOf(roundTrip[int8](-129)),
+		errorOf(roundTrip[map[uint8]string](map[int]string{256: "a"})),
+		errorOf(roundTrip[[]map[uint64]bool]([]map[int]bool{{-1: true}})),
+		errorOf(roundTrip[item]([]int{256})),
+		errorOf(roundTrip[float32](1e300)),
 		errorOf(roundTrip[map[string][]item](map[string]any{"a": []any{
 			map[string]int{"count": 256}}})),
 	} {
@@ -35,6 +40,40 @@ func TestIntegersAreNeverTruncated(t *testing.T) {
 	}
 	if got, err := roundTrip[item](map[string]int{"count": 255}); err != nil || *got.Count != 255 {
 		t.Error(got, err)
+	}
+}
+
+func TestFloatsTakeEveryNumber(t *testing.T) {
+	type point struct {
+		X    float32
+		Rest []float32
+		Wide float64
+		Any  any
+		Keys map[int8]*float32
+	}
+	got, err := roundTrip[point](map[string]any{"X": 0.1, "Wide": uint64(1 << 63), "Any": 0.1,
+		"Rest": []any{-3, float32(1.5), math.Inf(1), uint64(1 << 63)},
+		"Keys": map[int]float64{-128: 2.5}})
+	half := float32(2.5)
+	want := point{0.1, []float32{-3, 1.5, float32(math.Inf(1)), 1 << 63}, 1 << 63, 0.1,
+		map[int8]*float32{-128: &half}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Error(got, err)
+	}
+}
+
+func TestMissingPayloadsAreNotZero(t *testing.T) {
+	for i, err := range []error{decodePayload(nil, new(int)), errorOf(roundTrip[float64](nil)),
+		errorOf(roundTrip[string](nil)), errorOf(roundTrip[bool](nil))} {
+		if err == nil || !strings.Contains(err.Error(), "no value") {
+			t.Errorf("case %d: %v", i, err)
+		}
+	}
+	for i, err := range []error{errorOf(roundTrip[*int](nil)), errorOf(roundTrip[any](nil)),
+		errorOf(roundTrip[struct{}](nil)), errorOf(roundTrip[[]int](nil))} {
+		if err != nil {
+			t.Errorf("case %d: %v", i, err)
+		}
 	}
 }
 

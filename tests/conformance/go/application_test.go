@@ -54,7 +54,17 @@ func TestFailedHandlersCommitNothing(t *testing.T) {
 		if how == "panic" {
 			panic("on purpose")
 		}
-		_ = e.Emit("an ignored error")
+		switch how {
+		case "emit":
+			_ = e.Emit("an ignored error")
+		case "tell":
+			_ = e.Ref("t", "a").Tell(ctx, "add", make([]byte, 2<<20))
+		case "flood":
+			for chunk := make([]byte, 1e6); e.Ref("t", "b").Tell(ctx, "echo", chunk) == nil; {
+			}
+		case "grow":
+			e.State().Blob = make([]byte, 256<<20)
+		}
 		return nil, nil
 	})
 	host(t, hosted, n.address)
@@ -63,6 +73,10 @@ func TestFailedHandlersCommitNothing(t *testing.T) {
 	expectError(t, a, "break", "panic", shardbus.ErrHandlerFailed, "panic: on purpose")
 	expectError(t, a, "break", "emit", shardbus.ErrHandlerFailed, "takes a string")
 	expectError(t, a, "add", uint64(1<<63), shardbus.ErrDecodeFailed, "does not fit int64")
+	expectError(t, a, "break", "tell", shardbus.ErrHandlerFailed, "too_large")
+	expectError(t, a, "break", "flood", shardbus.ErrHandlerFailed, "limit 268435456")
+	expectError(t, a, "break", "grow", shardbus.ErrHandlerFailed, "limit 268435456")
+	expectError(t, a, "add", nil, shardbus.ErrDecodeFailed, "no value")
 	expectError(t, a, "add", "text", shardbus.ErrDecodeFailed, "")
 	expect(t, a, "add", 1, 2)
 }
@@ -221,7 +235,7 @@ func TestTellsFromEntitiesRespectASlowReceiver(t *testing.T) {
 		return nil, err
 	})
 	worker, client := host(t, hosted, n.address), connect(t, n.address)
-	expect(t, client.Entity("t", "source"), "flood", 6000, 0)
+	expect(t, client.Entity("t", "source"), "flood", 6000, struct{}{})
 	check(t, worker.Flush(patience(t)))
 	expect(t, client.Entity("t", "sink").WithRetry(shardbus.RetryPolicy{}), "get", nil, 6000)
 }

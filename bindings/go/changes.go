@@ -1,0 +1,42 @@
+package shardbus
+
+const (
+	maxChangesBytes = 256 << 20 // a node takes no more for one turn
+	itemOverhead    = 64
+)
+
+// changes is what one turn of a durable entity commits.
+type changes struct {
+	state            []byte
+	events           [][]byte
+	erase            bool
+	tells, reminders []any
+	reserved         int // bytes
+}
+
+// reserve is called before an item is added, so that the handler gets the error.
+func (c *changes) reserve(size int) *Error {
+	total := c.reserved + size + itemOverhead
+	if total > maxChangesBytes {
+		return changesTooLarge(total)
+	}
+	c.reserved = total
+	return nil
+}
+
+func (c *changes) pack(version int) ([]byte, error) {
+	if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
+		return nil, nil
+	}
+	data := pack(version, c.state, append([][]byte{}, c.events...), c.erase,
+		append([]any{}, c.tells...), append([]any{}, c.reminders...), []any{})
+	if len(data) > maxChangesBytes { // reservations leave out headers
+		return nil, changesTooLarge(len(data))
+	}
+	return data, nil
+}
+
+func changesTooLarge(size int) *Error {
+	return fail(ErrTooLarge, "the state, events and messages of one handler have %d bytes, "+
+		"limit %d; split the entity or the work", size, maxChangesBytes)
+}
