@@ -7,6 +7,24 @@ export const Effect = { passivate: 0, set: 1, cancel: 2 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
   method: string, payload: Uint8Array];
 
+/** A rejected promise that reports when it is awaited or gets a handler. */
+class Rejection extends Promise<never> {
+  static override readonly [Symbol.species] = Promise;
+  readonly #noticed: () => void;
+
+  constructor(error: unknown, noticed: () => void) {
+    super((_, reject) => reject(error));
+    this.#noticed = noticed;
+    void super.then(undefined, () => undefined); // so that ignoring it does not end the process
+  }
+
+  override then<A, B>(done?: ((value: never) => A | PromiseLike<A>) | null,
+                      failed?: ((error: unknown) => B | PromiseLike<B>) | null): Promise<A | B> {
+    this.#noticed();
+    return super.then(done, failed);
+  }
+}
+
 /** What one turn of a durable entity has done. None of it leaves unless the turn succeeds. */
 export class Changes {
   readonly events: Uint8Array[] = [];
@@ -15,11 +33,24 @@ export class Changes {
   readonly effects: EffectBody[] = [];
   erase = false;
   #bytes = 0;
+  readonly #ignored = new Set<{ error: unknown }>();
 
   /** Call this before adding an item, so that the handler gets the error. */
   reserve(bytes: number): void {
     if (this.#bytes + bytes > MAX_BYTES) throw tooLarge(this.#bytes + bytes);
     this.#bytes += bytes + 16;
+  }
+
+  /** Unless the handler looks at the result, `checkTells` fails its turn. */
+  refuseTell(error: unknown): Promise<never> {
+    const refusal = { error };
+    this.#ignored.add(refusal);
+    return new Rejection(error, () => this.#ignored.delete(refusal));
+  }
+
+  /** Throws if the turn would commit without a tell that its handler takes for sent. */
+  checkTells(): void {
+    for (const { error } of this.#ignored) throw error;
   }
 
   encode(version: number, state: Uint8Array | null): Uint8Array | null {

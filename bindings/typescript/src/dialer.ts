@@ -136,16 +136,19 @@ export class Dialer {
   /** A wrong server key looks like a lost connection or a paused node (lib/wire/SECURITY.md). */
   async #tryKeys(address: Address): Promise<Ending> {
     const keyed = this.#keys.length > 0;
+    let clientKey = this.#keys[0]?.curvePublicKey;
     let ending = await this.#tryEachKey(address);
     if (!ending.fault) return ending;
     this.#reloadKeys();
     let mechanism = ending.fault === "auth" ? "" : await mechanismOf(address);
     if (mechanism === "CURVE" && keyed) { // only a round between two answers proves anything
+      clientKey = this.#keys[0]?.curvePublicKey;
       ending = await this.#tryEachKey(address);
       if (!ending.fault) return ending;
       mechanism = await mechanismOf(address);
     }
-    const reason = ending.fault === "auth" ? "add the client's public key to the access file"
+    const reason = ending.fault === "auth" ? `the node does not admit the client key ${clientKey}; `
+        + "add it to the access file and reload"
       : mechanism === "CURVE" && keyed ? "serverKey does not have this node's key"
       : mechanism === "CURVE" ? "the node needs clientKey and serverKey"
       : mechanism === "NULL" && keyed ? "the node has no key; leave out clientKey and serverKey"

@@ -44,8 +44,11 @@ export interface Route {
   /** On the clock of `performance.now`. */
   readonly deadline?: number;
   ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined>;
+  /** Throws if it refuses the message at once. */
   tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<unknown>;
-  /** Gets the failure of a tell, which then needs no other handler. */
+  /** May return the rejection for a tell that was refused at once. */
+  tellRefused?(type: string, error: unknown): Promise<never> | undefined;
+  /** Gets any other failure of a tell, which then needs no other handler. */
   readonly tellFailed?: (error: unknown) => void;
 }
 
@@ -89,13 +92,24 @@ export class EntityRef<Methods = AnyMethods> {
 
   /**
    * Sends a message that gets no reply. Resolves once it is sent, so awaiting it applies
-   * backpressure. If it rejects, nothing was sent.
+   * backpressure. If it rejects, nothing was sent. A durable handler that ignores the rejection
+   * fails and is rolled back.
    */
   tell<Name extends keyof Methods & string>(
     method: Name, ...rest: Arguments<Methods[Name], TellOptions>): Promise<void>;
-  tell(method: string, payload?: unknown, options?: TellOptions): Promise<void> {
-    const sent = this.#tell(method, payload, options);
-    if (this.#route.tellFailed) sent.catch(this.#route.tellFailed);
+  tell(method: string, payload?: unknown, options: TellOptions = {}): Promise<void> {
+    const route = this.#route;
+    let sent: Promise<void>;
+    try {
+      sent = route.tell(this.#message(method, payload, options),
+        check.duration("timeoutMs", options.timeoutMs ?? 30_000), options.signal)
+        .then(() => undefined);
+    } catch (error) {
+      const refusal = route.tellRefused?.(this.type, error);
+      if (refusal) return refusal;
+      sent = Promise.reject(error as Error);
+    }
+    if (route.tellFailed) sent.catch(route.tellFailed);
     return sent;
   }
 
@@ -122,11 +136,6 @@ export class EntityRef<Methods = AnyMethods> {
       ? retrying((again, left) => route.ask(again, left, signal), message,
         retry === true ? {} : retry, timeoutMs, signal)
       : route.ask(message, timeoutMs, signal)));
-  }
-
-  async #tell(method: string, payload: unknown, options: TellOptions = {}): Promise<void> {
-    await this.#route.tell(this.#message(method, payload, options),
-      check.duration("timeoutMs", options.timeoutMs ?? 30_000), options.signal);
   }
 
   #message(method: string, payload: unknown, options: TellOptions): Message {

@@ -1,4 +1,5 @@
 import type { Message } from "./calls.js";
+import type { Changes } from "./changes.js";
 import { type Route, type Trace, traceOf } from "./entity-ref.js";
 import { describe, ShardbusError } from "./errors.js";
 import type { Turn } from "./turn.js";
@@ -38,16 +39,26 @@ export class TurnRoute implements Route {
       this.#stamped(message, { $chain }), $chain?.length ?? 0, timeoutMs, signal);
   }
 
-  async tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    const { activation, running, changes } = this.turn;
+  tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const { activation } = this.turn;
     signal?.throwIfAborted();
-    if (running && changes && !message.type.startsWith("$")) {
-      const { type, id, method, headers, payload } = message;
-      changes.reserve(id.length + payload.length);
-      changes.tells.push([type, id, method, headers, payload]);
-    } else {
-      await activation.host.sender.tell(activation, this.#stamped(message), timeoutMs, signal);
+    const changes = this.#outboxFor(message.type);
+    if (!changes) {
+      return activation.host.sender.tell(activation, this.#stamped(message), timeoutMs, signal);
     }
+    const { type, id, method, headers, payload } = message;
+    changes.reserve(id.length + payload.length);
+    changes.tells.push([type, id, method, headers, payload]);
+    return Promise.resolve();
+  }
+
+  tellRefused(type: string, error: unknown): Promise<never> | undefined {
+    return this.#outboxFor(type)?.refuseTell(error);
+  }
+
+  /** Returns the changes that a tell to this type is committed with, if it is not sent directly. */
+  #outboxFor(type: string): Changes | undefined {
+    return this.turn.running && !type.startsWith("$") ? this.turn.changes : undefined;
   }
 
   /** With `$act`, the node holds a durable entity's message until its changes are committed. */

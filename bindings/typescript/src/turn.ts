@@ -190,6 +190,7 @@ export class Turn {
     this.running = false;
     if (!changes) return DONE;
     if (this.spoiled) throw this.spoiled.error;
+    changes.checkTells();
     const state = saves && !changes.erase ? this.journal.saveIfNeeded() : null;
     const data = changes.encode(activation.type.version, state);
     for (const body of changes.effects) {

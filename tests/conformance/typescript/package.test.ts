@@ -134,6 +134,36 @@ await test("a failed durable turn sends nothing, and cannot act later", async ()
   });
 });
 
+await test("a durable turn fails if it ignores a failed tell", async () => {
+  const payloads = { large: new Uint8Array(2 << 20), unpackable: new Map() };
+  const till = defineEntity("till", {
+    persistence: "state",
+    state: () => 0,
+    handlers: {
+      ignore(self, which: keyof typeof payloads) {
+        self.state++;
+        void self.entity("echo", "e").tell("echo", payloads[which]);
+      },
+      async notice(self) {
+        const tell = () => self.entity("echo", "e").tell("echo", payloads.large);
+        tell().catch(() => undefined);
+        try {
+          await tell();
+        } catch {
+          self.state++;
+        }
+        return self.state;
+      },
+    },
+  });
+  await hosting([till], async () => {
+    const entity = client.entity(till, "t");
+    await assert.rejects(entity.ask("ignore", "large", LONG), /handler_failed.*too_large/);
+    await assert.rejects(entity.ask("ignore", "unpackable", LONG), { code: "handler_failed" });
+    assert.equal(await entity.ask("notice", undefined, LONG), 1);
+  });
+});
+
 await test("stored data is upgraded, and never read by older code", async () => {
   const version = (version: number, upgrades: boolean) => defineEntity("meter", {
     persistence: "events", version, snapshotEvery: 2,
