@@ -7,6 +7,7 @@ file(GLOB languages CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */lan
 list(TRANSFORM languages REPLACE "/.*" "")
 
 shardbus_python_test(conformance error_tables SCRIPT sources_test.py ARGS -k error_tables SLOTS 1)
+shardbus_python_test(conformance node_js SCRIPT node_js_test.py SLOTS 1)
 foreach(name IN LISTS languages)
   set(only ARGS --language ${name})
   set(runner "")

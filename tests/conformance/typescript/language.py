@@ -3,6 +3,7 @@
 import pathlib
 import shutil
 
+import node_js
 from toolchain import ROOT, cached, readme_blocks, run
 
 HERE = pathlib.Path(__file__).parent
@@ -19,6 +20,8 @@ def _copy(folder):
 
 
 def _dependencies():
+    node_js.put_on_path()
+
     def install(folder):
         shutil.copy(PACKAGE / "package.json", folder)
         run(*INSTALL, cwd=folder)
