@@ -3,7 +3,7 @@
 
 foreach(part IN ITEMS wire session dealer client owners owners_order owners_ends pool worker shell
                      readme raw_client replies binding execution turns retry durable_turns
-                     durable_values flush process_end names backpressure certificates keys)
+                     durable_values flush process_end names backpressure certificates keys outbox)
   shardbus_python_test(bindings python_${part} SCRIPT python/${part}_test.py SLOTS 1)
 endforeach()
 

@@ -19,6 +19,7 @@ from .addresses import listed
 from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
 from .blocking import OPEN_ASKS, AskFuture
+from .call import Call, Done
 from .control import AsyncControl, Control
 from .credentials import KeyPath, credentials
 from .error_table import DecodeFailed, InvalidArgument, Stopped, TooLarge, WouldDeadlock
@@ -29,7 +30,7 @@ from .owners import Owners
 from .retry import RetriedAsk, RetryPolicy, checked_policy
 from .scope import SCOPE
 from .send_queue import WaitingTell
-from .session import MAX_WAITING_BYTES, Call, Done, Session, Settings
+from .session import MAX_WAITING_BYTES, Session, Settings
 from .tracing import OPENTELEMETRY, current_traces, outgoing_headers
 
 EntityId = Union[str, bytes]
@@ -94,8 +95,8 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
     if not (type(method) is str and method.isascii() and len(method) <= wire.METHOD_BYTES):
         checks.text("method", method, 0, wire.METHOD_BYTES)
     # Half the cost of the constructor.
-    return tuple.__new__(
-        Call, (type_name, entity_id, method, payload, deadline, done, headers, None, False, None))
+    return tuple.__new__(Call, (type_name, entity_id, method, payload, deadline, done, headers,
+                                None, False, None, None))
 
 
 class Caller:
@@ -338,7 +339,7 @@ class Entity:
         return self.ask("$passivate", timeout=timeout)
 
     def shard_id(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:
-        """Asks a node for the entity's shard, which never changes."""
+        """Asks a node for the entity's shard."""
         return self._caller.control(timeout).owner_for(self.type, self.id).shard
 
     async def shard_id_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import collections
 import dataclasses
 import enum
 import functools
@@ -27,11 +28,19 @@ _COLLECTIONS: dict[Any, Any] = {
     list: list, tuple: tuple, set: set, frozenset: frozenset, abc.Set: set, abc.Sequence: list,
     abc.MutableSequence: list, abc.Collection: list, abc.Iterable: list,
 }
+_IDLE_PACKERS: collections.deque[msgpack.Packer] = collections.deque(maxlen=4)
+_REUSED_BYTES = 64 << 10
 
 
 def pack(value: object) -> bytes:
     """Encodes a payload, reply or state."""
-    packed: bytes = msgpack.Packer(use_bin_type=True, default=plain).pack(value)
+    try:
+        packer = _IDLE_PACKERS.pop()  # atomic, so threads and nested calls get one each
+    except IndexError:
+        packer = msgpack.Packer(use_bin_type=True, default=plain)
+    packed: bytes = packer.pack(value)
+    if len(packed) <= _REUSED_BYTES:  # its buffer never shrinks
+        _IDLE_PACKERS.append(packer)
     return packed
 
 

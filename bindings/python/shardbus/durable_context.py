@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from . import checks, convert, replies, wire
+from .call import Call, Origin
 from .changes import Answer, Port, envelope_of
 from .client import Caller, Entity, EntityId
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
@@ -16,7 +17,6 @@ from .error_table import HandlerFailed, StaleOwner, TooLarge, UnknownOutcome
 from .errors import ShardbusError
 from .reports import FAILED, Failure
 from .scope import SCOPE, Scope
-from .session import Call
 
 if TYPE_CHECKING:
     from .durable_turn import DurableTurn
@@ -140,7 +140,8 @@ class DurableContext(Context):
             raise StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the "
                              "store; stop its background work")
         self._flush_reports()
-        return call._replace(headers={**(call.headers or {}), "$act": self._activation})
+        return call._replace(headers={**(call.headers or {}), "$act": self._activation},
+                             origin=Origin(self.epoch, True))
 
     def _send_effect(self, envelope: bytes) -> None:
         with self._lock:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from . import wire
+from .call import Call
 from .changes import Answer, Changes, Port, envelope_of
 from .durable_context import DurableContext
 from .error_table import HandlerFailed, NoReply
 from .reports import DONE, FAILED, INACTIVE, Failure
-from .session import Call, Session
+from .session import Session
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:

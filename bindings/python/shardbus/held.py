@@ -5,11 +5,11 @@ from __future__ import annotations
 import heapq
 from typing import Callable, Collection, Optional
 
+from .call import Call
 from .error_table import Expired, NotAuthorised
 from .errors import ShardbusError
 from .lane import Lane
 from .open_asks import GRACE, STALE_DEADLINES
-from .session import Call
 
 
 class _Item:

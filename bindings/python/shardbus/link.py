@@ -15,6 +15,7 @@ from typing import Callable, Optional, Union
 import zmq
 
 from . import clock, final_flush
+from .call import Call
 from .dealer import Dealer
 from .error_table import NotAuthorised, Stopped, Unreachable
 from .owners import Owners
@@ -42,7 +43,7 @@ class Link(threading.Thread):
         self._pid: Optional[int] = None  # of the process that started it
         self._settled = threading.Event()
         self._opened = self._closed = False
-        self._calls: collections.deque = collections.deque()
+        self._calls: collections.deque = collections.deque()  # of functions and accepted Calls
         self._timers: list = []  # heap of (time, number, function, bytes)
         self._timer_numbers = itertools.count()
         self._awake = self._looping = False
@@ -93,8 +94,11 @@ class Link(threading.Thread):
         if not self._looping and not self.runs() and not self._closed:
             raise Stopped("not started")
 
-    def call(self, function: Callable[[], None]) -> None:
-        """Runs `function` on this thread, after what was handed over before."""
+    def call(self, function: Union[Callable[[], None], Call]) -> None:
+        """Runs `function` on this thread, after what was handed over before.
+
+        A Call that `queue` has accepted is passed to the session instead.
+        """
         if not self._looping:
             self.check_started()
         self._calls.append(function)
@@ -281,9 +285,14 @@ class Link(threading.Thread):
     def _run_calls(self) -> None:
         while self._calls:
             try:
-                self._calls.popleft()()
+                item = self._calls.popleft()
             except IndexError:
                 return  # another thread took the last one, after the end
+            try:
+                if type(item) is Call:
+                    self.queue.pass_on(item, self._calls)
+                else:
+                    item()
             except Exception:
                 LOG.exception("a call on the link failed")
 

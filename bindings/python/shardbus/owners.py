@@ -12,12 +12,13 @@ import logging
 from typing import Optional
 
 from . import hashing, routing, wire
+from .call import Call
 from .error_table import Overloaded, Stopped, TooLarge, UnknownOutcome
 from .errors import ShardbusError
 from .held import Held
 from .lane import Fence, Lane, Step
 from .routing import Entry
-from .session import Call, Settings
+from .session import Settings
 from .tell_ledger import refuse
 from .ways import Way, WayEvents, Ways
 from .wire import Kind

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from . import wire
+from .call import Call
 from .error_table import Overloaded
-from .session import Call
 
 
 class PausedTargets:

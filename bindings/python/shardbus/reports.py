@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from . import wire
-from .session import FLUSH_BYTES
+from .outbox import FLUSH_BYTES
 
 DONE, FAILED, SKIPPED, INACTIVE, EXPIRED = range(5)
 _ENTRY_OVERHEAD = 16

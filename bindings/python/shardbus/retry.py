@@ -9,10 +9,10 @@ import random
 from collections.abc import Callable
 
 from . import behaviour, checks, clock, wire
+from .call import Call, cannot_deduplicate
 from .error_table import InvalidArgument, NoSuchMethod, Stopped, UnknownOutcome
 from .errors import ShardbusError
 from .link import Link
-from .session import Call, cannot_deduplicate
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,9 +10,9 @@ import weakref
 from typing import TYPE_CHECKING, Any
 
 from . import task_graph, wire
+from .call import Call, Origin
 from .error_table import StaleOwner
 from .gate import Gate
-from .session import Call
 
 if TYPE_CHECKING:
     from .context import Context, ReplyPort
@@ -56,12 +56,14 @@ class Scope:
         if self.runner is None:
             return call
         context, headers, deadline = self.context, dict(call.headers or ()), call.deadline
+        origin = None
         if caller is context._worker and context.epoch == context._worker._protocol.epoch:
             if context._discarded:
                 raise StaleOwner(f"{context.type} {context.id!r} was discarded while this handler "
                                  "ran; finish handlers within the node's handoff_timeout, or "
                                  "look for lease.lost in its log")
             headers["$act"] = self.activation
+            origin = Origin(context.epoch, self.durable)
         if waits and self._handler_waits_here():
             port = self.port
             caller_waits = port is None or not port._answered or self.durable
@@ -69,7 +71,7 @@ class Scope:
             headers["$chain"] = _newest([*chain, (context.type, context.id_bytes, self.number)])
             if caller_waits and self.deadline < (math.inf if deadline is None else deadline):
                 deadline = self.deadline
-        return call._replace(headers=headers or None, deadline=deadline)
+        return call._replace(headers=headers or None, deadline=deadline, origin=origin)
 
     def _handler_waits_here(self) -> bool:
         runner = self.runner

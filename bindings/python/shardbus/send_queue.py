@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import collections
-import functools
 import threading
 from collections.abc import Callable, Hashable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from . import blocking, clock, pool
+from .call import Call
 from .error_table import NotAuthorised, Overloaded, Stopped
 from .errors import ShardbusError
 from .inbox import LoopEvent
 from .paused_targets import PausedTargets
-from .session import Call
+from .session import Session
 from .tell_ledger import TellLedger, refuse
 from .worker_session import WorkerSession
 
@@ -114,8 +114,8 @@ class SendQueue:
                     return
             if full:
                 raise self._overloaded()
-            hand_over = self._accept(call)
-        self._link.call(hand_over)
+            call = self._accept(call)
+        self._link.call(call)
 
     def _park(self, call: Call, waiting: WaitingTell | None) -> None:
         if waiting is None:
@@ -205,16 +205,20 @@ class SendQueue:
                           "already: wait for answers, use tell_wait, or raise max_waiting or "
                           "max_waiting_bytes")
 
-    def _accept(self, call: Call) -> Callable[[], None]:
+    def _accept(self, call: Call) -> Call:
         if call.done is None:
             call = call.in_batch(self.tells.accept())
         self._bytes_in += len(call.payload)
-        return functools.partial(self._pass_on, call)
+        return call
 
-    def _pass_on(self, call: Call) -> None:
+    def pass_on(self, call: Call, following: collections.deque[Any]) -> None:
+        """On the link's thread. After an ask, the session may take more from `following`."""
+        size, now = len(call.payload), clock.now()
         try:
-            self._session.call(call, clock.now(), accepted=True)
+            self._session.call(call, now, accepted=True)
+            if call.done is not None and isinstance(self._session, Session):
+                size += self._session.send_asks(following, now)
         except ShardbusError as error:
             refuse(call, error, self._session.counters)
         finally:
-            self._bytes_out += len(call.payload)
+            self._bytes_out += size

@@ -10,17 +10,17 @@ from __future__ import annotations
 import collections
 import logging
 import math
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Callable, NamedTuple, Optional
 
 from . import wire
 from .answer_backlog import AnswerBacklog
+from .call import Call
 from .credentials import Credentials
-from .error_table import (ConfigMismatch, Expired, Malformed, NotAuthorised, Overloaded, Stopped,
-                          TooLarge, UnknownOutcome)
+from .error_table import (ConfigMismatch, Malformed, NotAuthorised, Overloaded, Stopped, TooLarge,
+                          UnknownOutcome)
 from .errors import ShardbusError, error_from_code
-from .open_asks import OpenAsks
+from .outbox import FLUSH_BYTES, Free, Outbox
 from .rejections import RECONNECT_PAUSE, Rejections
-from .tell_ledger import Batch, SentTells
 from .wire import Kind
 
 LOG = logging.getLogger("shardbus")
@@ -31,7 +31,6 @@ REJECTED_PAUSE = 5.0  # where the node does not say when trying again makes sens
 LEAVE_PATIENCE = 2.0  # seconds in which a node that said goodbye answers what it has
 SILENT_PINGS = 4
 LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew it
-FLUSH_BYTES = 64 << 10
 MAX_WAITING_BYTES = 256 << 20
 
 # What the handler gets.
@@ -39,9 +38,6 @@ HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
-
-# Called once, with the reply's payload or the error.
-Done = Callable[[Optional[bytes], Optional[ShardbusError]], None]
 
 
 class Settings(NamedTuple):
@@ -61,33 +57,6 @@ class Settings(NamedTuple):
     needs_durable: str = ""
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
     credentials: Optional[Credentials] = None
-
-
-class Call(NamedTuple):
-    """A message that the application asked for. `done` is None for a tell."""
-
-    type: str
-    id: bytes
-    method: str
-    payload: bytes
-    deadline: Optional[float] = None
-    done: Optional[Done] = None
-    headers: Optional[dict] = None
-    generation: Optional[tuple] = None  # of the shard's owner that it is sent to, if known
-    repeats: bool = False  # an earlier attempt may have taken effect
-    batch: Optional[Batch] = None  # that counts this tell until a node confirms it
-
-    def in_batch(self, batch: Batch) -> Call:
-        return tuple.__new__(Call, (*self[:-1], batch))  # several times faster than `_replace`
-
-
-def cannot_deduplicate(who: str) -> ShardbusError:
-    return ConfigMismatch(f"{who} lacks the lifecycle feature and could apply the ask twice; "
-                          "upgrade all nodes")
-
-
-class _Free(bytes):
-    """An envelope that waits in the queue like others but costs no credit."""
 
 
 class Handler:
@@ -127,17 +96,9 @@ class Session:
         self._more_records = False  # the address has some that were not tried yet
         self._rejections = Rejections(settings.addresses)
         self.counters: collections.Counter = collections.Counter()
-        self.flushed = 0  # messages that left the queue, ever
         self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
-        self._pack = wire.packer()
-        self._asks = OpenAsks()
-        self._tells = SentTells()
-        self._tell_bytes = 0  # payloads of those that wait
-        # Correlations of asks, tells as Call, answers of a worker as bytes.
-        self._waiting: collections.deque = collections.deque()
-        self._out: collections.deque = collections.deque()
-        self._granted = (0, 0)
-        self._spent = (0, 0)
+        self.outbox = Outbox(self.answers, self.counters, lambda: self.peer)
+        self._asks, self._tells, self._out = self.outbox.asks, self.outbox.tells, self.outbox.ready
         self._leaves_at: Optional[float] = None  # the node said goodbye: until then for answers
         self._only_confirming = False  # after that goodbye, nothing but tells is outstanding
         self._giving_back = False
@@ -158,11 +119,16 @@ class Session:
 
     @property
     def waiting(self) -> int:
-        return len(self._waiting)
+        return len(self.outbox.waiting)
 
     @property
     def waiting_bytes(self) -> int:
-        return self._tell_bytes + self._asks.unsent_bytes
+        return self.outbox.tell_bytes + self._asks.unsent_bytes
+
+    @property
+    def flushed(self) -> int:
+        """Counts the messages that have left the queue."""
+        return self.outbox.flushed
 
     @property
     def refused(self) -> bool:
@@ -182,55 +148,32 @@ class Session:
         """
         if self.state == "stopped":
             raise Stopped()
-        if len(self._waiting) >= self.settings.max_waiting and not accepted:
-            raise Overloaded(f"{len(self._waiting)} messages wait for the node already")
+        if not accepted and self.waiting >= self.settings.max_waiting:
+            raise Overloaded(f"{self.waiting} messages wait for the node already")
         most = self.welcome.payload_bytes if self.welcome else wire.PAYLOAD_BYTES
         if len(call.payload) > most:
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
-        is_next = not self._waiting and self.state == "open" and self._leaves_at is None
-        if call.done is None:
-            if is_next:
-                envelope = self._encoded_tell(call)
-                if self._pay(len(envelope)):
-                    self.flushed += 1
-                    self._tells.add(call.batch)
-                    self._out.append(envelope)
-                    return
-            self._waiting.append(call)
-            self._tell_bytes += len(call.payload)
-        else:
-            correlation = self._asks.add(call)
-            if is_next and self._send_ask(correlation, call, now):
-                self.flushed += 1
-                return
-            self._waiting.append(correlation)
-        self._flush(now)
+        if not self.outbox.add(call, now, self._welcome_if_sending()):
+            self._flush(now)
+
+    def send_asks(self, source: collections.deque, now: float) -> int:
+        """Takes the asks at the head of `source` that can go at once; see Outbox.send_asks."""
+        welcome = self._welcome_if_sending()
+        return 0 if welcome is None else self.outbox.send_asks(source, now, welcome)
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
-        if self.state != "open":
-            return
-        if not self._waiting and type(envelope) is bytes and self._pay(len(envelope)):
-            self.flushed += 1
-            self._out.append(envelope)
-        else:
-            self._queue_answer(envelope)
+        if self.state == "open" and not self.outbox.add_answer(envelope):
             self._flush(now)
-
-    def _queue_answer(self, envelope: bytes) -> None:
-        self._waiting.append(envelope)
-        self.answers.queued(len(envelope))
 
     def answer_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
-        self._spent = (self._spent[0] + 1, self._spent[1] + len(envelope))
-        if self._spent[1] > self._granted[1]:
-            self.answers.overdraw(len(envelope))
+        self.outbox.overdraw(len(envelope))
         self.send(envelope)
 
     def answer_free(self, envelope: bytes, now: float) -> None:
         """Sends what needs no credit, but not before what was handed over before."""
-        self.answer(_Free(envelope), now)
+        self.answer(Free(envelope), now)
 
     def send(self, envelope: bytes) -> None:
         """Sends what needs no credit; ignored without a session."""
@@ -252,12 +195,7 @@ class Session:
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
-        items = [self._asks.pop(item) if isinstance(item, int) else item
-                 for item in self._waiting if not isinstance(item, bytes)]
-        self._waiting.clear()
-        self._tell_bytes = 0
-        self.answers.clear()
-        return [item if isinstance(item, Call) else item.call for item in items if item]
+        return self.outbox.take_back()
 
     def end_sent(self, which: Callable[[Call], bool], error: ShardbusError) -> None:
         """Ends asks that were sent and have no answer."""
@@ -265,9 +203,7 @@ class Session:
 
     def deny_unsent(self, reason: str) -> None:
         """Ends the asks that wait for a session with NotAuthorised. Tells go on waiting."""
-        if self._asks.fail_each(lambda ask: None if ask.sent else NotAuthorised(reason)):
-            self._waiting = collections.deque(
-                item for item in self._waiting if not isinstance(item, int))
+        self.outbox.deny_unsent(reason)
 
     def stop(self) -> None:
         """Says goodbye; every ask that is still open ends."""
@@ -346,18 +282,8 @@ class Session:
     def take_frames(self) -> list:
         """Gives what is to be sent, in frames as large as the node takes them."""
         batch = self.welcome.batch if self.state == "open" and self.welcome else 1
-        most = min(FLUSH_BYTES, self.welcome.frame_bytes if self.welcome else FLUSH_BYTES)
-        out, frames = self._out, []
-        if 1 < len(out) <= batch and sum(map(len, out)) <= most:  # as usual; saves the loop
-            frames.append(b"".join(out))
-            out.clear()
-        while out:
-            frame = [out.popleft()]
-            size = len(frame[0])
-            while out and len(frame) < batch and size + len(out[0]) <= most:
-                size += len(out[0])
-                frame.append(out.popleft())
-            frames.append(b"".join(frame))
+        frames = self.outbox.take_frames(
+            batch, self.welcome.frame_bytes if self.welcome else FLUSH_BYTES)
         if frames:
             self._sent_at = self._ticked_at  # the driver ticks before it sends
         return frames
@@ -370,8 +296,11 @@ class Session:
         if len(parts) != 1:
             self.counters["bad_frame"] += 1
             return
-        for item in wire.read_frame(parts[0]):
-            if isinstance(item, wire.Bad):
+        # A worker needs each reply's envelope, for its credit.
+        for item in wire.read_frame(parts[0], self.settings.role == "client"):
+            if type(item) is list:
+                self._take_replies(item)
+            elif isinstance(item, wire.Bad):
                 self._refuse(item)
             else:
                 self._take(item, now)
@@ -426,13 +355,12 @@ class Session:
         self.rejection = None
         self._rejections.session_opened()
         self.rebuild_at = None
-        self._granted, self._spent = welcome.credit, (0, 0)
         self._ticked_at = self._pinged_at = self._sent_at = now
         self._pings.clear()
         # The node was there after our HELLO left; when it spoke, nobody can tell.
         greeted = self._hello_at - HELLO_INTERVAL
         self._lease_until = greeted + self._lease if self._lease else math.inf
-        self._out.clear()
+        self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
         self._flush(now)
 
@@ -470,11 +398,7 @@ class Session:
         """What was sent and has no answer may have happened; what was not sent stays."""
         self.counters["sessions_lost"] += 1
         LOG.info("session with %s lost: %s", self.peer, why)
-        self._tells.lose(self.peer, why)
-        self._asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
-        self._waiting = collections.deque(
-            item for item in self._waiting if not isinstance(item, bytes))
-        self.answers.clear()
+        self.outbox.session_lost(why)
         self.handler.session_lost()
 
     def _take_no_session(self, refusal: wire.Refusal, now: float) -> None:
@@ -573,7 +497,7 @@ class Session:
         elif kind == Kind.GOODBYE:
             self._take_goodbye(now)
         elif kind == Kind.CREDIT:
-            self._granted = tuple(map(max, self._granted, value))
+            self.outbox.grant(value)
             self._flush(now)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
@@ -592,6 +516,18 @@ class Session:
         else:
             ask.call.done(payload, None)
 
+    def _take_replies(self, replies: list) -> None:
+        pop, confirmed = self._asks.pop, 0
+        for _, _, correlation, payload in replies:
+            ask = pop(correlation)
+            if ask is None:
+                self.counters["late_answers"] += 1
+                continue
+            if ask.tells_before > confirmed:
+                confirmed = ask.tells_before
+                self._tells.confirm(confirmed)
+            ask.call.done(payload, None)
+
     def _refuse(self, item: wire.Bad) -> None:
         self.counters[item.error] += 1
         correlation = item.correlation
@@ -599,7 +535,7 @@ class Session:
             return
         if correlation is not None and self.settings.role == "worker":
             code = TooLarge.code if item.error == "too_large" else Malformed.code
-            self._queue_answer(wire.error(correlation, code))
+            self.outbox.queue_answer(wire.error(correlation, code))
 
     # --- what is sent ---
 
@@ -610,57 +546,8 @@ class Session:
         if self._leaves_at is not None and (
                 self._only_confirming or own.role == "client" and not own.table):
             return
-        while self._waiting and self.state == "open":
-            item = self._waiting[0]
-            if isinstance(item, int):
-                ask = self._asks.get(item)  # None if it has ended meanwhile
-                if ask is not None and not self._send_ask(item, ask.call, now):
-                    return
-                self._waiting.popleft()
-                self.flushed += 1
-                continue
-            envelope = self._encoded_tell(item) if isinstance(item, Call) else item
-            if not isinstance(item, _Free) and not self._pay(len(envelope)):
-                return
-            self._waiting.popleft()
-            self.flushed += 1
-            if isinstance(item, Call):
-                self._tells.add(item.batch)
-                self._tell_bytes -= len(item.payload)
-            else:
-                self.answers.sent(len(item))
-            self._out.append(envelope)
+        if self.state == "open":
+            self.outbox.flush(now, self.welcome)
 
-    def _send_ask(self, correlation: int, call: Call, now: float) -> bool:
-        """Sends the ask, or ends it if it must not be sent. False: it has to wait for credit."""
-        type_name, entity_id, method, payload, deadline, _, headers, generation, repeats, _ = call
-        if repeats and not self.welcome.lifecycle:
-            self._asks.fail(correlation, cannot_deduplicate(f"node {self.peer}"))
-            return True
-        left = 0
-        if deadline is not None:
-            left = int((deadline - now) * 1000)
-            if left <= 0:
-                self._asks.fail(correlation, Expired())
-                return True
-            if left > wire.TIME_LEFT_MS:
-                left = wire.TIME_LEFT_MS
-        envelope = wire.ask(correlation, type_name, entity_id, method, payload, left, headers,
-                            wire.FLAG_GREETED, generation, self._pack)
-        if not self._pay(len(envelope)):
-            return False
-        self._asks.mark_sent(correlation, self._tells.total)
-        self._out.append(envelope)
-        return True
-
-    def _encoded_tell(self, call: Call) -> bytes:
-        return wire.tell(call.type, call.id, call.method, call.payload, call.headers,
-                         wire.FLAG_GREETED, call.generation, self._pack)
-
-    def _pay(self, size: int) -> bool:
-        spent = (self._spent[0] + 1, self._spent[1] + size)
-        if spent[0] > self._granted[0] or spent[1] > self._granted[1]:
-            self.counters["waits_for_credit"] += 1
-            return False
-        self._spent = spent
-        return True
+    def _welcome_if_sending(self) -> Optional[wire.Welcome]:
+        return self.welcome if self.state == "open" and self._leaves_at is None else None

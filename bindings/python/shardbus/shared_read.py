@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable
 
 from . import blocking, clock, wire
+from .call import Call
 from .client import DEFAULT_TIMEOUT, Caller
 from .error_table import CallCycle, Expired, StaleOwner, Timeout, WouldDeadlock
 from .errors import ShardbusError, error_from_code
@@ -17,7 +18,6 @@ from .inbox import Inbox, LoopEvent
 from .open_asks import GRACE
 from .reply_store import ReadKey
 from .retry import RetryPolicy
-from .session import Call
 
 
 class SharedRead:

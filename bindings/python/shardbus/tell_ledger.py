@@ -17,7 +17,7 @@ from .error_table import NotAuthorised, UnknownOutcome
 from .errors import ShardbusError
 
 if TYPE_CHECKING:
-    from .session import Call
+    from .call import Call
 
 LOG = logging.getLogger("shardbus")
 

@@ -84,11 +84,11 @@ class WorkerProtocol(Handler):
 
     def session_opened(self) -> None:
         LOG.info("serving %s at %s", ", ".join(self.classes), self.session.peer)
-        self.epoch += 1
+        self.epoch = self.session.outbox.epoch
         self.credit = Credit(self.session, self._backlog)
 
     def session_lost(self) -> None:
-        self.epoch += 1
+        self.epoch = self.session.outbox.epoch
         for mode in self._modes:
             mode.session_lost()
         self.given_back()

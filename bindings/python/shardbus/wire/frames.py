@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,8 +11,10 @@ import msgpack
 from .. import exact_values
 from .bodies import parse
 from .fast_path import _common_envelope
-from .kinds import DEPTH, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
+from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
 from .values import as_correlation, as_int, as_list
+
+_REPLY = b"\x94\x03\x00"  # four elements, kind 3, no flags
 
 
 def unpacker_for(frame: bytes) -> msgpack.Unpacker:
@@ -22,12 +25,23 @@ def unpacker_for(frame: bytes) -> msgpack.Unpacker:
     return unpacker
 
 
-def read_frame(frame: bytes) -> Iterator[Envelope | Bad]:
-    """Yields each envelope of a frame; a malformed one is the last."""
+def read_frame(frame: bytes, runs: bool = False) -> Iterator[Any]:
+    """Yields an Envelope or Bad for each envelope of a frame; a malformed one is the last.
+
+    With `runs`, consecutive plain replies come as one list, each as its four elements.
+    """
     unpacker = unpacker_for(frame)
     start = 0
     item: Envelope | Bad
     while start < len(frame):
+        if runs and frame.startswith(_REPLY, start):
+            replies, end = _read_replies(frame, start, unpacker)
+            yield replies
+            if frame.startswith(_REPLY, end):  # the unpacker has read into an unusual one
+                yield from read_frame(frame[end:])
+                return
+            start = end
+            continue
         try:
             if _is_table(frame, start):
                 unpacker.skip()
@@ -49,6 +63,21 @@ def read_frame(frame: bytes) -> Iterator[Envelope | Bad]:
         if isinstance(item, Bad) and item.error == "malformed":
             return
         start = end
+
+
+def _read_replies(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
+    """Returns the plain replies that begin at `start`, and the offset behind them."""
+    replies = []
+    with contextlib.suppress(Exception):  # the full parser tells what is wrong
+        while frame.startswith(_REPLY, start):
+            reply = unpacker.unpack()
+            end = unpacker.tell()
+            if not (type(reply[2]) is int and type(reply[3]) is bytes
+                    and end - start <= PAYLOAD_BYTES):
+                break
+            replies.append(reply)
+            start = end
+    return replies, start
 
 
 def _hashable_items(pairs: list[Any]) -> dict[Any, Any]:

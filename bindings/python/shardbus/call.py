@@ -1,0 +1,46 @@
+"""A tell or ask on its way from the application to a session."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+
+from .error_table import ConfigMismatch
+from .errors import ShardbusError
+
+if TYPE_CHECKING:
+    from .tell_ledger import Batch
+
+# Called once, with the reply's payload or the error.
+Done = Callable[[Optional[bytes], Optional[ShardbusError]], None]
+
+
+class Origin(NamedTuple):
+    """The entity whose number is in the header `$act`."""
+
+    epoch: int  # of the session in which that number is valid
+    durable: bool
+
+
+class Call(NamedTuple):
+    """A message that the application asked for. `done` is None for a tell."""
+
+    type: str
+    id: bytes
+    method: str
+    payload: bytes
+    deadline: float | None = None
+    done: Done | None = None
+    headers: dict[str, Any] | None = None
+    generation: tuple[int, ...] | None = None  # of the shard's owner that it is sent to, if known
+    repeats: bool = False  # an earlier attempt may have taken effect
+    origin: Origin | None = None
+    batch: Batch | None = None  # that counts this tell until a node confirms it
+
+    def in_batch(self, batch: Batch) -> Call:
+        return tuple.__new__(Call, (*self[:-1], batch))  # several times faster than `_replace`
+
+
+def cannot_deduplicate(who: str) -> ShardbusError:
+    return ConfigMismatch(f"{who} lacks the lifecycle feature and could apply the ask twice; "
+                          "upgrade all nodes")
