@@ -3,6 +3,7 @@
 import fcntl
 import os
 import pathlib
+import shlex
 import shutil
 
 from daemons import BIN
@@ -59,14 +60,10 @@ def run_example(folder, address):
     readme, project = PACKAGE / "README.md", folder / "wallet"
     example = PACKAGE / "examples/Wallet.java"
     assert readme_blocks(readme, "java")[0] in example.read_text()
-    project.mkdir()
-    shutil.copy(example, project)
-    (project / "pom.xml").write_text(
-        "<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"
-        "<artifactId>wallet</artifactId><version>1</version>"
-        f"<dependencies>{readme_blocks(readme, 'xml')[0]}</dependencies></project>")
-    maven(project, project / "target", f"-Dmdep.outputFile={project / 'classpath'}",
-          "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath")
-    command = ("java", *SHORT_LIVED, "-cp", (project / "classpath").read_text(), "Wallet.java")
-    outputs = [run(*command, address, cwd=project) for _ in range(2)]
+    (project / "src/main/java").mkdir(parents=True)
+    shutil.copy(example, project / "src/main/java")
+    (project / "pom.xml").write_text(readme_blocks(readme, "xml")[0])
+    prepare, start = map(shlex.split, readme_blocks(readme, "sh")[0].splitlines())
+    maven(project, project / "target", *prepare[1:])
+    outputs = [run(*start[:-1], address, cwd=project) for _ in range(2)]
     assert outputs == ["Balance[total=5]\n", "Balance[total=10]\n"]

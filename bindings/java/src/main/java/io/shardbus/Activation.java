@@ -22,6 +22,7 @@ final class Activation {
   private final Deque<Turn> queue = new ArrayDeque<>();
   private final List<Turn> running = new ArrayList<>(); // or waiting for a thread
   private boolean interrupted;
+  private boolean handedOver; // the node has the state too, or no longer wants it
   private volatile boolean discarded;
 
   Activation(Turns turns, Definition<?> type, long number) {
@@ -38,6 +39,11 @@ final class Activation {
   }
 
   synchronized void cancel(boolean discard) {
+    boolean onlyCopy = !type.durable && type.stateType != null && instance.isStarted();
+    if (discard && !handedOver && (onlyCopy || !running.isEmpty())) {
+      turns.host.lose("a " + type.name + " was dropped, because the session ended or a handler "
+          + "outlasted the node's handoff_timeout");
+    }
     interrupted = true;
     discarded |= discard;
     advance();
@@ -91,7 +97,7 @@ final class Activation {
       Turn turn = next;
       Thread.interrupted(); // a handler's interrupt must not reach the next one
       CompletableFuture<Report> report = instance.run(
-          turn, new Context(turns.link, turn, type, instance, () -> discarded));
+          turn, new Context(turns, turn, type, instance, () -> discarded));
       if (!report.isDone()) {
         report.thenAccept(late -> finish(turn, late, false));
         return;
@@ -115,6 +121,10 @@ final class Activation {
   /** Returns a further turn for the calling thread, if it wants one and there is one. */
   private synchronized Turn finish(Turn turn, Report report, boolean wantsNext) {
     running.remove(turn);
+    if (!turn.isInvoke()) {
+      handedOver = turn.reason != null || turn.mode == Turn.LOAD_ONLY
+          || turn.mode == Turn.RESUME && report.outcome() != Report.Outcome.DONE;
+    }
     turns.post(turn, discarded ? Report.of(report.outcome(), null) : report);
     interrupted |= report.interrupts();
     boolean dormant = turn.keep && !type.durable && report.data() != null;

@@ -22,9 +22,16 @@ public final class Client extends Caller {
     return new Client(Link.open(options, new Role() {}));
   }
 
-  /** Sends the pending tells, and logs how many remain unconfirmed. Open asks fail. */
+  /**
+   * Sends the pending tells and disconnects. Open asks fail.
+   *
+   * @throws ShardbusException once it is closed, if tells were lost or refused since the last flush
+   */
   @Override
   public void close(Duration timeout) {
-    link.close(Checks.millis("timeout", timeout, 0));
+    ShardbusException undelivered = link.close(Checks.millis("timeout", timeout, 0));
+    if (undelivered != null) {
+      throw undelivered;
+    }
   }
 }

@@ -147,6 +147,15 @@ final class Codec {
     }
 
     @Override
+    public float getFloatValue() throws IOException {
+      double wide = getDoubleValue();
+      if (Double.isFinite(wide) && Float.isInfinite((float) wide)) {
+        throw new ArithmeticException(wide + " does not fit a float");
+      }
+      return (float) wide;
+    }
+
+    @Override
     public short getShortValue() throws IOException {
       return getBigIntegerValue().shortValueExact();
     }

@@ -20,6 +20,7 @@ import zmq.ZError;
 final class Connector {
   private static final long HELLO_INTERVAL_MS = 1000;
   private static final long PATIENCE_MS = 3000;
+  private static final int REDIALS = 3; // within that time, of stalled connections
 
   private final ZMQ.Context context;
   private final Selector selector;
@@ -32,6 +33,7 @@ final class Connector {
   private CompletableFuture<Dialer.Target> nextTarget;
   private Dialer.Target target;
   private Dealer dealer;
+  private int redials;
   private long giveUpAt;
   private long firstHelloAt;
   private long nextHelloAt;
@@ -81,6 +83,11 @@ final class Connector {
         giveUpAt = now + PATIENCE_MS;
         firstHelloAt = now;
         nextHelloAt = now;
+        redials = 0;
+      } else if (dealer != null && redials < REDIALS && dealer.isStalled(now)) {
+        redials++;
+        closeDealer();
+        dealer = new Dealer(context, selector, target, keys);
       }
       return dealer == null ? null : handshake(now);
     } catch (ShardbusException e) {

@@ -22,6 +22,7 @@ public final class Context {
   private static final int CHAIN_BYTES = 2048;
 
   final Changes changes = new Changes();
+  final Message.Origin origin;
   private final Link link;
   private final Turn turn;
   private final Definition<?> type;
@@ -30,8 +31,9 @@ public final class Context {
   private boolean ended;
 
   Context(
-      Link link, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
-    this.link = link;
+      Turns turns, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
+    this.origin = new Message.Origin(turns.session, type.durable);
+    this.link = turns.link;
     this.turn = turn;
     this.type = type;
     this.instance = instance;

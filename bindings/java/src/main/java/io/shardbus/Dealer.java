@@ -23,7 +23,8 @@ final class Dealer {
 
   private static final int FLUSH_BYTES = 64 << 10;
   private static final int EVENTS = ZMQ.EVENT_HANDSHAKE_PROTOCOL | ZMQ.EVENT_CONNECT_RETRIED
-      | ZMQ.HANDSHAKE_FAILED_AUTH | ZMQ.EVENT_DISCONNECTED;
+      | ZMQ.HANDSHAKE_FAILED_AUTH | ZMQ.EVENT_DISCONNECTED | ZMQ.EVENT_CONNECTED;
+  private static final long STALL_MS = 200;
 
   private final ZMQ.Socket socket;
   private final SelectionKey registration;
@@ -34,6 +35,8 @@ final class Dealer {
   private int frameBytes = FLUSH_BYTES;
   private int batch = 1;
   private volatile boolean connected;
+  private volatile long dialedAt;
+  private volatile long stalledAt = Clock.NEVER;
 
   Dealer(ZMQ.Context context, Selector selector, Dialer.Target target, Keys keys)
       throws IOException {
@@ -53,6 +56,7 @@ final class Dealer {
         observe(event.event);
         selector.wakeup();
       }, EVENTS);
+      dialedAt = Clock.now();
       socket.connect("tcp://" + target.host().getHostAddress() + ":" + target.address().port());
       registration = socket.getFD().register(selector, SelectionKey.OP_READ);
     } catch (IOException | RuntimeException e) {
@@ -63,6 +67,8 @@ final class Dealer {
 
   private void observe(int event) {
     switch (event) {
+      // The ZeroMQ greeting takes two round trips at most, and connecting took one.
+      case ZMQ.EVENT_CONNECTED -> stalledAt = Clock.now() + STALL_MS + 2 * (Clock.now() - dialedAt);
       case ZMQ.EVENT_HANDSHAKE_PROTOCOL -> connected = true;
       case ZMQ.EVENT_CONNECT_RETRIED -> failure.compareAndSet(null, Failure.UNREACHABLE);
       case ZMQ.HANDSHAKE_FAILED_AUTH -> failure.compareAndSet(null, Failure.KEY_REFUSED);
@@ -77,6 +83,11 @@ final class Dealer {
    */
   boolean isConnected() {
     return connected;
+  }
+
+  /** Whether the greeting is overdue. Even without a send, JeroMQ sometimes stops polling. */
+  boolean isStalled(long now) {
+    return !connected && now >= stalledAt && failure() == null;
   }
 
   /** Returns null while the connection may work. Read it before the last {@link #receive}. */

@@ -87,7 +87,8 @@ final class Dialer {
   void failed(Target target, Dealer.Failure failure) {
     String problem = null;
     if (failure == Dealer.Failure.KEY_REFUSED) {
-      problem = "the node does not admit this client key; add it to the access file";
+      problem = "the node does not admit the client key " + keys.publicKey
+          + "; add it to the access file and reload";
     } else if (failure == Dealer.Failure.DISCONNECTED) {
       long left = targets.stream().filter(other -> other.host().equals(target.host())).count();
       // A paused node fails handshakes too, so it must answer before and after the second pass.

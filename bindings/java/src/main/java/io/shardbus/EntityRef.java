@@ -186,7 +186,8 @@ public final class EntityRef {
 
   private Message message(String method, Map<String, Object> headers, Object payload) {
     Checks.text("the method", method, 0, Wire.METHOD_BYTES);
-    return new Message(type, id, method, headers, link.codec.encode(payload, link.payloadLimit()));
+    return new Message(type, id, method, headers, link.codec.encode(payload, link.payloadLimit()),
+        sender == null ? null : sender.origin);
   }
 
   @Override

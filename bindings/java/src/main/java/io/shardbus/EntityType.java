@@ -151,8 +151,9 @@ public final class EntityType<E> {
 
   /** Names the allocation strategy, on which all hosts must agree; default "least-shards". */
   public EntityType<E> placement(String strategy) {
-    Checks.require(strategy.matches("least-shards|rendezvous|weighted|ring|custom:.+"),
-        "no strategy " + strategy + "; use least-shards, rendezvous, weighted, ring or custom:ID");
+    Checks.require(strategy.matches("least-shards|rendezvous|weighted|ring|load-aware|custom:.+"),
+        "no strategy " + strategy
+            + "; use least-shards, rendezvous, weighted, ring, load-aware or custom:ID");
     edit().placement = strategy;
     return this;
   }

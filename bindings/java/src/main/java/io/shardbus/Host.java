@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** A worker's role: what it offers to nodes, and how it leaves. */
 final class Host implements Role {
@@ -14,6 +15,7 @@ final class Host implements Role {
   final ForkJoinPool handlers;
   final CompletableFuture<Void> left = new CompletableFuture<>();
   final AtomicLong progress = new AtomicLong(); // grows with each report and part
+  final AtomicReference<String> loss = new AtomicReference<>(); // the first one while leaving
   private Turns turns; // of the current session
   private boolean leaving;
 
@@ -87,6 +89,13 @@ final class Host implements Role {
       turns.session.send(Wire.envelope(Wire.OFFER, List.of()));
     }
     leaving = true;
+  }
+
+  /** Notes that an entity's state or work did not reach the node. */
+  void lose(String what) {
+    if (leaving) {
+      loss.compareAndSet(null, what);
+    }
   }
 
   void returnUnstarted() {

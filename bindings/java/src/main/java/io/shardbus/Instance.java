@@ -193,7 +193,7 @@ final class Instance<E> {
           } else if (type.durable && hasHook) {
             journal.commit(context.changes);
           } else if (!type.durable && turn.reason == StopReason.MOVED) {
-            context.changes.state = checkSize(entity == null ? state : journal.save(), turn);
+            context.changes.state = checkSize(entity == null ? state : journal.saveForMove(), turn);
           }
           return null;
         });

@@ -85,9 +85,18 @@ final class Journal<E> {
     }
   }
 
-  /** Returns null if the type has no state. */
-  byte[] save() {
-    return type.stateType == null ? null : codec.encode(type.save.apply(entity));
+  /** Returns null if the type has no state. Throws while the object can still keep its state. */
+  byte[] saveForMove() {
+    if (type.stateType == null) {
+      return null;
+    }
+    byte[] state = save();
+    codec.decode(state, type.stateType);
+    return state;
+  }
+
+  private byte[] save() {
+    return codec.encode(type.save.apply(entity));
   }
 
   /** Adds a durable entity's state to the changes, if it changed or a snapshot is due. */

@@ -2,6 +2,7 @@ package io.shardbus;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.Selector;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -62,6 +63,10 @@ final class Link {
     callbacks = Threads.pool("shardbus-callback", options.threads);
     selector = Selector.open();
     context = ZMQ.context(1);
+    // JeroMQ would print these. It may signal a socket that has just finished closing.
+    context.setNotificationExceptionHandler((thread, e) -> LOG.log(
+        e.getCause() instanceof ClosedChannelException ? Level.DEBUG : Level.WARNING,
+        "JeroMQ reported an error", e));
     connector = new Connector(context, selector, options, keys, role);
   }
 
@@ -155,17 +160,28 @@ final class Link {
     return result;
   }
 
-  /** Sends the pending tells for as long as they make progress, and stops. */
-  void close(long patienceMs) {
-    drain(patienceMs);
+  /**
+   * Sends the pending tells for as long as they make progress, and stops. Returns why some were
+   * lost or refused, or null.
+   */
+  ShardbusException close(long patienceMs) {
+    CompletableFuture<ShardbusException> flushed = drain(patienceMs);
     stop();
+    ShardbusException problem = flushed.getNow(null);
+    synchronized (this) { // the I/O thread has ended, but other threads may be closing too
+      ShardbusException later = queue.tells.takeUnreported();
+      problem = problem == null ? later : problem;
+    }
+    // A new one has the caller's stack, and may be added to one that a flush has thrown.
+    return problem == null ? null : new ShardbusException(problem.number(), problem.text());
   }
 
-  private void drain(long patienceMs) {
+  private CompletableFuture<ShardbusException> drain(long patienceMs) {
     CompletableFuture<ShardbusException> flushed = new CompletableFuture<>();
     if (execute(() -> queue.tells.flush(Clock.NEVER, flushed::complete))) {
       Threads.await(flushed, patienceMs, queue.tells::settled);
     }
+    return flushed;
   }
 
   private void stop() {

@@ -78,6 +78,10 @@ final class SendQueue {
       end(call).fail(ErrorCode.CONFIG_MISMATCH, "the node cannot deduplicate; upgrade it");
       return true;
     }
+    if (!call.message().adaptTo(session)) {
+      refuseStale(call);
+      return true;
+    }
     if (!session.hasCredit(call.message().size())) {
       return false;
     }
@@ -93,6 +97,17 @@ final class SendQueue {
       sent.put(correlation++, call);
     }
     return true;
+  }
+
+  private void refuseStale(Call call) {
+    String text = "a message to " + call.message().type() + " was not sent, because its durable "
+        + "sender ended with the previous session; send it again from the new object";
+    if (call.isTell()) {
+      tells.markSent(); // the next confirmation settles it
+      tells.report(new ShardbusException(ErrorCode.STALE_OWNER, text));
+    } else {
+      end(call).fail(ErrorCode.STALE_OWNER, text);
+    }
   }
 
   /** Takes a reply or an error. One without a correlation refuses a tell. */

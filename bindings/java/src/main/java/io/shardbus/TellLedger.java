@@ -69,6 +69,13 @@ final class TellLedger {
     }
   }
 
+  /** Returns the problem that no flush has reported, or null. */
+  ShardbusException takeUnreported() {
+    ShardbusException problem = unreported;
+    unreported = null;
+    return problem;
+  }
+
   /** {@code done} gets null if all tells so far are confirmed, and otherwise the error. */
   void flush(long deadline, Consumer<ShardbusException> done) {
     Flush flush = new Flush();

@@ -1,5 +1,7 @@
 package io.shardbus;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -93,6 +95,11 @@ final class Turns {
     report.answers().forEach(session::spend);
     report.effects().forEach(session::send);
     byte[] data = report.data();
+    if (turn.reason == StopReason.MOVED && report.outcome() == Report.Outcome.FAILED
+        && data != null) {
+      host.lose(turn.type + "/" + new String(turn.id, UTF_8) + " was not saved: "
+          + new String(data, UTF_8));
+    }
     boolean hasData = data != null && report.outcome() == Report.Outcome.DONE;
     if (hasData && host.types.get(turn.type).durable) {
       complete(turn, report.outcome(), parts.sendExcess(turn.number, data));

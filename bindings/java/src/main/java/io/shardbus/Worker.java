@@ -1,6 +1,5 @@
 package io.shardbus;
 
-import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
@@ -47,18 +46,30 @@ public final class Worker extends Caller {
    * Finishes running handlers and hands all entities and their states to the node. Messages that
    * have not started after 2 s, or half the timeout, go back too. A handler that outlasts the
    * timeout is interrupted, and its entity's unsaved state is lost.
+   *
+   * @throws ShardbusException once it is closed: TIMEOUT in that case, UNKNOWN_OUTCOME if an entity
+   *     could not be saved or was dropped, or what {@link #flush} would report
    */
   @Override
   public void close(Duration timeout) {
     long timeoutMs = Checks.millis("timeout", timeout, 0);
-    if (link.execute(host::leave)
+    final boolean stuck = link.execute(host::leave)
         && !Threads.await(host.left, Math.min(2000, timeoutMs / 2), () -> 0)
         && link.execute(host::returnUnstarted)
-        && !Threads.await(host.left, timeoutMs, host.progress::get)) {
-      Link.LOG.log(Level.WARNING, "the worker stops before the node has all its entities; "
-          + "shorten their handlers, or raise the timeout of close and the node's handoff_timeout");
-    }
-    link.close(timeoutMs);
+        && !Threads.await(host.left, timeoutMs, host.progress::get);
+    ShardbusException undelivered = link.close(timeoutMs);
     host.handlers.shutdownNow();
+    String loss = host.loss.getAndSet(null);
+    if (stuck) {
+      throw new ShardbusException(ErrorCode.TIMEOUT, "the worker stopped before the node had all "
+          + "its entities; shorten their handlers, or raise the timeout of close and the node's "
+          + "handoff_timeout", undelivered);
+    }
+    if (loss != null) {
+      throw new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, loss, undelivered);
+    }
+    if (undelivered != null) {
+      throw undelivered;
+    }
   }
 }

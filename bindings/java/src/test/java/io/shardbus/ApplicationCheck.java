@@ -6,10 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +35,15 @@ class ApplicationCheck {
   record State(long total, byte[] blob) {}
 
   record Hop(String to, int depth) {}
+
+  /** Jackson can write it, but has no way to construct it. */
+  static final class Unreadable {
+    final long total;
+
+    Unreadable(long total, int bonus) {
+      this.total = total + bonus;
+    }
+  }
 
   private static final class Box {
     private long total;
@@ -286,6 +298,87 @@ class ApplicationCheck {
         .text().contains("not yet"));
     released.countDown();
     assertEquals(5, ask(client, "a", "get", null));
+  }
+
+  @Test
+  void closeThrowsOnceForLostTells() throws Exception {
+    Node node = keep(new Node());
+    Client client = connect(node);
+    node.pause();
+    client.entity("echo", "e").tell("echo", 1);
+    ShardbusException loss =
+        assertThrows(ShardbusException.class, () -> client.close(Duration.ofMillis(100)));
+    assertEquals(ErrorCode.UNKNOWN_OUTCOME, loss.code());
+    assertTrue(loss.text().contains("1 tells"));
+    client.close();
+  }
+
+  @Test
+  void closeThrowsForStateThatCannotBeLoaded() throws Exception {
+    Node node = keep(new Node());
+    Worker worker = host(node, EntityType.of("box", Box::new)
+        .state(Unreadable.class, box -> new Unreadable(box.total, 0), (box, state) -> {})
+        .handler("add", long.class, (box, context, amount) -> box.total += amount));
+    assertEquals(1, ask(connect(node), "a", "add", 1));
+    ShardbusException loss = assertThrows(ShardbusException.class, worker::close);
+    assertEquals(ErrorCode.UNKNOWN_OUTCOME, loss.code());
+    assertTrue(loss.text().startsWith("box/a was not saved: decode_failed"), loss.text());
+  }
+
+  @Test
+  void closeThrowsForHandlerThatOutlastsIt() throws Exception {
+    Node node = keep(new Node());
+    Worker worker = host(node, boxes());
+    connect(node).entity("box", "a").tell("block", null);
+    entered.acquire();
+    assertEquals(ErrorCode.TIMEOUT,
+        assertThrows(ShardbusException.class, () -> worker.close(Duration.ofMillis(200))).code());
+  }
+
+  @Test
+  void queuedMessagesLeaveTheirActivationBehind() throws Exception {
+    CompletableFuture<Message.Origin> origin = new CompletableFuture<>();
+    assertEquals(7, askAcrossSessions(
+        boxes().onActivate((box, context) -> origin.complete(context.origin))).join());
+    Map<String, Object> headers = new HashMap<>(Map.of("$act", 1L));
+    Message message = new Message("echo", new byte[0], "echo", headers, new byte[0], origin.join());
+    assertTrue(message.adaptTo(origin.join().session()) && headers.containsKey("$act"));
+    assertTrue(message.adaptTo(null) && headers.isEmpty());
+  }
+
+  @Test
+  void queuedMessagesOfDurableEntityEndWithTheSession() throws Exception {
+    ShardbusException refusal = failure(askAcrossSessions(boxes().durable()));
+    assertEquals(ErrorCode.STALE_OWNER, refusal.code());
+    assertTrue(refusal.text().contains("was not sent"), refusal.text());
+  }
+
+  /** Returns a handler's ask that was still waiting for credit when its node was replaced. */
+  private CompletableFuture<Long> askAcrossSessions(EntityType<Box> type) throws Exception {
+    Node node = keep(new Node("--client-credit", "64", "--store", "memory"));
+    CompletableFuture<List<CompletableFuture<Long>>> asks = new CompletableFuture<>();
+    host(node, type.action("flood", Void.class, (box, context, none) -> {
+      node.pause();
+      asks.complete(IntStream.range(0, 100)
+          .mapToObj(i -> context.entity("echo", "e").ask("echo", 7, Long.class)).toList());
+    }));
+    try (Client client = Client.connect(options(node.address))) {
+      client.entity("box", "a").ask("flood", null, Void.class);
+      asks.join();
+      node.kill();
+    }
+    keep(new Node("--store", "memory", "--listen", node.address));
+    return asks.join().get(99);
+  }
+
+  @Test
+  void stalledConnectionIsReplacedBeforeTheNextAddress() throws Exception {
+    Node node = keep(new Node());
+    ServerSocket silent = keep(new ServerSocket(0, 16, InetAddress.getLoopbackAddress()));
+    keep(Client.connect(options("tcp://127.0.0.1:" + silent.getLocalPort(), node.address)));
+    silent.setSoTimeout(1000);
+    silent.accept().close();
+    silent.accept().close();
   }
 
   @Test

@@ -85,6 +85,8 @@ class CodecTest {
     assertUndecodable(new TreeMap<>(Map.of("amount", 1L << 32)), Added.class);
     assertUndecodable(BigInteger.ONE.shiftLeft(63), Long.class);
     assertUndecodable(1.5, Long.class);
+    assertUndecodable(1e300, Float.class);
+    assertUndecodable(null, long.class);
     assertUndecodable("5", Long.class);
     assertUndecodable(Map.of(), Added.class);
   }

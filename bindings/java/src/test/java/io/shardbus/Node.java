@@ -29,6 +29,11 @@ final class Node implements AutoCloseable {
     assertEquals(0, process.waitFor());
   }
 
+  void pause() throws IOException, InterruptedException {
+    String command = "kill -STOP " + process.pid();
+    assertEquals(0, new ProcessBuilder("sh", "-c", command).start().waitFor());
+  }
+
   void kill() {
     process.destroyForcibly().onExit().join();
   }
