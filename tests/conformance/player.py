@@ -89,7 +89,7 @@ class Player:
         self._processes, self._site, self._scenario, self._label = processes, site, scenario, label
         self._background = {}
         self._open = []  # (role, the command that ends it, its field, label)
-        self._variables = {}
+        self._variables = {"$stranger_key": site.stranger_key}
 
     def step(self, step):
         expected = {key: step.pop(key) for key in EXPECTATIONS if key in step}
@@ -170,7 +170,8 @@ class Player:
             names = expected["error"]
             assert result.get("error") in ([names] if isinstance(names, str) else names), result
             assert REGISTRY.get(result["error"], {}).items() <= result.items()
-            assert expected.get("text", "") in result["text"]
+            text = expected.get("text", "")
+            assert self._variables.get(text, text) in result["text"]
             return
         assert "error" not in result, result
         if "remember" in expected:

@@ -21,7 +21,7 @@ class Site:
         store = store or f"sqlite:{folder}/store.db"
         self.membership = {"store": store, "cluster": cluster}  # what another node needs to join
         self.addresses = {name: f"tcp://127.0.0.1:{free_port()}" for name in "ab"}
-        self.keys = {}
+        self.keys, self.stranger_key = {}, None
         self._options = ("--cluster", cluster, "--store", store, "--ping-interval", ping,
                          *PATIENT, *options)
         if keyed:
@@ -38,6 +38,7 @@ class Site:
                      "stranger": stranger.secret_file, "node": keys.node.public_file,
                      "other_node": stranger.public_file, "folder": str(keys.server_keys),
                      "node_secret": keys.node.secret_file}
+        self.stranger_key = stranger.public
         self.membership["node_key"] = keys.node.secret_file
         return keys.options()
 

@@ -96,7 +96,8 @@ broker_restart:
 keys:
   node: {keyed: true}
   steps:
-    - {do: connect, client_key: stranger, server_key: node, error: not_authorised}
+    - {do: connect, client_key: stranger, server_key: node, error: not_authorised,
+       text: $stranger_key}
     - {do: connect, client_key: admin, server_key: other_node, error: not_authorised}
     - {do: connect, error: not_authorised}
     - {do: connect, client_key: admin, server_key: node_secret, error: invalid_argument}
