@@ -66,18 +66,23 @@ void count_paused_entities(Session& session, Json& change) {
 // A new coordinator knows nothing of the change, but has the map if it was made.
 void look_at(Session& session, Json& change) {
   const Json now = ask_coordinator(session, "partitions", {{"type", change.at("type")}});
+  bool known_here = false;
   for (const Json& known : now.at("changes")) {
-    if (known.at("change") != change.at("change")) continue;
+    // The coordinator may be finishing it under a new id.
+    const auto same = [&](const char* field) { return known.at(field) == change.at(field); };
+    if (!same("change") && !(same("version") && same("from") && same("to"))) continue;
     change["state"] = known.at("state");
     change["failure"] = known.at("failure");
-    return;
+    known_here = true;
   }
+  if (known_here) return;
   const bool made = std::ranges::any_of(now.at("types"), [&change](const Json& type) {
     return type.at("version") == change.at("version");
   });
   change["state"] = made ? "done" : "failed";
-  change["failure"] =
-      made ? "" : "the coordinator has changed; see `shardbusctl partitions`, then try again";
+  change["failure"] = made ? ""
+                           : "the coordinator has changed, and may or may not finish it; see "
+                             "`shardbusctl partitions`";
 }
 
 void repartition(const Globals& globals, const RepartitionArguments& given, Json order) {
@@ -102,7 +107,7 @@ void repartition(const Globals& globals, const RepartitionArguments& given, Json
                             "); it goes on, see `shardbusctl partitions`");
   }
   if (change.at("state") == "failed")
-    fail(Exit::not_met, "the map is unchanged: " + printable(change.value("failure", "")));
+    fail(Exit::not_met, "the change is not done: " + printable(change.value("failure", "")));
   faults.poll();
   const std::string lost =
       faults.losses(shard_in(change, "from")) + faults.losses(shard_in(change, "to"));

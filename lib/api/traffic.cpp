@@ -73,7 +73,9 @@ class TrafficMerge {
       own.rate += rate;
       own.queued += type["queued"].number();
       owns = owns || type["owned"].number() > 0;
-      mean_by_type_[type["type"].text()] += rate / std::max(type["shard_count"].as<double>(), 1.0);
+      const double split = type["split"].nil() ? 0 : type["split"].as<double>();
+      mean_by_type_[type["type"].text()] +=
+          rate / std::max(type["shard_count"].as<double>() + split, 1.0);
     }
     out_.rate += own.rate;
     owners_ += owns ? 1 : 0;

@@ -323,3 +323,29 @@ def test_a_store_that_is_down_refuses_the_split(tmp_path):
         server.start()
         wait_until(lambda: ctl("split", "box:0", node=boxes.address).returncode == 0, "a split")
         assert boxes.all("add") == [3] * len(IDS)
+
+
+def test_a_leave_during_a_slow_write_of_the_map_loses_no_tell(postgres, tmp_path):
+    url = postgres.new_database()
+    with Boxes(2, tmp_path, ["--store", url], persistence="state") as boxes:
+        boxes.all("add")
+        postgres.sql("""
+            CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$
+            BEGIN PERFORM pg_sleep(2); RETURN NEW; END $$;
+            CREATE TRIGGER slow AFTER INSERT ON shardbus.partitions
+            FOR EACH ROW EXECUTE FUNCTION slow()""", url)
+        leader = boxes.cluster.status(boxes.cluster[1])["coordinator"]
+        leaves, stays = sorted(boxes.cluster.members, key=lambda one: one.name != leader)
+        boxes.run("move", "box:0", stays.name, "--pin")
+        boxes.client.entity("$node", leader).ask(
+            "repartition", {"order": "split", "type": "box", "shard": 0})
+        wait_until(lambda: postgres.sql(
+            "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the map is written")
+        with shardbus.connect(stays.address, timeout=PATIENCE) as client:
+            for name in IDS:
+                client.entity("box", name).tell("add")
+            client.flush()
+            assert leaves.leave() == 0
+            assert [client.entity("box", name).ask("get", retry=RETRY) for name in IDS] == [
+                2] * len(IDS)
+        assert ctl_json("partitions", node=stays.address)["types"][0]["shards"][0]["shard"] == 2

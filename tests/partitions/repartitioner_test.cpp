@@ -119,12 +119,23 @@ TEST_F(RepartitionerTest, OnlyTheOwnerOrItsDeathEndsItsStep) {
   EXPECT_EQ(type_.next_version(), 2);
 }
 
-TEST_F(RepartitionerTest, AMapThatTurnsUpLaterGetsNewGenerations) {
+TEST_F(RepartitionerTest, AChangeThatReachedTheStoreIsFinished) {
   prepare();
   const PartitionMap stored = asked_.at(kOwner).type.map;
   confirm(kOwner, Step::change, "the store did not answer");
+  type_.on_answer({{}, kOwner, {"cart", 1, stored}});
+  step();
+  step();
+  EXPECT_FALSE(type_.uses(kChild));
+  prepare();
+  EXPECT_EQ(asked_.at(kOwner).type.map, stored);
+  confirm(kOwner, Step::change);
+  EXPECT_TRUE(type_.uses(kChild));
+}
+
+TEST_F(RepartitionerTest, AReportedMapGetsNewGenerations) {
   const TableEntry before = entry(kParent);
-  type_.on_answer({{}, kOther, {"cart", 1, stored}});
+  type_.learn({5, {{kChild, kParent, kParent, 1}}});
   step();
   EXPECT_TRUE(type_.uses(kChild) && type_.ties(kParent));
   confirm(kOwner, Step::adopt);

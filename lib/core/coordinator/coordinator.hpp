@@ -73,6 +73,7 @@ class Coordinator {
   [[nodiscard]] std::vector<Handoff> handoffs() const;
   [[nodiscard]] Plan plan(Time now) const;
   [[nodiscard]] std::vector<MapChange> map_changes() const;
+  [[nodiscard]] bool repartitions() const;
   // Moves that operators wanted and that have not begun.
   [[nodiscard]] std::size_t waiting_moves() const;
   // Half of the last moves took no longer than this; zero: there was none.

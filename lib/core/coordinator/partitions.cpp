@@ -109,6 +109,9 @@ void Coordinator::repartition(Time now, const std::string& name, Type& type,
     if (shard.entry.owner == kNoNode || type.map.uses(id) || type.map.ties(id) || shards.busy(id))
       continue;
     shard.wanted.reset();
+    Orders orders = table_.orders;  // a pin would hold for the next shard with this number
+    std::erase_if(orders.pins, [&](const Pin& pin) { return pin.shard == ShardName{name, id}; });
+    set_orders(std::move(orders));
     wait_for_former(now, shard, shard.entry.owner);
     set_entry({name, id}, shard, {kNoNode, next_generation()}, Cause::merged);
   }
@@ -128,6 +131,11 @@ Ordered Coordinator::check_map_change(const std::string& name, const Type& type)
               "node '" + peer.name + "' is not heard; wait until it is back or removed"};
   }
   if (std::string why = why_no_maps(); !why.empty()) return {Errc::config_mismatch, std::move(why)};
+  // Only a shard's owner notices a map that its former owner left in the store.
+  for (ShardId id{0}; id.value < type.shards.size(); ++id.value) {
+    if (type.map.uses(id) && !alive(type.shards[id.value].entry.owner))
+      return {Errc::not_ready, shardbus::to_text(ShardName{name, id}) + " has no owner yet"};
+  }
   if (type.map.idle()) return {};
   return {Errc::not_ready, "another split or merge of " + name + " is in progress"};
 }
@@ -171,6 +179,11 @@ Ordered Coordinator::order_map(Time now, const Order& order) {
     type.map.begin(change, std::move(next->cuts));
   }
   return {Errc::ok, {}, std::move(change)};
+}
+
+bool Coordinator::repartitions() const {
+  return !stopped_ &&
+         std::ranges::any_of(types_, [](const auto& type) { return !type.second.map.idle(); });
 }
 
 std::vector<MapChange> Coordinator::map_changes() const {

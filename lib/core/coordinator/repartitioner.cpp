@@ -1,6 +1,7 @@
 #include "core/coordinator/repartitioner.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/model/features.hpp"
@@ -32,7 +33,6 @@ void Repartitioner::adopt(const PartitionMap& map, const std::vector<ShardId>& u
 
 void Repartitioner::learn(const PartitionMap& map) {
   if (map <= type_.map) return;
-  // The store may tell of the change before its owner does.
   const bool expected = change_ && change_->phase == Phase::changing && map == next_;
   if (change_ && !expected) end(Phase::failed, "a newer map was found; try again");
   orderly_ = expected;
@@ -45,22 +45,28 @@ void Repartitioner::set_map(PartitionMap map) {
     if (std::ranges::count(unsettled, shard) == 0) unsettled.push_back(shard);
   }
   type_.map = std::move(map);
+  stored_.reset();
   adoption_ = {};
   if (change_) change_->phase = Phase::publishing;
 }
 
 void Repartitioner::begin(MapChange& change, std::vector<Cut> cuts) {
-  change.version = tried_version_ = next_version();
+  change.version = next_version();
   change.phase = Phase::gathering;
   change_ = change;
-  next_ = {change.version, std::move(cuts)};
+  start({change.version, std::move(cuts)});
+}
+
+void Repartitioner::start(PartitionMap next) {
+  next_ = std::move(next);
+  tried_version_ = std::max(tried_version_, next_.version);
   shared_ = {};
   moved_ = false;
   step_ = {};
 }
 
 void Repartitioner::on_answer(const PartitionAnswer& answer) {
-  if (!answer.ticket.known()) return learn(answer.type.map);
+  if (!answer.ticket.known()) return on_stored(answer.type.map);
   if (answer.ticket == adoption_.ticket) insert(adoption_.confirmed, answer.node);
   if (!change_ || answer.ticket != step_.ticket || change_->phase == Phase::publishing) return;
   if (!answer.refusal.empty()) return end(Phase::failed, answer.refusal);
@@ -68,8 +74,54 @@ void Repartitioner::on_answer(const PartitionAnswer& answer) {
   if (change_->phase == Phase::changing) learn(next_);
 }
 
+// The store grants no lease under an older map, and the node that was refused keeps asking.
+void Repartitioner::on_stored(const PartitionMap& map) {
+  if (map <= type_.map) return;
+  if (change_ && map == next_) {  // it may tell of the change before the owner does
+    if (change_->phase == Phase::changing) learn(map);
+    return;
+  }
+  const std::vector<ShardId> changed = changed_shards(type_.map, map);
+  const auto stays = [&](ShardId id) { return uses(id) && has_shard(map, type_.shard_count, id); };
+  if (changed.size() != 2 || std::ranges::count_if(changed, stays) != 1) return learn(map);
+  if (change_ && change_->phase < Phase::changing)
+    end(Phase::failed, "an earlier change has to be finished first; try again");
+  if (idle()) stored_ = map;
+}
+
+// Going through the steps again, rather than just adopting the map, keeps the queued messages.
+void Repartitioner::finish_stored(const Round& round, const PartitionMap& map) {
+  constexpr Duration kPause = std::chrono::seconds(1);
+  if (!idle() || map <= type_.map || round.now < finish_at_) return;
+  const std::vector<ShardId> changed = changed_shards(type_.map, map);
+  const bool adds = map.cuts.size() > type_.map.cuts.size();
+  const PartitionMap& larger = adds ? map : type_.map;
+  const PartitionMap& smaller = adds ? type_.map : map;
+  const bool first_stays = has_shard(smaller, type_.shard_count, changed.front());
+  const ShardId stays = first_stays ? changed.front() : changed.back();
+  const Cut& cut = *find_cut(larger, first_stays ? changed.back() : changed.front());
+  const std::array kinds{OrderKind::merge, OrderKind::release, OrderKind::split,
+                         OrderKind::isolate};
+  const ShardId from = adds ? stays : cut.shard;
+  change_ = MapChange{.ticket = round.shards.fresh_generation(),
+                      .kind = kinds.at((adds ? 2 : 0) + (cut.key.empty() ? 0 : 1)),
+                      .type = type_.type,
+                      .from = from,
+                      .to = adds ? cut.shard : stays,
+                      .key = cut.key,
+                      .node = round.shards.entry(stays).owner,
+                      .source = round.shards.entry(from).owner,
+                      .version = map.version,
+                      .phase = Phase::gathering,
+                      .started = round.now};
+  if (!objection(round).empty()) return change_.reset();
+  finish_at_ = round.now + kPause;
+  start(map);
+}
+
 Time Repartitioner::step(const Round& round) {
   deadline_ = kNever;
+  if (const auto stored = std::exchange(stored_, std::nullopt)) finish_stored(round, *stored);
   if (change_) {
     if (std::string why = objection(round); !why.empty()) end(Phase::failed, std::move(why));
   }

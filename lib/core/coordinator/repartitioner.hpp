@@ -45,7 +45,7 @@ class Repartitioner {
 
   // From a table: the map with the shards that it has left unsettled.
   void adopt(const PartitionMap& map, const std::vector<ShardId>& unsettled);
-  // From a node or a store. Ignored unless it is newer.
+  // One that a node uses, or a store has from an earlier cluster. Ignored unless it is newer.
   void learn(const PartitionMap& map);
   // Only while `idle`. Sets the version of the change.
   void begin(MapChange& change, std::vector<Cut> cuts);
@@ -78,6 +78,9 @@ class Repartitioner {
     Time repeat_at{};
   };
 
+  void start(PartitionMap next);
+  void on_stored(const PartitionMap& map);
+  void finish_stored(const Round& round, const PartitionMap& map);
   void gather(const Round& round);
   [[nodiscard]] std::string objection(const Round& round) const;
   bool poll(const Round& round, Poll& poll, PartitionCommand command, NodeKey only = kNoNode);
@@ -91,6 +94,8 @@ class Repartitioner {
   std::uint64_t tried_version_ = 0;
   std::optional<MapChange> change_;
   PartitionMap next_;
+  std::optional<PartitionMap> stored_;  // of a change that was given up, until the next step
+  Time finish_at_{};
   TableEntry shared_;  // of both shards, once it is ordered
   bool moved_ = false;
   bool orderly_ = true;  // the map changed while its shards had one generation

@@ -16,7 +16,10 @@ std::string WorkerDirectory::objection(const HostedType& offered,
     return valid ? "" : "type " + offered.name + ": " + valid.text();
   }
   const TypeInfo* const type = catalog_.find(offered.name);
-  if (type != nullptr && !type->map().cuts.empty()) return needs_lifecycle_for_split(*type);
+  if (type != nullptr && (type->splitting || !type->map().cuts.empty())) {
+    return "shards of " + type->name +
+           " are split, which needs the lifecycle feature; upgrade the worker, or merge them";
+  }
   if (type == nullptr || !type->attached || entities_.table.kind(*type).behaviour == Behaviour{}) {
     return {};
   }

@@ -85,10 +85,6 @@ class WorkerDirectory {
   bool node_leaves_ = false;
 };
 
-inline std::string needs_lifecycle_for_split(const TypeInfo& type) {
-  return "shards of " + type.name +
-         " are split, which needs the lifecycle feature; upgrade the worker, or merge them";
-}
 inline constexpr std::string_view kStateTooLargeForWorker =
     "its worker takes states of at most 1044480 bytes; upgrade the worker";
 inline constexpr std::string_view kMovedFromWorker =

@@ -53,6 +53,7 @@ struct TypeInfo {
   bool owned_elsewhere = false;                    // another node has some of its shards
   const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
   bool indirect = false;                           // it has a partitioner or cuts
+  bool splitting = false;                          // this node is changing its map
 
  private:
   [[nodiscard]] std::optional<ShardId> find_indirect_shard(std::string_view id) const;

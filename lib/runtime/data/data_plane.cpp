@@ -48,8 +48,8 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
                 [this](NodeKey node) { peers_.close(node); }),
       front_(context_, catalog_, routing(), router_, remote_),
       peers_(context_, routing(), router_, topology_),
-      partition_commands_(context_, {shards_, router_, partition_routes_, partition_owner_,
-                                     remote_.workers(), front_}) {
+      partition_commands_(
+          context_, {shards_, router_, partition_routes_, partition_owner_, remote_.workers()}) {
   context_.wire = &wire;
   context_.listener = &listener;
   links_.set_events(topology_);

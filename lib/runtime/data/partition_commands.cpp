@@ -14,7 +14,8 @@ void PartitionCommands::on_command(const PartitionCommand& command) {
     return context_.listener->on_control(context_.self(),
                                          PartitionAnswer{command.ticket, context_.self(), name});
   }
-  if (command.step == Step::change) return parts_.owner.on_command(*type, command);
+  if (command.step == Step::change)
+    return parts_.owner.on_command(*type, command, objection(*type->info));
   parts_.owner.adopt(*type, command.type.map);
   dismiss_old_workers(*type->info);
   std::string why = command.step == Step::prepare ? objection(*type->info) : "";
@@ -35,8 +36,8 @@ std::string PartitionCommands::objection(const TypeInfo& type) {
 
 void PartitionCommands::dismiss_old_workers(const TypeInfo& type) {
   if (type.map().cuts.empty()) return;
-  for (const Worker* const worker : parts_.workers.hosts_of(type)) {
-    if (!worker->lifecycle) parts_.front.dismiss(worker->session, needs_lifecycle_for_split(type));
+  for (Worker* const worker : parts_.workers.hosts_of(type)) {
+    if (!worker->lifecycle) parts_.workers.retire(*worker);
   }
 }
 

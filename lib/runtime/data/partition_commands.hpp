@@ -2,7 +2,6 @@
 #pragma once
 
 #include "runtime/backends/worker_directory.hpp"
-#include "runtime/data/front_door.hpp"
 #include "runtime/routing/partition_owner.hpp"
 
 namespace shardbus::runtime {
@@ -15,12 +14,12 @@ class PartitionCommands {
     PartitionRoutes& routes;
     PartitionOwner& owner;
     WorkerDirectory& workers;
-    FrontDoor& front;
   };
   PartitionCommands(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
   void on_command(const PartitionCommand& command);
-  // Workers of protocol 1.0 hash ids themselves, so they cannot host a type that is split.
+  // Workers of protocol 1.0 hash ids themselves, so they cannot host a type that is split. They
+  // return their states, and their next HELLO is told why.
   void dismiss_old_workers(const TypeInfo& type);
 
  private:

@@ -34,9 +34,11 @@ void write_type_traffic(AdminWriter& out, const ShardTable& table, const RecentT
   }
   out.array(sums.size());
   for (const Type& type : table.types()) {
-    out.map(6);
+    const std::size_t split = type.info->map().cuts.size();
+    out.map(split == 0 ? 6 : 7);
     out.entry("type", type.name);
     out.entry("shard_count", type.shard_count);
+    if (split > 0) out.entry("split", split);
     out.entry("owned", owned_shards(type));
     out.entry("messages", sums[type.index].messages);
     out.entry("busiest", sums[type.index].busiest);

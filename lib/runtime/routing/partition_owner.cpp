@@ -16,7 +16,8 @@ constexpr Duration kReportDelayMax = std::chrono::seconds(1);
 
 }  // namespace
 
-void PartitionOwner::on_command(Type& type, const PartitionCommand& command) {
+void PartitionOwner::on_command(Type& type, const PartitionCommand& command,
+                                std::string objection) {
   const auto& [last, refusal] = ended_[type.index];
   if (command.ticket == last) return routes_.answer(type, last, refusal);
   if (command.ticket < last || changes_.contains(type.index)) return;
@@ -26,6 +27,8 @@ void PartitionOwner::on_command(Type& type, const PartitionCommand& command) {
     return region.serves() && region.generation() == command.entry.generation;
   };
   Change& change = changes_[type.index] = {command};
+  if (!objection.empty()) return refuse(type, std::move(objection));
+  type.info->splitting = true;
   std::vector<ShardId> both = command.shards;
   std::ranges::sort(both);
   if (command.type.map <= type.info->map() || !std::ranges::all_of(both, ready) ||
@@ -151,6 +154,7 @@ void PartitionOwner::on_written(std::uint32_t type, Generation ticket,
 
 PartitionOwner::Change PartitionOwner::take(Type& type) {
   Change change = std::move(changes_.extract(type.index).mapped());
+  type.info->splitting = false;
   for (const EntityShard* const shard : change.shards)
     type.shards[shard->id.value].repartitions = false;
   return change;
@@ -198,6 +202,8 @@ void PartitionOwner::restore(Type& type, StoppedShard stopped) {
 void PartitionOwner::refuse(Type& type, std::string why) {
   const Raised queue_only(context_.in_user_code);
   const Change change = take(type);
+  if (change.uncertain || change.write_at == kNever)
+    why += "; a durable type completes the change by itself if the store has taken its map";
   for (EntityShard* const shard : change.shards) {
     // If a handoff has begun meanwhile, it takes over the drain.
     if (shard->mode == EntityShard::Mode::moving && !type.shards[shard->id.value].region.stopping())
@@ -216,7 +222,7 @@ void PartitionOwner::adopt(Type& type, const PartitionMap& map) {
     if (change.stored && objection(type, change).empty()) return commit(type);
     refuse(type, "a newer map was found; try again");
   }
-  // Only a failure leaves a map behind that this owner has not made. Others may run its ids now.
+  // This owner has not made the change: the cluster started without its stored map, or was split.
   for (const ShardId id : changed_shards(type.info->map(), map)) {
     if (id.value >= type.slots()) continue;
     const Shard& shard = type.shards[id.value];

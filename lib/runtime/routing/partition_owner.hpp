@@ -28,8 +28,8 @@ class PartitionOwner {
   PartitionOwner(const PartitionOwner&) = delete;
   PartitionOwner& operator=(const PartitionOwner&) = delete;
 
-  // For the step `change`.
-  void on_command(Type& type, const PartitionCommand& command);
+  // For the step `change`. An `objection` refuses it, unless it has begun.
+  void on_command(Type& type, const PartitionCommand& command, std::string objection);
   // A map that the cluster has. Ignored unless it is newer.
   void adopt(Type& type, const PartitionMap& map);
   // A new coordinator wants a report, which must be final. False: the store is about to decide a
