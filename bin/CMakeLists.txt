@@ -21,7 +21,7 @@ shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/call
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
-                      ctl/render_moves.cpp ctl/render_traffic.cpp)
+                      ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp)
 
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp

@@ -11,6 +11,7 @@
 #include "ctl/commands.hpp"
 #include "ctl/coordinator.hpp"
 #include "ctl/move_watch.hpp"
+#include "ctl/plan_load.hpp"
 #include "ctl/render.hpp"
 #include "ctl/render_moves.hpp"
 
@@ -430,6 +431,10 @@ void add_plan(CLI::App& app, const Globals& globals) {
     Session session(globals);
     Json plan = ask_coordinator(session, "plan", nullptr);
     add_cost(session, plan);
+    if (plan.contains("hot") && !plan.at("hot").empty()) {
+      const auto traffic = session.control().traffic({.keys = 100, .shards = 8192});
+      advise_on_hot_shards(plan, traffic ? &*traffic : nullptr);
+    }
     print(globals, plan, &render_plan);
   });
 }

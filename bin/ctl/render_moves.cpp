@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "ctl/plan_load.hpp"
 #include "ctl/render.hpp"
 
 namespace shardbusctl {
@@ -40,6 +41,7 @@ std::string render_plan(const Json& plan) {
                       ms(move.at("pause_ms"))});
     text = table(rows) + "\nto make these moves: shardbusctl apply " + cell(plan.at("plan")) + "\n";
   }
+  text += render_plan_load(plan);
   const std::string frozen = plan.at("frozen").get<std::string>();
   return frozen.empty() ? text : text + "no moves for balance now: " + frozen + "\n";
 }

@@ -52,11 +52,18 @@ struct CustomAllocation {
 // When owned shards of a type move for balance. They still leave a draining or leaving node.
 struct RebalancePolicy {
   bool enabled = true;
-  // 1..65536. least_shards and weighted tolerate this difference in shards between two nodes. Other
-  // strategies move shards while at least this many are not on their chosen node.
+  // 1..65536. Strategies that count shards tolerate this difference between two nodes. The others
+  // move shards while at least this many are not on their chosen node.
   std::uint32_t threshold = 1;
   // Most automatic handoffs of the type at a time, up to 65536; 0: only the cluster's limits apply.
   std::uint32_t concurrency = 0;
+  // The rest is for Placement::load_aware. 5..1000: how far over the mean a node's busy time may
+  // be.
+  std::uint32_t load_threshold_percent = 25;
+  // Most moves for load, up to 65536; 0: a third of the shards, and at least 16.
+  std::uint32_t load_moves_per_minute = 0;
+  // 1..3600. Busy time is averaged over about this long, and must stay uneven for as long.
+  std::uint32_t load_smoothing_seconds = 5;
 
   static constexpr RebalancePolicy none() { return {.enabled = false}; }
   friend bool operator==(const RebalancePolicy&, const RebalancePolicy&) = default;

@@ -24,6 +24,7 @@ enum class Placement : std::uint8_t {
   rendezvous,    // by hash, in proportion to capacity: the same node again after a restart
   weighted,      // as least_shards, in proportion to capacity
   ring,          // consistent hashing, in proportion to capacity
+  load_aware,    // by measured busy time, in proportion to capacity; see RebalancePolicy
 };
 
 // Settings of an entity type; the same on every node that hosts it.

@@ -30,6 +30,7 @@ Status check_offline_cluster(const OfflineCluster& cluster) {
 const char* strategy_of(Placement placement) {
   if (placement == Placement::rendezvous) return "rendezvous";
   if (placement == Placement::ring) return "ring";
+  if (placement == Placement::load_aware) return "load-aware";
   return placement == Placement::weighted ? "weighted" : "least-shards";
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/model/behaviour.hpp"
+#include "base/model/busy.hpp"
 #include "base/model/features.hpp"
 #include "transport/node_addresses.hpp"
 #include "transport/seeds.hpp"
@@ -163,7 +164,13 @@ Status validate(const EntityType& type) {
   const RebalancePolicy& policy = type.options.rebalance;
   for (const Status& checked :
        {in_range("rebalance.threshold", policy.threshold, 1, wire::kShardCountMax),
-        in_range("rebalance.concurrency", policy.concurrency, 0, wire::kShardCountMax)}) {
+        in_range("rebalance.concurrency", policy.concurrency, 0, wire::kShardCountMax),
+        in_range("rebalance.load_threshold_percent", policy.load_threshold_percent,
+                 kLoadThresholdMin, kLoadThresholdMax),
+        in_range("rebalance.load_moves_per_minute", policy.load_moves_per_minute, 0,
+                 wire::kShardCountMax),
+        in_range("rebalance.load_smoothing_seconds", policy.load_smoothing_seconds, 1,
+                 kLoadSmoothingMax)}) {
     if (!checked) return checked;
   }
   if (!type.options.role.empty() && !is_name(type.options.role)) {

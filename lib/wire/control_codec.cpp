@@ -1,5 +1,6 @@
 // Kinds 50..63: between coordinators, regions and control loops.
 #include "base/model/keys.hpp"
+#include "wire/busy_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/fields.hpp"
 
@@ -413,7 +414,7 @@ void read_vote(Cursor& in, Vote& out) {
   });
 }
 
-constexpr std::uint32_t kDigestItems = 14;  // and traits and repeats, where they say anything
+constexpr std::uint32_t kDigestItems = 14;  // and traits, repeats and busy, where they say anything
 
 void write_repeats(Writer& out, const std::vector<Repeat>& repeats) {
   out.array(repeats.size());
@@ -434,9 +435,10 @@ void read_repeats(Cursor& in, std::vector<Repeat>& out) {
 }
 
 void write(Writer& out, const Digest& m) {
-  const bool repeats = !m.repeats.empty();
+  const bool repeats = m.busy || !m.repeats.empty();
   const bool traits = repeats || m.traits != NodeTraits{};
-  out.envelope(Kind::digest, kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0));
+  out.envelope(Kind::digest,
+               kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0) + (m.busy ? 1 : 0));
   out.str(m.cluster);
   out.uint(m.cluster_id);
   write_node(out, m.from);
@@ -453,6 +455,7 @@ void write(Writer& out, const Digest& m) {
   out.boolean(m.leaving);
   if (traits) write_traits(out, m.traits);
   if (repeats) write_repeats(out, m.repeats);
+  if (m.busy) write_busy(out, *m.busy);
 }
 
 Errc read(const Envelope& in, Digest& out) {
@@ -473,6 +476,7 @@ Errc read(const Envelope& in, Digest& out) {
   out.leaving = from.boolean();
   if (in.body_items > kDigestItems) read_traits(from, out.traits);
   if (in.body_items > kDigestItems + 1) read_repeats(from, out.repeats);
+  if (in.body_items > kDigestItems + 2) read_busy(from, out.busy.emplace());
   return from.error();
 }
 

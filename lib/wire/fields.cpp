@@ -46,11 +46,28 @@ void read_type_table(Cursor& in, const KeyList& keys, TypeTable& out) {
 }
 
 void read_rebalance(Cursor& in, RebalancePolicy& out) {
-  read_array(in, 3, [&] {
-    out.enabled = in.boolean();
-    out.threshold = read_shard_count(in);
-    out.concurrency = static_cast<std::uint32_t>(in.limited(kShardCountMax));
-  });
+  const std::uint32_t count = in.array();
+  if (count < 3) return in.fail();
+  out.enabled = in.boolean();
+  out.threshold = read_shard_count(in);
+  out.concurrency = static_cast<std::uint32_t>(in.limited(kShardCountMax));
+  if (count < 6) return in.skip(count - 3);
+  out.load_threshold_percent = static_cast<std::uint32_t>(in.limited(kLoadThresholdMax));
+  out.load_moves_per_minute = static_cast<std::uint32_t>(in.limited(kShardCountMax));
+  out.load_smoothing_seconds = static_cast<std::uint32_t>(in.limited(kLoadSmoothingMax));
+  if (out.load_threshold_percent < kLoadThresholdMin || out.load_smoothing_seconds == 0) in.fail();
+  in.skip(count - 6);
+}
+
+void write_rebalance(Writer& out, const RebalancePolicy& policy) {
+  out.array(has_load_settings(policy) ? 6 : 3);
+  out.boolean(policy.enabled);
+  out.uint(policy.threshold);
+  out.uint(policy.concurrency);
+  if (!has_load_settings(policy)) return;
+  out.uint(policy.load_threshold_percent);
+  out.uint(policy.load_moves_per_minute);
+  out.uint(policy.load_smoothing_seconds);
 }
 
 void read_persistence(Cursor& in, PlacementSettings& out) {
@@ -252,10 +269,7 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
     out.boolean(type.placement.strict);
     if (!extended) continue;
     out.str(type.placement.partitioner);
-    out.array(3);
-    out.boolean(policy.enabled);
-    out.uint(policy.threshold);
-    out.uint(policy.concurrency);
+    write_rebalance(out, policy);
     if (!durable) continue;
     out.array(2);
     out.uint(static_cast<std::uint64_t>(type.placement.persistence));

@@ -32,6 +32,10 @@ foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lea
 endforeach()
 shardbus_test(sim small_clusters SOURCES two_nodes_test.cpp min_members_test.cpp
               waiting_test.cpp lease_majority_test.cpp split_brain_test.cpp LIBS shardbus_sim)
+set(long_loads *Cordoned*:*OtherTypes*:*Stalled*:*Budget*)
+shardbus_test(sim load SOURCES load_test.cpp LIBS shardbus_sim ARGS --gtest_filter=-${long_loads}
+              COST 10)
+shardbus_command_test(sim load_full COMMAND sim_load --gtest_filter=${long_loads} FULL)
 shardbus_test(sim failover SOURCES failover_test.cpp LIBS shardbus_sim
               ARGS --gtest_filter=*/?:*/23:*/190)
 shardbus_command_test(sim failover_200 COMMAND sim_failover TIMEOUT 600 FULL)

@@ -71,6 +71,7 @@ class Notes final : public runtime::DataListener {
   void on_link_lost(NodeKey node) override { lost.push_back(node); }
   void on_hosted_types(std::vector<HostedType> types) override { hosted = std::move(types); }
   void on_admin(runtime::AdminCall) override {}
+  void on_busy(const BusyReport& report) override { busy = report; }
   void log(LogLevel, std::string_view event, std::string text) override { log_(event, text); }
   // A machine that wakes up judges its pause before any frame is read (World::wake_up), so this
   // says no only where the control loop alone is late.
@@ -78,13 +79,14 @@ class Notes final : public runtime::DataListener {
 
   // Traffic alone does not wake the control loop.
   [[nodiscard]] bool wake() const {
-    return !messages.empty() || !lost.empty() || hosted.has_value();
+    return !messages.empty() || !lost.empty() || hosted.has_value() || busy.has_value();
   }
 
   std::vector<std::pair<NodeKey, ControlMessage>> messages;
   std::set<NodeKey> traffic;
   std::vector<NodeKey> lost;
   std::optional<std::vector<HostedType>> hosted;
+  std::optional<BusyReport> busy;
 
  private:
   Log log_;

@@ -309,6 +309,9 @@ void World::hand_over(Node& node) {
   for (const NodeKey lost : std::exchange(notes.lost, {})) {
     node.driver->on_link_lost(here(node), lost);
   }
+  if (auto busy = std::exchange(notes.busy, std::nullopt)) {
+    node.control().on_busy(here(node), std::move(*busy));
+  }
   if (auto hosted = std::exchange(notes.hosted, std::nullopt)) {
     // In-process types are announced as the `hosts` fault says.
     std::erase_if(*hosted, [](const HostedType& type) { return !type.attached; });

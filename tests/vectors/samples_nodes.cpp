@@ -119,6 +119,9 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   alone.hosts = {{"cart", 256, {"weighted", "", false}}};
   alone.traits = {"north", {"batch", "web"}, 4, "1.2.3"};
   samples.add("digest: traits", control(alone));
+  alone.hosts = {{"cart", 256, {.strategy = "load-aware", .rebalance = {true, 1, 0, 40, 30, 10}}}};
+  alone.busy = BusyReport{{{"cart", {{17, 250'000}, {3, 90}}}, {"user", {{0, 1200}}}}, 35};
+  samples.add("digest: busy", control(alone));
   TableDelta delta{{Term{3}, a, 12}, {Term{3}, a, 13}, {}};
   delta.changes = {{kShard, 256, {b, sample_generation(7)}}, {{"user", ShardId{0}}, 64, {}}};
   samples.add("table_delta", control(delta));

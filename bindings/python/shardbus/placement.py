@@ -8,7 +8,7 @@ import re
 from . import behaviour, checks, wire
 from .error_table import InvalidArgument
 
-STRATEGIES = ("least-shards", "rendezvous", "weighted", "ring")
+STRATEGIES = ("least-shards", "rendezvous", "weighted", "ring", "load-aware")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -18,12 +18,19 @@ class RebalancePolicy:
     enabled: bool = True
     threshold: int = 1  # tolerated difference in shards between two nodes
     concurrency: int = 0  # most automatic handoffs at a time; 0: only the cluster's limits apply
+    # The rest is for placement="load-aware".
+    load_threshold_percent: int = 25  # how far over the mean a node's busy time may be
+    load_moves_per_minute: int = 0  # 0: a third of the shards, and at least 16
+    load_smoothing_seconds: int = 5  # how long busy time is averaged, and must stay uneven
 
     def __post_init__(self) -> None:
         if not isinstance(self.enabled, bool):
             raise InvalidArgument(f"enabled={self.enabled!r}: use True or False")
         checks.whole("threshold", self.threshold, 1, wire.SHARD_COUNT)
         checks.whole("concurrency", self.concurrency, 0, wire.SHARD_COUNT)
+        checks.whole("load_threshold_percent", self.load_threshold_percent, 5, 1000)
+        checks.whole("load_moves_per_minute", self.load_moves_per_minute, 0, wire.SHARD_COUNT)
+        checks.whole("load_smoothing_seconds", self.load_smoothing_seconds, 1, 3600)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,7 +58,12 @@ class Placement:
             return () if self.placement == STRATEGIES[0] else (self.placement,)
         custom = self.allocation_strategy and f"custom:{self.allocation_strategy}"
         return (custom or self.placement, "", False, False, self.partitioner or "",
-                dataclasses.astuple(self.rebalance or RebalancePolicy()))
+                _encode_policy(self.rebalance or RebalancePolicy()))
+
+
+def _encode_policy(policy: RebalancePolicy) -> tuple[object, ...]:
+    fields = dataclasses.astuple(policy)
+    return fields[:3] if policy == RebalancePolicy(*fields[:3]) else fields
 
 
 def _check_id(what: str, value: object) -> None:

@@ -64,7 +64,8 @@ def host(name: str, shards: int = 256, *,
          slow_handler: Optional[float] = 1.0, mailbox_messages: int = 1000,
          operation_window: int = 250_000,
          singletons: Iterable[Union[str, bytes]] = (),
-         placement: Literal["least-shards", "rendezvous", "weighted", "ring"] = "least-shards",
+         placement: Literal["least-shards", "rendezvous", "weighted", "ring",
+                            "load-aware"] = "least-shards",
          allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
          rebalance: Optional[RebalancePolicy] = None) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).

@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/model/busy.hpp"
 #include "shardbus/durability.hpp"
 #include "shardbus/placement.hpp"
 
@@ -86,6 +88,10 @@ struct PlacementSettings {
   friend bool operator==(const PlacementSettings&, const PlacementSettings&) = default;
 };
 
+inline bool has_load_settings(const RebalancePolicy& policy) {
+  return policy != RebalancePolicy{policy.enabled, policy.threshold, policy.concurrency};
+}
+
 // An entity type that a node can run (in-process or through its workers).
 struct HostedType {
   std::string name;
@@ -150,7 +156,8 @@ struct Digest {
   std::uint64_t load = 0;        // shards it owns
   bool leaving = false;          // asks to be moved off and removed
   NodeTraits traits = {};
-  std::vector<Repeat> repeats = {};  // of the newest digests of members that host strict types
+  std::vector<Repeat> repeats = {};     // of the newest digests of members that host strict types
+  std::optional<BusyReport> busy = {};  // only over the link to the coordinator
   friend bool operator==(const Digest&, const Digest&) = default;
 };
 

@@ -28,6 +28,7 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
                          const std::vector<CustomAllocation>& strategies) {
   NodeFeatures features{std::string(kLifecycleFeature), std::string(kDurableFeature)};
   features.emplace_back(kHealingFeature);
+  features.emplace_back(kLoadFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

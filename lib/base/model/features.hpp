@@ -15,6 +15,8 @@ inline constexpr std::string_view kLifecycleFeature = "lifecycle";
 inline constexpr std::string_view kDurableFeature = "durable";
 // The node finds the other side of a split brain by itself, and gives up if that outranks it.
 inline constexpr std::string_view kHealingFeature = "healing";
+// The node reports its busy time, and as coordinator places by it.
+inline constexpr std::string_view kLoadFeature = "load";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

@@ -17,6 +17,15 @@ struct PlacementNode {
   std::uint64_t total = 0;  // shards of all other types on this node: breaks ties
   NodeTraits traits = {};
   std::string name = {};  // the same after a restart, as the key is not
+  double busy = 0;        // with all other types; see PlacementLoad
+};
+
+// For the load-aware strategy: smoothed handler time, in seconds per second.
+struct PlacementLoad {
+  std::vector<double> shards;
+  bool pending = false;      // not measured yet
+  bool significant = false;  // more than noise
+  bool correcting = false;   // moves for load have begun, and go on below the threshold
 };
 
 // One entity type at one instant.
@@ -30,12 +39,14 @@ struct PlacementSnapshot {
   std::vector<NodeKey> pins;    // by shard: where an operator wants it; 0: wherever
   std::size_t move_limit = 0;   // at most so many moves of owned shards
   bool rebalance = true;        // false: only place the unowned and move off nodes not in `nodes`
+  PlacementLoad load = {};
 };
 
 struct PlacementMove {
   ShardId shard;
   NodeKey from;  // 0: it was unowned
   NodeKey to;
+  bool for_load = false;  // waits until the load stays uneven, and counts against a budget
   friend bool operator==(const PlacementMove&, const PlacementMove&) = default;
 };
 

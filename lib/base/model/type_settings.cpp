@@ -15,9 +15,15 @@ std::string persistence_text(Persistence persistence) {
 }
 
 std::string policy_text(const RebalancePolicy& policy) {
+  std::string load;
+  if (has_load_settings(policy)) {
+    load = ", load " + std::to_string(policy.load_threshold_percent) + "% over " +
+           std::to_string(policy.load_smoothing_seconds) + " s, " +
+           std::to_string(policy.load_moves_per_minute) + " moves per minute";
+  }
   return std::string(policy.enabled ? "on" : "none") + " (threshold " +
          std::to_string(policy.threshold) + ", concurrency " + std::to_string(policy.concurrency) +
-         ")";
+         load + ")";
 }
 
 }  // namespace

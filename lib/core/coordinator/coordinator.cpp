@@ -28,6 +28,7 @@ std::vector<Output> Coordinator::step(Time now, const Input& input) {
                         [&](const RegionReport& i) { note_report(i); },
                         [&](const RegionAnswer& i) { note_answer(now, i); },
                         [&](const Order& i) { out.emplace_back(order(now, i)); },
+                        [&](const Busy& i) { balancer_.note(now, i, peers_, holdings()); },
                         [&](const Tick&) { tick(now, out); }},
              input);
   return out;
@@ -45,6 +46,7 @@ void Coordinator::decide(const Decide& input) {
   }
   dirty_ = true;
   term_ = input.term;
+  balancer_ = {};
   changes_.clear();
   orders_changed_ = false;
   ordered_by_.clear();  // others may have decided meanwhile, and undone or repeated the orders

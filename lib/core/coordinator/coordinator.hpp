@@ -18,6 +18,7 @@
 #include "base/model/placement.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator_types.hpp"
+#include "core/coordinator/load_balancer.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::coordinator {
@@ -173,6 +174,7 @@ class Coordinator {
   [[nodiscard]] Time timeout_at(const Op& op) const;
   [[nodiscard]] Generation next_generation();
   [[nodiscard]] Loads loads() const;
+  [[nodiscard]] Holdings holdings() const;
   [[nodiscard]] bool fixed(const ShardName& name, const Shard& shard, const Peer* owner) const;
   [[nodiscard]] Loads moves_by_node(Time now) const;
   [[nodiscard]] bool takes_move(const Loads& moving, const Loads& totals, NodeKey node) const;
@@ -205,6 +207,7 @@ class Coordinator {
   std::uint64_t counter_ = 0;       // of generations; never reset
   std::uint64_t table_number_ = 0;  // of table versions; never reset
   std::vector<Peer> peers_;
+  LoadBalancer balancer_;
   bool first_homes_ = true;
   bool strict_homes_ = true;
   bool newer_table_ = false;

@@ -64,7 +64,11 @@ struct Order {
   std::string plan;
   std::string actor;
 };
-using Input = std::variant<Decide, Stop, View, RegionReport, RegionAnswer, Order, Tick>;
+struct Busy {
+  NodeKey node;
+  BusyReport report;
+};
+using Input = std::variant<Decide, Stop, View, RegionReport, RegionAnswer, Order, Tick, Busy>;
 
 // --- outputs ---
 struct Command {
@@ -114,11 +118,31 @@ struct PlannedMove {
   NodeKey from;
   NodeKey to;
   Cause cause = Cause::balance;
+  double busy = 0;  // seconds per second, like all loads below
+};
+struct NodeLoad {
+  NodeKey node;
+  std::uint32_t capacity = 1;
+  double before = 0;
+  double after = 0;
+};
+struct HotShard {  // alone more than any node should have
+  ShardName shard;
+  NodeKey node;
+  double busy = 0;
+};
+struct LoadType {
+  std::string type;
+  std::string note;  // why its load is not used; empty: it is
 };
 struct Plan {
   std::string id;
   std::string frozen;  // why nothing is planned for balance; empty: it is
   std::vector<PlannedMove> moves;
+  // Only if any type is load-aware.
+  std::vector<LoadType> load_types{};
+  std::vector<NodeLoad> loads{};
+  std::vector<HotShard> hot{};
 };
 
 struct Handoff {

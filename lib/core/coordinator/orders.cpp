@@ -265,6 +265,7 @@ Plan Coordinator::plan(Time now) const {
     PlacementSnapshot view = snapshot(now, name, type, totals, type.shards.size());
     if (view.nodes.empty()) continue;
     view.rebalance = view.settings.rebalance.enabled && (plan.frozen.empty() || suspended);
+    balancer_.explain(view, plan);
     std::vector<PlacementMove> moves;
     const std::string failure = ask_planner(view, moves);
     if (!failure.empty()) {
@@ -279,6 +280,7 @@ Plan Coordinator::plan(Time now) const {
                      hash);
     }
   }
+  balancer_.forecast(peers_, holdings(), plan);
   if (suspended && plan.frozen == kSuspended) plan.frozen.clear();
   plan.id = std::to_string(table_.version.term.value) + "-" +
             std::to_string(table_.version.number) + "-" + std::to_string(hash & 0xffffffU);

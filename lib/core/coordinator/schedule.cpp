@@ -162,6 +162,7 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
     const auto own = std::count(view.owners.begin(), view.owners.end(), node.key);
     node.total -= std::min(node.total, static_cast<std::uint64_t>(own));
   }
+  if (view.settings.strategy == kLoadAware) balancer_.describe(now, holdings(), view);
   return view;
 }
 
@@ -274,6 +275,7 @@ void Coordinator::apply_plan(Time now, const std::string& name, Type& type,
   if (!planned_well) {
     notes_.push_back(Note{"coordinator.planner_failed", view.type + ": " + failure});
   }
+  balancer_.admit(now, view, planned, notes_);
   apply_moves(now, name, type, view, planned, totals);
   PlacementSnapshot rest = view;
   std::size_t homeless = 0;
@@ -337,6 +339,7 @@ void Coordinator::apply_moves(Time now, const std::string& name, Type& type,
     } else {
       start(now, shard, OpKind::handoff, move.from, move.to, move.from, cause).actor =
           actor_of(cause, ShardName{name, move.shard}, move);
+      if (move.for_load) balancer_.charge(name);
       ++moves;
     }
   }
@@ -424,6 +427,18 @@ Time Coordinator::timeout_at(const Op& op) const {
 
 Generation Coordinator::next_generation() {
   return Generation{term_, config_.self, ++counter_};
+}
+
+Holdings Coordinator::holdings() const {
+  Holdings result;
+  for (const auto& [name, type] : types_) {
+    std::vector<Holder>& holders = result[name];
+    for (const Shard& shard : type.shards) {
+      const bool moving = shard.op.kind != OpKind::none;
+      holders.push_back({moving ? shard.op.to : shard.entry.owner, moving});
+    }
+  }
+  return result;
 }
 
 Coordinator::Loads Coordinator::loads() const {

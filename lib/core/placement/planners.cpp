@@ -8,6 +8,7 @@
 #include "base/model/features.hpp"
 #include "core/placement/custom.hpp"
 #include "core/placement/least_shards.hpp"
+#include "core/placement/load_aware.hpp"
 #include "core/placement/pinned.hpp"
 #include "core/placement/rendezvous.hpp"
 #include "core/placement/ring.hpp"
@@ -20,11 +21,12 @@ namespace {
 
 using Strategy = std::vector<PlacementMove> (*)(const PlacementSnapshot&);
 
-constexpr std::array<std::pair<std::string_view, Strategy>, 4> kStrategies = {{
+constexpr std::array<std::pair<std::string_view, Strategy>, 5> kStrategies = {{
     {"least-shards", least_shards},
     {"rendezvous", rendezvous},
     {"weighted", weighted},
     {"ring", ring},
+    {kLoadAware, load_aware},
 }};
 
 std::vector<PlacementMove> constrained(const PlacementSnapshot& snapshot, Planner strategy) {

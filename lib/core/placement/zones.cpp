@@ -137,6 +137,7 @@ class ZonePlan {
     part.settings = in.settings;
     part.nodes = zones_[zone].nodes;
     part.resting = in.resting;
+    part.load = in.load;
     part.move_limit = in.owners.size();
     part.rebalance = in.rebalance;
     for (std::uint32_t shard = 0; shard < in.owners.size(); ++shard) {

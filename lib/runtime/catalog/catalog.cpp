@@ -45,7 +45,8 @@ std::optional<ShardId> TypeInfo::find_custom_shard(std::string_view id) const {
 
 HostedType hosted_type(const EntityType& definition,
                        const std::vector<CustomPartitioner>& partitioners) {
-  static constexpr std::array kStrategies{"least-shards", "rendezvous", "weighted", "ring"};
+  static constexpr std::array kStrategies{"least-shards", "rendezvous", "weighted", "ring",
+                                          "load-aware"};
   const TypeOptions& options = definition.options;
   const CustomPartitioner* const partitioner = partitioner_for(partitioners, definition.name);
   std::string strategy = kStrategies.at(static_cast<std::size_t>(options.placement));

@@ -104,6 +104,10 @@ void Allocator::on_report(NodeKey from, const RegionReport& report) {
   }
 }
 
+void Allocator::on_busy(coordinator::Busy busy) {
+  if (leadership_.deciding()) carry_out(coordinator_.step(context_.now, std::move(busy)));
+}
+
 // What had an owner once gets another one, however few are left: it is waited for.
 std::string Allocator::held_back() const {
   const std::size_t up = roster_.members_up();
@@ -137,8 +141,9 @@ void Allocator::carry_out(std::vector<coordinator::Output> outputs) {
                           },
                           [](coordinator::Ordered&) {},  // order() has taken it
                           [&](coordinator::Note& o) {
-                            const bool failed = o.name == "coordinator.planner_failed";
-                            outbox_.event(failed ? Severity::warn : Severity::info, o.name.c_str(),
+                            const bool bad = o.name == "coordinator.planner_failed" ||
+                                             o.name == "coordinator.hot_shard";
+                            outbox_.event(bad ? Severity::warn : Severity::info, o.name.c_str(),
                                           std::move(o.text));
                           }},
                output);

@@ -30,6 +30,7 @@ class Allocator {
   void command(NodeKey from, Term term, ControlMessage message);
   void on_answer(NodeKey from, const RegionAnswer& answer);
   void on_report(NodeKey from, const RegionReport& report);
+  void on_busy(coordinator::Busy busy);
   [[nodiscard]] std::string held_back() const;
 
   [[nodiscard]] const coordinator::Coordinator& core() const { return coordinator_; }

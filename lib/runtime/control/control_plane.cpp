@@ -32,7 +32,10 @@ struct Recipient {
   void operator()(const TablePull& m) const { parts.replica.on_pull(from, m); }
   void operator()(const TablePart& m) const { parts.replica.adopt(from, m.table); }
   void operator()(const TableDelta& m) const { parts.replica.on_delta(from, m); }
-  void operator()(const Digest& m) const { parts.intake.on_linked(from, m); }
+  void operator()(const Digest& m) const {
+    parts.intake.on_linked(from, m);
+    parts.loads.on_linked(from, m);
+  }
   void operator()(const JoinRequest& m) const { parts.desk.on_request(from, m); }
   void operator()(const JoinRefused& m) const { parts.applicant.on_refusal(m); }
   void operator()(const DownRequest& m) const {
@@ -101,6 +104,10 @@ void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
 void ControlPlane::on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                            std::uint64_t cluster_id) {
   if (parts_->enter(now)) parts_->applicant.on_seed(contact, cluster, cluster_id);
+}
+
+void ControlPlane::on_busy(Time now, BusyReport report) {
+  if (parts_->enter(now)) parts_->loads.on_own(std::move(report));
 }
 
 void ControlPlane::leave(Time now) {

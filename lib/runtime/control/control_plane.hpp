@@ -43,6 +43,8 @@ class ControlPlane {
   // Another side of this cluster outranks this one, and has run beside it since `since`.
   void on_outranked(Time now, Time since, const std::string& reason);
   void on_hosted_types(Time now, std::vector<HostedType> hosts);
+  // This node's busy time: about once a second, while wants_busy().
+  void on_busy(Time now, BusyReport report);
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                std::uint64_t cluster_id);
@@ -66,6 +68,7 @@ class ControlPlane {
   [[nodiscard]] const std::vector<HostedType>& known_types() const;
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
+  [[nodiscard]] bool wants_busy() const;
   [[nodiscard]] const downing::Side& side() const;
   // This node with the members heard in the last second, and with all that may be alive.
   [[nodiscard]] ClusterSide heard_side() const;

@@ -29,6 +29,7 @@ void Directory::note(const Digest& digest) {
   context_.stale.types = context_.stale.types || peer.hosts != digest.hosts;
   peer = digest;
   peer.set = brief_of(digest.set);
+  peer.busy.reset();
 }
 
 void Directory::keep_digests(const std::function<bool(NodeKey)>& needed) {

@@ -72,9 +72,8 @@ bool OwnTypes::left_to_others(const HostedType& type) const {
       return false;
     const Digest* heard = directory_.digest_of(member.node.key);
     if (heard == nullptr) return true;  // until its first digest says more
-    const Digest& digest = *heard;
-    return !digest.leaving && find_hosted(digest.hosts, type.name) != nullptr &&
-           has_role(digest.traits, type.placement.role) &&
+    return !heard->leaving && find_hosted(heard->hosts, type.name) != nullptr &&
+           has_role(heard->traits, type.placement.role) &&
            std::ranges::count(replica_.table().orders.draining, member.node.name) == 0;
   });
 }

@@ -16,6 +16,7 @@
 #include "runtime/control/known_types.hpp"
 #include "runtime/control/leadership.hpp"
 #include "runtime/control/liveness.hpp"
+#include "runtime/control/load_reports.hpp"
 #include "runtime/control/member_changes.hpp"
 #include "runtime/control/overlaps.hpp"
 #include "runtime/control/own_types.hpp"
@@ -56,6 +57,7 @@ struct Parts {
   StrictGuard strict{context, outbox, roster, liveness, leadership, known, resolver};
   Allocator allocator{context,    outbox,  directory, roster, liveness,
                       leadership, replica, own_types, known,  strict};
+  LoadReports loads{context, directory, roster, leadership, known, gossip, allocator};
   Departure departure{context,    outbox,  directory, roster,   liveness,
                       leadership, replica, own_types, overlaps, gossip};
   MemberChanges changes{context,  outbox, directory,   roster, liveness, leadership, replica,

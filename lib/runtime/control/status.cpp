@@ -125,6 +125,10 @@ ClusterSide ControlPlane::possible_side() const {
   return parts_->liveness.possible_side();
 }
 
+bool ControlPlane::wants_busy() const {
+  return parts_->loads.wanted();
+}
+
 Time ControlPlane::joined_at() const {
   return parts_->roster.joined_at();
 }

@@ -129,6 +129,11 @@ class DataPlane {
   void set_strict_until(Time until);
   void set_known_types(std::vector<HostedType> types);
   void on_table(const AllocationTable& table);
+  // Calls DataListener::on_busy with the time since the last call, if that was lately.
+  void report_busy() {
+    auto report = entities_.busy.take(context_.now);
+    if (report) context_.listener->on_busy(*report);
+  }
   void on_region_command(NodeKey from, const ControlMessage& command) {
     regions_.on_region_command(from, command);
   }

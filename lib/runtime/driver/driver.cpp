@@ -14,6 +14,7 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr Duration kSideInterval = std::chrono::milliseconds(100);
+constexpr Duration kBusyInterval = std::chrono::seconds(1);
 // By then the other members of a side that lost have found the winner too.
 constexpr Duration kLostSideShunned = std::chrono::seconds(3);
 
@@ -114,6 +115,7 @@ void Driver::step(Time now) {
   sync_members();
   sync_side(now);
   sync_lease();
+  measure(now);
   send_workers_away();
 }
 
@@ -259,6 +261,12 @@ void Driver::sync_lease() {
   if (!(strict || granted) || until == synced_.strict_until) return;
   synced_.strict_until = until;
   port_.run([until](DataPlane& plane) { plane.set_strict_until(until); });
+}
+
+void Driver::measure(Time now) {
+  if (now < synced_.busy_due || !control_->wants_busy()) return;
+  synced_.busy_due = now + kBusyInterval;
+  port_.run([](DataPlane& plane) { plane.report_busy(); });
 }
 
 // The list can grow during a leave: another host may fail, or a worker may have just connected.

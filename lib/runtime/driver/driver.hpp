@@ -77,6 +77,7 @@ class Driver {
     Stamp agreed;
     ClusterSide side;
     Time side_due{};
+    Time busy_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
   };
@@ -91,6 +92,7 @@ class Driver {
   void sync_members();
   void sync_side(Time now);
   void sync_lease();
+  void measure(Time now);
   void send_workers_away();
 
   control::ControlConfig config_;

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "runtime/entity/admission.hpp"
+#include "runtime/entity/busy_meter.hpp"
 #include "runtime/entity/shard_moves.hpp"
 #include "runtime/entity/watchdog.hpp"
 
@@ -51,6 +52,7 @@ struct EntityRuntime {
   MoveFaults faults;
   DrainDeadlines deadlines;
   TrafficMeter traffic;
+  BusyMeter busy{table};
   Tracer tracer;
   Turns turns;
   Scheduler scheduler;

@@ -100,6 +100,7 @@ class OrderAnswers {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(past, 0));
   }
   void open_moves();
+  void plan_loads(const coordinator::Plan& plan);
 
   Time now_;
   control::ControlPlane& plane_;
@@ -129,7 +130,7 @@ Result<std::string> OrderAnswers::plan() {
     return Status(Errc::not_ready, "this node does not decide; ask the coordinator");
   }
   const coordinator::Plan plan = plane_.plan(now_);
-  out_.map(4);
+  out_.map(7);
   out_.entry("plan", plan.id);
   out_.entry("frozen", plan.frozen);
   const Duration usual = plane_.usual_move();
@@ -142,13 +143,43 @@ Result<std::string> OrderAnswers::plan() {
   out_.value(std::string_view("moves"));
   out_.array(plan.moves.size());
   for (const coordinator::PlannedMove& move : plan.moves) {
-    out_.map(5);
+    out_.map(6);
     shard(move.shard);
     node("from", move.from);
     node("to", move.to);
     out_.entry("why", to_text(move.cause));
+    out_.value(std::string_view("busy"));
+    plan.load_types.empty() ? out_.nil() : out_.value(move.busy);
   }
+  plan_loads(plan);
   return done();
+}
+
+void OrderAnswers::plan_loads(const coordinator::Plan& plan) {
+  out_.value(std::string_view("load_types"));
+  out_.array(plan.load_types.size());
+  for (const coordinator::LoadType& type : plan.load_types) {
+    out_.map(2);
+    out_.entry("type", type.type);
+    out_.entry("note", type.note);
+  }
+  out_.value(std::string_view("loads"));
+  out_.array(plan.loads.size());
+  for (const coordinator::NodeLoad& load : plan.loads) {
+    out_.map(4);
+    node("node", load.node);
+    out_.entry("capacity", load.capacity);
+    out_.entry("before", load.before);
+    out_.entry("after", load.after);
+  }
+  out_.value(std::string_view("hot"));
+  out_.array(plan.hot.size());
+  for (const coordinator::HotShard& hot : plan.hot) {
+    out_.map(4);
+    shard(hot.shard);
+    node("node", hot.node);
+    out_.entry("busy", hot.busy);
+  }
 }
 
 void OrderAnswers::names(std::string_view name, const std::vector<std::string>& values) {

@@ -112,6 +112,9 @@ void ControlLoop::on_link_lost(NodeKey node) {
 void ControlLoop::on_hosted_types(std::vector<HostedType> types) {
   (void)post(Hosted{std::move(types)});
 }
+void ControlLoop::on_busy(const BusyReport& report) {
+  (void)post(report);
+}
 void ControlLoop::on_admin(AdminCall call) {
   const ReplyAddress asker{call.asker.value, call.slot};
   if (post(std::move(call))) return;
@@ -222,6 +225,10 @@ void ControlLoop::take(LinkLost& input) {
 
 void ControlLoop::take(Hosted& input) {
   driver_.on_hosted_types(transport::now(), std::move(input.types));
+}
+
+void ControlLoop::take(BusyReport& input) {
+  if (driver_.started()) driver_.control().on_busy(transport::now(), std::move(input));
 }
 
 void ControlLoop::take(Leave& input) {

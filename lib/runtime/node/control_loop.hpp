@@ -66,6 +66,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void on_traffic(NodeKey from) override;
   void on_link_lost(NodeKey node) override;
   void on_hosted_types(std::vector<HostedType> types) override;
+  void on_busy(const BusyReport& report) override;
   void on_admin(AdminCall call) override;
   void on_entity_event(const ClusterEvent& event) override { history_.on_entity(event); }
   void log(LogLevel level, std::string_view event, std::string text) override;
@@ -86,7 +87,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   };
   struct Leave {};
   struct Revoked {};
-  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Revoked>;
+  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Revoked, BusyReport>;
 
   // --- DriverPort ---
   void run(Work work) override { link_.run(std::move(work)); }
@@ -107,6 +108,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(FromNode& input);
   void take(LinkLost& input);
   void take(Hosted& input);
+  void take(BusyReport& input);
   void take(AdminCall& input);
   void take(Leave& input);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }

@@ -56,6 +56,8 @@ class DataListener {
   virtual void log(LogLevel level, std::string_view event, std::string text) = 0;
   // An activation or deactivation, while DataPlane::trace_entities_until asks for them.
   virtual void on_entity_event(const ClusterEvent& /*event*/) {}
+  // The answer to DataPlane::report_busy.
+  virtual void on_busy(const BusyReport& /*report*/) {}
   // Whether the control loop has looked at the clock lately. If not, this process may have stood
   // still and lost its place without knowing: until it has judged that, nothing is handled.
   [[nodiscard]] virtual bool awake(Time now) const = 0;
