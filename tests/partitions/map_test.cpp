@@ -9,6 +9,7 @@
 #include "base/hash.hpp"
 #include "base/random.hpp"
 #include "core/coordinator/next_map.hpp"
+#include "core/placement/custom.hpp"
 #include "wire/partition_codec.hpp"
 
 namespace shardbus::coordinator {
@@ -103,6 +104,20 @@ TEST(PartitionMapTest, LimitsAreErrors) {
   EXPECT_THAT(change(type, OrderKind::split, 1).error().text(), HasSubstr("512 more"));
   TypeMap widest{"cart", 65536};
   EXPECT_EQ(change(widest, OrderKind::split, 0).error().code(), Errc::exhausted);
+}
+
+TEST(PartitionMapTest, ACustomStrategySeesOriginalShards) {
+  PlacementSnapshot snapshot;
+  snapshot.nodes = {{NodeKey{1}, 0, {}, "a"}};
+  snapshot.owners.resize(3);
+  snapshot.roots = {ShardId{1}};
+  std::vector<std::array<std::uint32_t, 3>> asked;
+  (void)placement::custom(
+      snapshot, {"mine", [&asked](const AllocationRequest& request) {
+                   asked.push_back({request.shard, request.shard_count, request.split_shard});
+                   return "a";
+                 }});
+  EXPECT_EQ(asked, (decltype(asked){{0, 2, 0}, {1, 2, 0}, {1, 2, 2}}));
 }
 
 TypeMap fixture_map() {

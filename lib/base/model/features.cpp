@@ -29,6 +29,7 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
   NodeFeatures features{std::string(kLifecycleFeature), std::string(kDurableFeature)};
   features.emplace_back(kHealingFeature);
   features.emplace_back(kPartitionsFeature);
+  features.emplace_back(kLoadFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

@@ -30,6 +30,7 @@ std::vector<Output> Coordinator::step(Time now, const Input& input) {
                         [&](const Order& i) { out.emplace_back(order(now, i)); },
                         [&](const PartitionAnswer& i) { note_partitioned(i); },
                         [&](const StoredMaps& i) { note_stored(i.types); },
+                        [&](const Busy& i) { balancer_.note(now, i, peers_, holdings()); },
                         [&](const Tick&) { tick(now, out); }},
              input);
   return out;
@@ -47,6 +48,7 @@ void Coordinator::decide(const Decide& input) {
   }
   dirty_ = true;
   term_ = input.term;
+  balancer_ = {};
   changes_.clear();
   changed_maps_.clear();
   orders_changed_ = false;

@@ -75,8 +75,12 @@ struct Order {
 struct StoredMaps {
   std::vector<TypeMap> types;
 };
+struct Busy {
+  NodeKey node;
+  BusyReport report;
+};
 using Input = std::variant<Decide, Stop, View, RegionReport, RegionAnswer, Order, Tick,
-                           PartitionAnswer, StoredMaps>;
+                           PartitionAnswer, StoredMaps, Busy>;
 
 // One change of a partition map: ids go from one shard to another. One of the two begins or ends.
 struct MapChange {
@@ -153,11 +157,31 @@ struct PlannedMove {
   NodeKey from;
   NodeKey to;
   Cause cause = Cause::balance;
+  double busy = 0;  // seconds per second, like all loads below
+};
+struct NodeLoad {
+  NodeKey node;
+  std::uint32_t capacity = 1;
+  double before = 0;
+  double after = 0;
+};
+struct HotShard {  // alone more than any node should have
+  ShardName shard;
+  NodeKey node;
+  double busy = 0;
+};
+struct LoadType {
+  std::string type;
+  std::string note;  // why its load is not used; empty: it is
 };
 struct Plan {
   std::string id;
   std::string frozen;  // why nothing is planned for balance; empty: it is
   std::vector<PlannedMove> moves;
+  // Only if any type is load-aware.
+  std::vector<LoadType> load_types{};
+  std::vector<NodeLoad> loads{};
+  std::vector<HotShard> hot{};
 };
 
 struct Handoff {

@@ -13,7 +13,7 @@ std::vector<PlacementMove> custom(const PlacementSnapshot& snapshot,
   const View view(snapshot);
   AllocationRequest request;
   request.type = snapshot.type;
-  request.shard_count = static_cast<std::uint32_t>(snapshot.owners.size());
+  request.shard_count = static_cast<std::uint32_t>(snapshot.owners.size() - snapshot.roots.size());
   std::vector<AllocationCandidate>& nodes = request.candidates;
   nodes.reserve(snapshot.nodes.size());
   for (const PlacementNode& node : snapshot.nodes) {
@@ -23,7 +23,9 @@ std::vector<PlacementMove> custom(const PlacementSnapshot& snapshot,
     if (view.has(owner)) ++nodes[view.index_of(owner)].shards;
   }
   return settle(snapshot, [&](std::uint32_t shard) {
-    request.shard = shard;
+    const bool split = shard >= request.shard_count;
+    request.shard = split ? snapshot.roots[shard - request.shard_count].value : shard;
+    request.split_shard = split ? shard : 0;
     request.owner.clear();
     if (const std::size_t owner = view.index_of(view.owner(shard)); owner < nodes.size()) {
       request.owner = nodes[owner].name;

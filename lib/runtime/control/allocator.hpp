@@ -32,6 +32,7 @@ class Allocator {
   void on_answer(NodeKey from, const PartitionAnswer& answer);
   void on_stored_maps(const std::vector<TypeMap>& types);
   void on_report(NodeKey from, const RegionReport& report);
+  void on_busy(coordinator::Busy busy);
   [[nodiscard]] std::string held_back() const;
 
   [[nodiscard]] const coordinator::Coordinator& core() const { return coordinator_; }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/model/features.hpp"
 #include "runtime/control/parts.hpp"
 
 namespace shardbus::control {
@@ -36,8 +37,15 @@ struct Recipient {
   void operator()(const TablePull& m) const { parts.replica.on_pull(from, m); }
   void operator()(const TablePart& m) const { parts.replica.adopt(from, m.table); }
   void operator()(const TableDelta& m) const { parts.replica.on_delta(from, m); }
-  void operator()(const Digest& m) const { parts.intake.on_linked(from, m); }
+  void operator()(const Digest& m) const {
+    parts.intake.on_linked(from, m);
+    parts.loads.on_linked(from, m);
+  }
   void operator()(const JoinRequest& m) const {
+    // It could not read the next table. It asks again, and is told why if the change is made.
+    const Setting feature{kFeatureSetting, std::string(kPartitionsFeature)};
+    if (parts.allocator.core().repartitions() && std::ranges::count(m.settings, feature) == 0)
+      return;
     if (m.cluster == parts.context.config.cluster) parts.allocator.on_stored_maps(m.maps);
     parts.desk.on_request(from, m);
   }
@@ -110,6 +118,10 @@ void ControlPlane::on_seed(Time now, const NodeInfo& contact, const std::string&
   if (parts_->enter(now)) parts_->applicant.on_seed(contact, cluster, cluster_id);
 }
 
+void ControlPlane::on_busy(Time now, BusyReport report) {
+  if (parts_->enter(now)) parts_->loads.on_own(std::move(report));
+}
+
 void ControlPlane::leave(Time now) {
   parts_->departure.request(now);
   if (parts_->enter(now)) parts_->departure.begin();
@@ -121,6 +133,8 @@ void ControlPlane::down(Time now, const std::string& name, const std::string& ac
 
 coordinator::Ordered ControlPlane::order(Time now, const coordinator::Order& order) {
   if (!parts_->enter(now)) return {Errc::stopped, {}};
+  if (order.kind >= coordinator::OrderKind::split && !parts_->desk.joiners().empty())
+    return {Errc::not_ready, "a node is joining, and may not support splits; try again"};
   return parts_->allocator.order(order);
 }
 
