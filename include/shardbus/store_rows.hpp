@@ -33,7 +33,7 @@ constexpr bool has_id(Table table) {
   return table >= Table::entities;
 }
 
-inline constexpr std::size_t kPieceBytes = std::size_t{16} << 20;
+inline constexpr std::size_t kPieceBytes = std::size_t{1} << 20;
 
 // A row, or a further piece of its value. All views are borrowed for the length of one call.
 struct Row {
@@ -88,7 +88,7 @@ class SHARDBUS_EXPORT RowDatabase {
   //   types         sets the layout
   //   leases        raises the epoch to at least the row's, and ends the lease
   //   partitions    replaces an older version
-  //   dead_letters  takes the next number if the row's is not above all earlier ones
+  //   dead_letters  adds the last number used before the transaction; a 0 takes the next one
   // It is fastest with long runs of one table. A later call may report its error.
   virtual void write(const Row& row) = 0;
   // Removes the rows of these entities from one table that has ids.

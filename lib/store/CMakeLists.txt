@@ -1,12 +1,14 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
 shardbus_module(store SOURCES checksum.cpp memory_database.cpp memory_store.cpp open.cpp
                 pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
-                ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
+                row_shapes.cpp rows_open.cpp ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
 foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
   if(SHARDBUS_${library}_TARGET)
     target_compile_definitions(shardbus_store PRIVATE SHARDBUS_WITH_${library})
   endif()
 endforeach()
+shardbus_module(store_backup SOURCES backup/archive.cpp backup/archive_file.cpp backup/backup.cpp
+                backup/inventory.cpp backup/restore.cpp backup/snapshot.cpp)
 
 # shardbus_store_driver(<folder> <library target> SOURCES ... SQL ... UPGRADE ...)
 #
@@ -34,14 +36,14 @@ endfunction()
 
 if(SHARDBUS_SQLITE_TARGET)
   shardbus_store_driver(sqlite ${SHARDBUS_SQLITE_TARGET}
-    SOURCES connection.cpp driver.cpp file_lock.cpp schema.cpp tables.cpp
+    SOURCES connection.cpp driver.cpp file_lock.cpp file_rows.cpp schema.cpp tables.cpp
     SQL schema.sql
     UPGRADE version_2.sql)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
-            schema.cpp server_session.cpp
+            row_copy.cpp schema.cpp server_rows.cpp server_session.cpp
     SQL tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
         cleanup.sql plans.sql
     UPGRADE version_2.sql away.sql partitions.sql plans.sql)

@@ -11,13 +11,6 @@ namespace {
 enum class EntityPart : std::uint8_t { entity, event, outbox, reminder, operation };
 constexpr std::size_t kPartOverhead = 128;
 
-std::uint32_t record_checksum(std::uint64_t revision, std::uint32_t version,
-                              std::string_view data) {
-  std::array<char, 12> head{};
-  wire::store_big_endian<4>(wire::store_big_endian(head.data(), revision, 8), version, 4);
-  return crc32_of(data, crc32_of({head.data(), head.size()}));
-}
-
 // An operator who repairs a row by hand sets its checksum to NULL.
 Status verify_record(const SqlRow& row, const char* what) {
   if (row.is_null(2) || row.u64(2) == record_checksum(row.u64(0), row.u32(1), row.view(5))) {
@@ -47,6 +40,13 @@ std::uint32_t SqlRow::u32(int column) const {
 }
 std::string SqlRow::bytes(int column) const {
   return std::string(view(column));
+}
+
+std::uint32_t record_checksum(std::uint64_t revision, std::uint32_t version,
+                              std::string_view data) {
+  std::array<char, 12> head{};
+  wire::store_big_endian<4>(wire::store_big_endian(head.data(), revision, 8), version, 4);
+  return crc32_of(data, crc32_of({head.data(), head.size()}));
 }
 
 std::uint32_t checksum_of(const State& state) {

@@ -31,6 +31,13 @@ using SqlValues = std::initializer_list<SqlValue>;
 inline SqlValue sql_bound(std::uint64_t value) {
   return std::min<std::uint64_t>(value, INT64_MAX);
 }
+// Never a null pointer, which the drivers would send as NULL.
+inline SqlValue sql_bytes(std::string_view bytes) {
+  SqlValue value;
+  value.kind = SqlValue::Kind::bytes;
+  value.bytes = bytes.empty() ? "" : bytes;
+  return value;
+}
 inline SqlValue sql_data(const State& state) {
   return state.data ? SqlValue(*state.data) : SqlValue();
 }
@@ -52,6 +59,8 @@ class SqlRow {
   [[nodiscard]] std::string bytes(int column) const;
 };
 
+// crc32_of continues it over further data.
+std::uint32_t record_checksum(std::uint64_t revision, std::uint32_t version, std::string_view data);
 std::uint32_t checksum_of(const State& state);
 std::uint32_t checksum_of(const Event& event);
 

@@ -12,6 +12,10 @@ target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYT
 shardbus_command_test(store sizes FULL TIMEOUT 600 SLOTS 4
                       COMMAND store_drivers --gtest_filter=*FullSize*)
 
+shardbus_test(store backup SOURCES backup_test.cpp databases.cpp TIMEOUT 240 SLOTS 1 COST 10)
+target_compile_definitions(store_backup PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
+                           SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")
+
 add_executable(store_commit_rate commit_rate.cpp)
 shardbus_test_settings(store_commit_rate)
 shardbus_command_test(store commit_rate FULL SLOTS 4 NEEDS store_commit_rate

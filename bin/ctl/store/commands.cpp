@@ -6,6 +6,7 @@
 
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
+#include "ctl/store/backup.hpp"
 #include "ctl/store/reader.hpp"
 #include "ctl/store/redeliver.hpp"
 #include "ctl/store/render.hpp"
@@ -135,6 +136,7 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   auto given = std::make_shared<StoreArguments>();
   CLI::App& store = add_command(app, "store", "The database of durable entities.");
   store.require_subcommand(1);
+  add_backup_commands(store, globals);
   CLI::App& status = add_command(store, "status", "Its health, and what it holds of each type.");
   add_source(status, given->source);
   status.callback([&globals, given] { show_store_status(globals, given->source); });

@@ -40,6 +40,15 @@ std::string render_store_status(const Json& status) {
   return status.at("types").empty() ? text : text + "\n" + render_records(status.at("types"));
 }
 
+std::string render_backup(const Json& backup) {
+  std::string text = field_line("time", utc_text(backup.at("time_ms").get<std::int64_t>()));
+  for (const char* name : {"cluster", "format", "bytes"})
+    text += field_line(name, cell(backup.at(name)));
+  for (const Json& location : backup.at("databases"))
+    text += field_line("taken from", cell(location));
+  return text + "\n" + render_records(backup.at(backup.contains("shards") ? "shards" : "types"));
+}
+
 std::string render_stored_entity(const Json& entity) {
   if (entity.at("stored") == false) return "nothing is stored for this entity\n";
   std::string text;

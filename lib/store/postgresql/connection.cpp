@@ -47,6 +47,38 @@ bool in_classes(std::string_view state, std::initializer_list<std::string_view> 
   return std::ranges::any_of(classes, [=](std::string_view one) { return state.starts_with(one); });
 }
 
+// Values as libpq takes them. They point into this object and into the values.
+struct Parameters {
+  explicit Parameters(const std::vector<SqlValue>& values)
+      : count(static_cast<int>(values.size())),
+        numbers(values.size()),
+        data(values.size()),
+        sizes(values.size()),
+        binary(values.size(), 1) {
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      std::string_view bytes = values[i].bytes;
+      if (values[i].kind == SqlValue::Kind::number) {
+        wire::store_big_endian(numbers[i].data(), static_cast<std::uint64_t>(values[i].number), 8);
+        bytes = {numbers[i].data(), numbers[i].size()};
+      }
+      data[i] = bytes.data();
+      sizes[i] = static_cast<int>(bytes.size());
+      total += bytes.size();
+    }
+    if (total > kRequestBytesMax) {
+      fail(Errc::store_unavailable, "a request of " + std::to_string(total >> 20U) +
+                                        " MiB exceeds PostgreSQL's limit; stay below 1000 MiB");
+    }
+  }
+
+  int count;
+  std::vector<std::array<char, 8>> numbers;
+  std::vector<const char*> data;
+  std::vector<int> sizes;
+  std::vector<int> binary;
+  std::size_t total = 0;
+};
+
 }  // namespace
 
 std::string one_line(const char* message) {
@@ -109,42 +141,45 @@ void Connection::script(const char* sql) {
   check(exchange(PQsendQuery(handle_.get(), sql), work_time(kPageBytes)).get());
 }
 
+void Connection::stream(const std::string& sql, SqlValues values,
+                        const std::function<void(const SqlRow&)>& each) {
+  const Parameters all(values);
+  const int queued = PQsendQueryParams(handle_.get(), sql.c_str(), all.count, nullptr,
+                                       all.data.data(), all.sizes.data(), all.binary.data(), 1);
+  PQsetSingleRowMode(handle_.get());
+  try {
+    check(exchange(queued, work_time(values), each).get());
+  } catch (...) {
+    close();
+    throw;
+  }
+}
+
+void Connection::send_copy(std::string_view data) {
+  flush(PQputCopyData(handle_.get(), data.data(), static_cast<int>(data.size())));
+}
+
+void Connection::end_copy(std::size_t bytes) {
+  check(exchange(PQputCopyEnd(handle_.get(), nullptr), work_time(bytes)).get());
+}
+
 Rows Connection::execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work) {
-  std::vector<std::array<char, 8>> numbers(values.size());
-  std::vector<const char*> data(values.size());
-  std::vector<int> sizes(values.size());
-  const std::vector<int> binary(values.size(), 1);
-  std::size_t total = 0;
-  for (std::size_t i = 0; i < values.size(); ++i) {
-    std::string_view bytes = values[i].bytes;
-    if (values[i].kind == SqlValue::Kind::number) {
-      wire::store_big_endian(numbers[i].data(), static_cast<std::uint64_t>(values[i].number), 8);
-      bytes = {numbers[i].data(), numbers[i].size()};
-    }
-    data[i] = bytes.data();
-    sizes[i] = static_cast<int>(bytes.size());
-    total += bytes.size();
-  }
-  if (total > kRequestBytesMax) {
-    fail(Errc::store_unavailable, "a request of " + std::to_string(total >> 20U) +
-                                      " MiB exceeds PostgreSQL's limit; stay below 1000 MiB");
-  }
-  const int count = static_cast<int>(values.size());
+  const Parameters all(values);
   ResultHandle result;
   if (const char* name = prepared_name(sql)) {
-    result = exchange(PQsendQueryPrepared(handle_.get(), name, count, data.data(), sizes.data(),
-                                          binary.data(), 1),
+    result = exchange(PQsendQueryPrepared(handle_.get(), name, all.count, all.data.data(),
+                                          all.sizes.data(), all.binary.data(), 1),
                       work);
     // A transaction pooler has given us another server connection, without the statement.
     if (state_ == "26000") may_prepare_ = false;
   }
   if (!may_prepare_) {
-    result = exchange(PQsendQueryParams(handle_.get(), sql, count, nullptr, data.data(),
-                                        sizes.data(), binary.data(), 1),
+    result = exchange(PQsendQueryParams(handle_.get(), sql, all.count, nullptr, all.data.data(),
+                                        all.sizes.data(), all.binary.data(), 1),
                       work);
   }
   check(result.get());
-  oversized_ |= total + PQresultMemorySize(result.get()) > kKeptBufferBytes;
+  oversized_ |= all.total + PQresultMemorySize(result.get()) > kKeptBufferBytes;
   return Rows(std::move(result));
 }
 
@@ -164,19 +199,30 @@ const char* Connection::prepared_name(const char* sql) {
   return known.c_str();
 }
 
-// Returns the first error, or else the last result.
-ResultHandle Connection::exchange(int queued, milliseconds work) {
-  state_.clear();
-  notices_ = {};
+void Connection::flush(int queued) {
   PGconn* connection = handle_.get();
-  int unsent = queued == 0 ? -1 : PQflush(connection);
+  int unsent = queued <= 0 ? -1 : PQflush(connection);
   for (; unsent > 0; unsent = PQflush(connection)) wait(POLLIN | POLLOUT, {});
   if (unsent < 0) lose(one_line(PQerrorMessage(connection)));
+}
+
+// Returns the first error, or else the last result.
+ResultHandle Connection::exchange(int queued, milliseconds work,
+                                  const std::function<void(const SqlRow&)>& each) {
+  state_.clear();
+  notices_ = {};
+  flush(queued);
+  PGconn* connection = handle_.get();
   ResultHandle kept;
   while (true) {
     while (PQisBusy(connection) != 0) wait(POLLIN, work + notices_.work);
     ResultHandle result(PQgetResult(connection));
     if (!result) return kept;
+    if (PQresultStatus(result.get()) == PGRES_COPY_IN) return result;
+    if (PQresultStatus(result.get()) == PGRES_SINGLE_TUPLE) {
+      if (Rows row(std::move(result)); row.next()) each(row);
+      continue;
+    }
     if (!state_.empty()) continue;
     kept = std::move(result);
     if (PQresultStatus(kept.get()) != PGRES_FATAL_ERROR) continue;
@@ -212,7 +258,7 @@ void Connection::check(const PGresult* result) {
                                     "replication and statement_timeout");
   }
   const ExecStatusType status = PQresultStatus(result);
-  if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) return;
+  if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_COPY_IN) return;
   const std::string text = options_.location + ": " + error_field(result, PG_DIAG_MESSAGE_PRIMARY) +
                            " (SQLSTATE " + state_ + ")";
   if (in_classes(state_, {"XX001", "XX002"})) fail(Errc::store_corrupt, text);

@@ -55,6 +55,13 @@ class Connection {
   // Calls a procedure, and moves to its result. $1 is how long it may wait for a lock.
   Rows call(const char* sql, SqlValues values);
   void script(const char* sql);
+  // Passes on each row as it arrives. `sql` may be any string. If `each` throws, the connection is
+  // closed.
+  void stream(const std::string& sql, SqlValues values,
+              const std::function<void(const SqlRow&)>& each);
+  // After a script that ends with COPY FROM STDIN. `bytes` is how many were sent.
+  void send_copy(std::string_view data);
+  void end_copy(std::size_t bytes);
 
   // Allows each wait to take this much longer than the timeout.
   void set_grace(milliseconds grace) { grace_ = grace; }
@@ -66,7 +73,9 @@ class Connection {
  private:
   Rows execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work);
   const char* prepared_name(const char* sql);
-  ResultHandle exchange(int queued, milliseconds work);
+  void flush(int queued);
+  ResultHandle exchange(int queued, milliseconds work,
+                        const std::function<void(const SqlRow&)>& each = {});
   void wait(short events, milliseconds work);
   void check(const PGresult* result);
   [[noreturn]] void lose(const std::string& reason);

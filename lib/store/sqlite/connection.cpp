@@ -60,7 +60,7 @@ bool Connection::wait_for_lock(int attempts) {
   return !interrupted_ && attempts * kPause < options_.timeout;
 }
 
-Rows Connection::query(const char* sql, SqlValues values) {
+Rows Connection::query_with(const char* sql, std::span<const SqlValue> values) {
   auto& statement = statements_[sql];
   if (!statement) {
     sqlite3_stmt* made = nullptr;

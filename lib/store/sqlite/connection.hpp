@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <map>
+#include <span>
 
 #include "store/drivers.hpp"
 #include "store/sql_rows.hpp"
@@ -38,7 +39,8 @@ class Connection {
   explicit Connection(const DriverOptions& options);
 
   // `sql` is a literal: its address names the statement. The values must outlive the rows.
-  Rows query(const char* sql, SqlValues values = {});
+  Rows query(const char* sql, SqlValues values = {}) { return query_with(sql, values); }
+  Rows query_with(const char* sql, std::span<const SqlValue> values);
   // Returns the number of changed rows.
   std::int64_t run(const char* sql, SqlValues values = {});
   // The first column of the first row, or 0.

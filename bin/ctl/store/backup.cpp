@@ -1,0 +1,159 @@
+#include "ctl/store/backup.hpp"
+
+#include <CLI/CLI.hpp>
+#include <atomic>
+#include <csignal>
+#include <nlohmann/json.hpp>
+#include <shardbus/store_backup.hpp>
+
+#include "ctl/id_text.hpp"
+#include "ctl/operate.hpp"
+#include "ctl/store/render.hpp"
+
+namespace shardbusctl {
+namespace {
+
+using shardbus::BackupInfo;
+using shardbus::ShardInventory;
+
+struct BackupArguments {
+  std::string file, url, cluster;
+  bool shards = false;
+};
+
+constexpr std::array<std::pair<const char*, std::uint64_t ShardInventory::*>, 8> kInventoryFields{{
+    {"entities", &ShardInventory::entities},
+    {"events", &ShardInventory::events},
+    {"operations", &ShardInventory::operations},
+    {"outbox", &ShardInventory::outbox},
+    {"reminders", &ShardInventory::reminders},
+    {"remembered", &ShardInventory::remembered},
+    {"dead_letters", &ShardInventory::dead_letters},
+    {"bytes", &ShardInventory::bytes},
+}};
+
+std::atomic<bool> backup_interrupted = false;
+
+// The first signal lets the work clean up; a second ends the process.
+shardbus::BackupProgress watch_backup(const Globals& globals) {
+  using std::chrono::steady_clock;
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+    struct sigaction action {};
+    ::sigaction(number, nullptr, &action);
+    if (action.sa_handler == SIG_IGN) continue;  // as under nohup
+    action.sa_handler = [](int) { backup_interrupted = true; };
+    action.sa_flags = static_cast<int>(SA_RESETHAND);
+    ::sigaction(number, &action, nullptr);
+  }
+  (void)std::signal(SIGXFSZ, SIG_IGN);  // A file size limit then gives an error.
+  return
+      [shown = shows_progress(globals), last = steady_clock::now()](std::uint64_t bytes) mutable {
+        if (shown && steady_clock::now() - last > std::chrono::seconds(2)) {
+          last = steady_clock::now();
+          print_progress("at " + std::to_string(bytes >> 20U) + " MiB of the archive");
+        }
+        return !backup_interrupted;
+      };
+}
+
+Json inventory_json(const BackupInfo& info, bool each_shard) {
+  Json rows = Json::array();
+  for (const ShardInventory& shard : info.shards) {
+    const Json type = id_json(shard.type);
+    if (each_shard || rows.empty() || rows.back()["type"] != type) rows.push_back({{"type", type}});
+    Json& row = rows.back();
+    if (each_shard) row["shard"] = shard.shard ? Json(*shard.shard) : Json();
+    for (const auto& [name, member] : kInventoryFields) {
+      row[name] = row.value(name, std::uint64_t{0}) + shard.*member;
+    }
+    if (!each_shard) continue;
+    std::array<char, 17> hex{};
+    (void)std::snprintf(hex.data(), hex.size(), "%016jx", std::uintmax_t{shard.checksum});
+    row["checksum"] = hex.data();
+  }
+  return rows;
+}
+
+void show_backup(const Globals& globals, const BackupArguments& given,
+                 const shardbus::Result<BackupInfo>& info) {
+  if (!info) {
+    // Not `fail(status)`, which takes version_mismatch for a node that cannot be reached.
+    const shardbus::Errc code = info.error().code();
+    Exit exit = code == shardbus::Errc::invalid_argument ? Exit::usage : Exit::failed;
+    if (code == shardbus::Errc::unknown_outcome) exit = Exit::unknown_outcome;
+    throw Failure{exit, info.error().message(), info.error()};
+  }
+  Json result = {{"file", id_json(given.file)},       {"format", info->format},
+                 {"cluster", id_json(info->cluster)}, {"time_ms", info->time_ms},
+                 {"databases", Json::array()},        {"bytes", info->bytes},
+                 {"damaged", info->damaged},          {"types", inventory_json(*info, false)}};
+  for (const std::string& location : info->databases)
+    result["databases"].push_back(id_json(location));
+  if (given.shards) result["shards"] = inventory_json(*info, true);
+  print(globals, result, &render_backup);
+  if (info->damaged > 0 && !globals.json) {
+    print_progress("warning: " + std::to_string(info->damaged) +
+                   " states or events failed their checksum in the store, and were kept as they "
+                   "were; keep your older backups");
+  }
+}
+
+shardbus::StoreOptions backup_options(const Globals& globals, const BackupArguments& given) {
+  return {.url = given.url,
+          .timeout = std::clamp(globals.timeout, milliseconds(100), milliseconds(600'000))};
+}
+
+std::string check_archive_name(const std::string& name) {
+  if (name.empty() || name == "-") return "name a file; pipes are not supported";
+  // Without this, a password could become the name of a file.
+  const bool url = name.starts_with("sqlite:") || name.find("://") != std::string::npos;
+  return url ? "this is a URL; name the archive here, and the database with --store" : "";
+}
+
+CLI::App& add_archive_command(CLI::App& store, const std::string& name, const std::string& help,
+                              BackupArguments& given) {
+  CLI::App& command = add_command(store, name, help);
+  command.add_option("FILE", given.file, "The archive.")
+      ->required()
+      ->check(CLI::Validator(&check_archive_name, ""));
+  command.add_flag("--shards", given.shards)->description("List each shard, with its checksum.");
+  return command;
+}
+
+}  // namespace
+
+void add_backup_commands(CLI::App& store, const Globals& globals) {
+  auto out = std::make_shared<BackupArguments>();
+  out->cluster = shardbus::NodeOptions().cluster;
+  CLI::App& backup = add_archive_command(
+      store, "backup", "Write all stored data to a new file; nodes may keep running.", *out);
+  backup.add_option("--store", out->url, "The database, as the nodes name it.")
+      ->required()
+      ->type_name("URL");
+  backup.add_option("--cluster", out->cluster, "Whose data to write.")->capture_default_str();
+  backup.callback([&globals, out] {
+    show_backup(globals, *out,
+                shardbus::backup_store(backup_options(globals, *out), out->cluster, out->file,
+                                       watch_backup(globals)));
+  });
+
+  auto in = std::make_shared<BackupArguments>();
+  add_archive_command(store, "verify", "Check a backup and list it, without a database.", *in)
+      .callback([&globals, in] {
+        show_backup(globals, *in, shardbus::verify_backup(in->file, watch_backup(globals)));
+      });
+
+  CLI::App& restore =
+      add_archive_command(store, "restore", "Load a backup into an empty database.", *in);
+  restore.add_option("--store", in->url, "The database, SQLite or PostgreSQL.")
+      ->required()
+      ->type_name("URL");
+  restore.add_option("--cluster", in->cluster, "The cluster's name, if not that in the backup.");
+  restore.callback([&globals, in] {
+    show_backup(globals, *in,
+                shardbus::restore_store(in->file, backup_options(globals, *in), in->cluster,
+                                        watch_backup(globals)));
+  });
+}
+
+}  // namespace shardbusctl

@@ -1,0 +1,94 @@
+#include "store/backup/backup.hpp"
+
+#include "store/backup/archive.hpp"
+#include "store/backup/retention.hpp"
+
+namespace shardbus::store::backup {
+namespace {
+
+using Layouts = std::map<std::string, std::string>;
+
+Layouts read_layouts(const Snapshot& snapshot, const std::string& cluster) {
+  Layouts layouts;
+  for (const SnapshotPart& part : snapshot.parts) {
+    if (part.database->restoring()) refuse_unfinished_restore(part.database->describe().location);
+    part.database->read({Table::types}, [&](const Row& row) {
+      std::string& layout = layouts[std::string(row.type)];
+      if (layout.empty()) layout = row.texts[0];
+    });
+  }
+  // Such an archive would hide a forgotten option until the day it is needed.
+  if (layouts.empty()) {
+    fail(Errc::config_mismatch, snapshot.parts.front().database->describe().location +
+                                    " has no data of cluster '" + cluster +
+                                    "'; check the URL and the cluster's name (--cluster)");
+  }
+  return layouts;
+}
+
+// Of the leases and maps of several databases, a restore keeps the highest. Dead letters never
+// move.
+void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& selection,
+                ArchiveWriter& archive) {
+  const SnapshotPart& part = snapshot.parts[index];
+  const bool letters = selection.table == Table::dead_letters;
+  const bool moves = snapshot.parts.size() > 1 && has_id(selection.table) && !letters;
+  part.database->read(selection, [&](Row row) {
+    if (moves && snapshot.whereabouts.home(row) != index) return;
+    if (letters && index > 0) row.numbers[0] = 0;
+    shift_retention(row, snapshot.parts.front().time_ms - part.time_ms);
+    archive.add(row);
+  });
+}
+
+Whereabouts locate_databases(const std::string& url, const std::string& /*cluster*/) {
+  return {{url}};
+}
+
+}  // namespace
+
+BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
+                        const Locate& locate, BlockWriter& file) {
+  const Snapshot snapshot = take_snapshot(options, cluster, locate);
+  const Layouts layouts = read_layouts(snapshot, cluster);
+  BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
+  for (const SnapshotPart& part : snapshot.parts)
+    info.databases.push_back(part.database->describe().location);
+  ArchiveWriter archive(file, std::move(info));
+  for (const auto& [type, layout] : layouts) archive.add({.type = type, .texts = {layout}});
+  for (const Table table : kTables) {
+    if (table == Table::types) continue;
+    for (std::size_t index = 0; index < snapshot.parts.size(); ++index) {
+      for (const auto& [type, layout] : layouts)
+        copy_table(snapshot, index, {table, type}, archive);
+    }
+  }
+  return archive.finish();
+}
+
+}  // namespace shardbus::store::backup
+
+namespace shardbus {
+
+Result<BackupInfo> backup_store(const StoreOptions& options, const std::string& cluster,
+                                const std::string& path, const BackupProgress& progress) {
+  try {
+    store::backup::BlockWriter file(path, progress);
+    const auto locate = [&] { return store::backup::locate_databases(options.url, cluster); };
+    return store::backup::write_backup(options, cluster, locate, file);
+  } catch (const ResultError& error) {
+    if (error.status().code() != Errc::unknown_outcome) return error.status();
+    return Status(Errc::store_unavailable, error.status().text());
+  }
+}
+
+Result<BackupInfo> verify_backup(const std::string& path, const BackupProgress& progress) {
+  try {
+    store::backup::BlockReader file(path, progress);
+    return store::backup::read_archive(file, {});
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+}  // namespace shardbus

@@ -1,0 +1,98 @@
+#include "store/backup/archive.hpp"
+#include "store/backup/retention.hpp"
+
+namespace shardbus::store::backup {
+namespace {
+
+void require_empty(RowDatabase& target, const std::string& cluster) {
+  target.read({Table::types}, [&](const Row& row) {
+    fail(Errc::config_mismatch, target.describe().location + " is not empty: cluster '" + cluster +
+                                    "' has the type " + std::string(row.type) +
+                                    " there; restore into a new file or database");
+  });
+}
+
+// Opening for writing creates or migrates the schema, which a refused target must be spared.
+void look_before_writing(const StoreOptions& options, const std::string& cluster) {
+  const auto target = open_rows(options, cluster, StoreAccess::read_only);
+  if (!target && target.error().code() == Errc::store_unavailable) return;  // perhaps it is new
+  target.value()->begin_read();
+  require_empty(**target, cluster);
+}
+
+// The cluster may have gone on granting leases after the backup, but less often than once a
+// millisecond for each shard. So epochs advance by the backup's age, also for shards that had none.
+void load_row(RowDatabase& target, Row row, std::int64_t age_ms) {
+  const std::int64_t skipped = std::max<std::int64_t>(age_ms, 1);
+  shift_retention(row, age_ms);
+  if (row.table == Table::leases)
+    row.numbers[1] = std::min(row.numbers[1], INT64_MAX - skipped) + skipped;
+  target.write(row);
+  if (row.table != Table::types) return;
+  const std::uint32_t shards = any_shard_count(row.texts[0]);
+  for (std::uint32_t shard = 0; shard < shards; ++shard) {
+    target.write({.table = Table::leases, .type = row.type, .numbers = {shard, skipped}});
+  }
+}
+
+// The mark comes before each look at the target: its lock orders restores that run together.
+void mark_target(RowDatabase& target, const std::string& cluster) {
+  target.begin_write();
+  target.set_restoring(true);
+  require_empty(target, cluster);
+  target.commit();
+}
+
+void load_archive(BlockReader& file, const BackupInfo& verified, RowDatabase& target,
+                  const std::string& cluster) {
+  const std::int64_t now_ms = target.begin_write();
+  const std::int64_t age_ms = now_ms - std::max<std::int64_t>(verified.time_ms, 0);
+  target.set_restoring(false);
+  require_empty(target, cluster);
+  const BackupInfo loaded =
+      read_archive(file, [&](const Row& row) { load_row(target, row, age_ms); });
+  if (loaded.time_ms != verified.time_ms || loaded.shards != verified.shards) {
+    file.damaged("it changed during the restore");
+  }
+}
+
+}  // namespace
+}  // namespace shardbus::store::backup
+
+namespace shardbus {
+
+Result<BackupInfo> restore_store(const std::string& path, const StoreOptions& options,
+                                 const std::string& cluster, const BackupProgress& progress) {
+  namespace backup = store::backup;
+  enum class Stage : std::uint8_t { checking, loading, committing } stage = Stage::checking;
+  try {
+    check_store_url(options.url).check();
+    backup::BlockReader file(path, progress);
+    BackupInfo info = backup::read_archive(file, {});
+    if (!cluster.empty()) info.cluster = cluster;
+    backup::look_before_writing(options, info.cluster);
+    const auto target = store::open_rows(options, info.cluster, StoreAccess::read_write);
+    backup::mark_target(*target.value(), info.cluster);
+    stage = Stage::loading;
+    backup::load_archive(file, info, **target, info.cluster);
+    stage = Stage::committing;
+    (*target)->commit();
+    return info;
+  } catch (const ResultError& error) {
+    const Errc code = error.status().code();
+    const std::string& text = error.status().text();
+    if (code == Errc::unknown_outcome && stage == Stage::committing) {
+      return Status(code,
+                    text + "; restore again, which is refused as not empty if this one succeeded");
+    }
+    const bool marked = stage != Stage::checking && code != Errc::config_mismatch;
+    return Status(
+        code == Errc::unknown_outcome ? Errc::store_unavailable : code,
+        marked
+            ? text +
+                  "; nothing was restored, and nodes refuse the database until a restore succeeds"
+            : text);
+  }
+}
+
+}  // namespace shardbus
