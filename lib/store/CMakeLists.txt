@@ -46,3 +46,5 @@ if(SHARDBUS_POSTGRESQL_TARGET)
         cleanup.sql plans.sql
     UPGRADE version_2.sql away.sql partitions.sql plans.sql)
 endif()
+
+add_subdirectory(databases)

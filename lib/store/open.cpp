@@ -1,5 +1,6 @@
 #include <random>
 
+#include "store/databases/routed.hpp"
 #include "store/drivers.hpp"
 #include "store/memory_store.hpp"
 #include "store/url.hpp"
@@ -32,6 +33,21 @@ void check_store_range(const std::string& name, std::int64_t value, std::int64_t
                                    std::to_string(low) + " to " + std::to_string(high));
 }
 
+DriverOptions checked_options(const StoreOptions& options, const StoreUrl& url,
+                              const std::string& cluster, StoreAccess access) {
+  check_store_range("connections", options.connections, 2, 64);
+  check_store_range("timeout (ms)", options.timeout.count(), 100, 600'000);
+  check_store_range("operation_retention (ms)", options.operation_retention.count(), 1000,
+                    milliseconds(std::chrono::days(366)).count());
+  return {.target = url.target,
+          .location = redact_store_url(options.url),
+          .cluster = cluster,
+          .connections = options.connections,
+          .timeout = options.timeout,
+          .operation_retention = options.operation_retention,
+          .read_only = access == StoreAccess::read_only};
+}
+
 std::shared_ptr<Store> open_memory(const DriverOptions& options) {
   std::random_device random;
   const std::string identity = "memory-" + std::to_string(random()) + std::to_string(random());
@@ -58,22 +74,12 @@ Result<std::shared_ptr<Store>> open_store(const StoreOptions& options, const std
   if (options.custom) return options.custom;
   try {
     const store::StoreUrl url = store::usable_url(options.url);
-    store::check_store_range("connections", options.connections, 2, 64);
-    store::check_store_range("timeout (ms)", options.timeout.count(), 100, 600'000);
-    store::check_store_range("operation_retention (ms)", options.operation_retention.count(), 1000,
-                             milliseconds(std::chrono::days(366)).count());
-    const store::DriverOptions driver{.target = url.target,
-                                      .location = redact_store_url(options.url),
-                                      .cluster = cluster,
-                                      .connections = options.connections,
-                                      .timeout = options.timeout,
-                                      .operation_retention = options.operation_retention,
-                                      .read_only = access == StoreAccess::read_only};
+    const store::DriverOptions driver = store::checked_options(options, url, cluster, access);
 #ifdef SHARDBUS_WITH_SQLITE
     if (url.driver == store::Driver::sqlite) return open_sqlite(driver, std::move(log));
 #endif
 #ifdef SHARDBUS_WITH_POSTGRESQL
-    if (url.driver == store::Driver::postgresql) return open_postgresql(driver, std::move(log));
+    if (url.driver == store::Driver::postgresql) return store::databases::open_routed(driver, log);
 #endif
     return store::open_memory(driver);
   } catch (const ResultError& error) {
@@ -81,6 +87,37 @@ Result<std::shared_ptr<Store>> open_store(const StoreOptions& options, const std
     return Status(Errc::store_unavailable, error.status().text());
   } catch (const std::exception& error) {
     return Status(Errc::store_unavailable, redact_store_url(options.url) + ": " + error.what());
+  }
+}
+
+Result<std::unique_ptr<DatabaseAdmin>> open_database_admin(
+    const StoreOptions& options, [[maybe_unused]] const std::string& cluster) {
+  try {
+    [[maybe_unused]] const store::StoreUrl url = store::usable_url(options.url);
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    if (url.driver == store::Driver::postgresql) {
+      return store::databases::make_admin(
+          store::checked_options(options, url, cluster, StoreAccess::read_write));
+    }
+#endif
+    return Status(Errc::invalid_argument,
+                  redact_store_url(options.url) +
+                      " is not PostgreSQL, which several databases need; use postgresql://...");
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+Result<store::Directory> read_directory(const std::string& url, const std::string& cluster) {
+  try {
+    store::Directory directory{.databases = {{"first"}}};
+    if (store::usable_url(url).driver == store::Driver::postgresql)
+      directory = open_database_admin({.url = url}, cluster).value()->directory();
+    directory.databases.front().url = url;
+    return directory;
+  } catch (const ResultError& error) {
+    if (error.status().code() != Errc::unknown_outcome) return error.status();
+    return Status(Errc::store_unavailable, error.status().text());
   }
 }
 

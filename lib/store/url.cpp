@@ -153,6 +153,10 @@ StoreUrl parse_store_url(std::string_view url) {
   return {Driver::postgresql, "postgresql:" + std::string(rest)};
 }
 
+bool has_password(std::string_view url) {
+  return hide_secrets(trim_url(url)) != trim_url(url) || url.find("***") != kNowhere;
+}
+
 }  // namespace shardbus::store
 
 std::string shardbus::redact_store_url(std::string_view url) {

@@ -14,5 +14,7 @@ struct StoreUrl {
 
 // Throws ResultError (invalid_argument).
 StoreUrl parse_store_url(std::string_view url);
+// Also true for other secrets, and when in doubt.
+bool has_password(std::string_view url);
 
 }  // namespace shardbus::store

@@ -4,6 +4,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "ctl/databases/commands.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/reader.hpp"
@@ -138,6 +139,7 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   CLI::App& status = add_command(store, "status", "Its health, and what it holds of each type.");
   add_source(status, given->source);
   status.callback([&globals, given] { show_store_status(globals, given->source); });
+  add_database_commands(store, globals);
 
   CLI::App& state =
       add_command(app, "state", "What is stored for an entity, without activating it.");

@@ -12,19 +12,31 @@ void Committer::gather() {
   store::Commit commit{context_.self().value, ++numbers_};
   // Turns that were in progress may have gone far beyond the limit.
   const std::vector<DurableShard*> shards =
-      parts_.table.take_batched(context_.config.buffered_bytes);
+      parts_.table.take_batched(database_, context_.config.buffered_bytes);
   commit.shards.reserve(shards.size());
   for (DurableShard* const shard : shards) {
-    if (shard->open == nullptr) continue;
-    Batch& batch = *batches_.emplace_back(std::move(shard->open));
-    shard->sent = &batch;
-    for (const auto& record : batch.records) record.lock()->write = Record::kNoWrite;
-    commit.shards.push_back({shard->fence(), std::move(batch.writes), shard->releasing});
+    std::unique_ptr<Batch> batch = take(*shard);
+    if (batch == nullptr) continue;
+    shard->sent = batch.get();
+    commit.shards.push_back({shard->fence(), std::move(batch->writes), batch->release});
+    batches_.push_back(std::move(batch));
   }
   if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
   began_ = context_.now;
   sent_ = context_.exact_time();
   in_doubt_ = false;
+}
+
+// A shard has one batch in flight, even while it changes its database.
+std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
+  if (shard.database != database_ || (shard.open == nullptr && shard.bounced == nullptr)) return {};
+  if (shard.following || shard.sent != nullptr) {
+    shard.passed_over = true;
+    return shard.following ? nullptr : std::move(shard.bounced);
+  }
+  for (const auto& record : shard.open->records) record.lock()->write = Record::kNoWrite;
+  shard.open->release = shard.releasing;
+  return std::move(shard.open);
 }
 
 void Committer::send() {
@@ -33,13 +45,14 @@ void Committer::send() {
     result ? on_outcomes(*result) : on_failure(result.error());
     parts_.entities.unpause(Pause::no_credit);
   };
-  parts_.link.store().commit(commit_, parts_.link.then(done));
+  parts_.link.database(database_)->commit(commit_, parts_.link.then(database_, done));
 }
 
 // The store recognises a repeated commit, so a retry also finds out an unknown outcome.
 void Committer::on_failure(const Status& error) {
   in_doubt_ = in_doubt_ || error_info(error.code()).may_have_happened;
-  const Time until = std::min(began_, parts_.link.failing_since()) + context_.config.store.timeout;
+  const Time until =
+      std::min(began_, parts_.link.failing_since(database_)) + context_.config.store.timeout;
   const bool damaged = error.code() == Errc::store_corrupt;
   if (!damaged && (in_doubt_ || !failing_) && context_.now + StoreLink::kRetryDelay < until) {
     context_.count(Count::commit_retries);
@@ -48,7 +61,7 @@ void Committer::on_failure(const Status& error) {
   }
   failing_ = true;
   context_.count(Count::commit_failures);
-  const std::string why = "the commit failed: " + parts_.link.failure();
+  const std::string why = "the commit failed: " + parts_.link.failure(database_);
   const Errc code = damaged ? Errc::store_corrupt : Errc::store_unavailable;
   for (const std::unique_ptr<Batch>& batch : batches_) {
     discard(*batch, in_doubt_ && !batch->records.empty() ? Errc::unknown_outcome : code, why);
@@ -57,8 +70,9 @@ void Committer::on_failure(const Status& error) {
   commit_.reset();
   if (damaged) return;
   // These have waited as long, and their callers should hear the reason before their own timeouts.
-  for (DurableShard* const shard : parts_.table.take_batched()) {
-    if (shard->open != nullptr) parts_.leases.lose(*shard, code, why);
+  for (DurableShard* const shard : parts_.table.take_batched(database_)) {
+    if (shard->database == database_ && (shard->open != nullptr || shard->bounced != nullptr))
+      parts_.leases.lose(*shard, code, why);
   }
 }
 
@@ -72,6 +86,11 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
       release(batch, commit_->shards[i]);
       continue;
     }
+    if (outcomes[i] == store::Outcome::stale && batch.shard.sent == &batch &&
+        parts_.link.databases() != nullptr) {
+      bounce(std::move(batches_[i]), commit_->shards[i]);
+      continue;
+    }
     context_.count(Count::stale_commits);
     discard(batch, Errc::stale_owner,
             outcomes[i] == store::Outcome::stale ? "the lease expired or was taken over"
@@ -83,7 +102,9 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
 
 // The lease may have been lost since; the replies are true all the same.
 void Committer::release(Batch& batch, const store::ShardCommit& committed) {
-  const bool current = std::exchange(batch.shard.sent, nullptr) == &batch;
+  const bool current = batch.shard.sent == &batch;
+  if (current) batch.shard.sent = nullptr;
+  if (current && std::exchange(batch.shard.passed_over, false)) parts_.table.queue(batch.shard);
   context_.count(Count::commit_writes, committed.writes.size());
   for (std::size_t i = 0; current && i < committed.writes.size(); ++i) {
     Record& record = *batch.records[i].lock();
@@ -103,6 +124,15 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
   if (current && committed.release) parts_.leases.on_released(batch.shard);
 }
 
+// Nothing of it was stored. If the shard has moved, its lease went along and nobody need notice.
+void Committer::bounce(std::unique_ptr<Batch> batch, const store::ShardCommit& refused) {
+  DurableShard& shard = batch->shard;
+  batch->writes = refused.writes;
+  shard.bounced = std::move(batch);
+  const bool followed = shard.database != database_ || shard.epoch != refused.fence.epoch;
+  followed ? parts_.table.queue(shard) : parts_.leases.on_stale(shard);
+}
+
 void Committer::discard(Batch& batch, Errc code, const std::string& why) {
   if (batch.shard.sent == &batch) {
     parts_.leases.lose(batch.shard, code == Errc::unknown_outcome ? Errc::store_unavailable : code,
@@ -114,7 +144,10 @@ void Committer::discard(Batch& batch, Errc code, const std::string& why) {
 void Committer::abandon(std::string_view why) {
   for (const auto& batch : batches_) parts_.leases.refuse(*batch, Errc::unknown_outcome, why);
   for (const DurableShard& shard : parts_.table.shards()) {
-    if (shard.open != nullptr) parts_.leases.refuse(*shard.open, Errc::not_ready, why);
+    for (Batch* const batch : {shard.bounced.get(), shard.open.get()}) {
+      if (batch != nullptr && shard.database == database_)
+        parts_.leases.refuse(*batch, Errc::not_ready, why);
+    }
   }
 }
 

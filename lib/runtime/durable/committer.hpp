@@ -1,4 +1,5 @@
-// Group commit: one commit is in flight, and the next takes everything that accumulated meanwhile.
+// Group commit to one database: one commit is in flight, and the next takes everything that
+// accumulated meanwhile.
 #pragma once
 
 #include <memory>
@@ -19,11 +20,12 @@ class Committer {
     Leases& leases;
     Outbox& outbox;
   };
-  Committer(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
+  Committer(DataContext& context, Parts parts, std::uint32_t database)
+      : context_(context), parts_(parts), database_(database) {}
 
   void step();
   [[nodiscard]] Time next_deadline() const {
-    return commit_ == nullptr && parts_.table.has_batches() ? context_.now : retry_at_;
+    return commit_ == nullptr && parts_.table.has_batches(database_) ? context_.now : retry_at_;
   }
   [[nodiscard]] bool idle() const { return commit_ == nullptr; }
   // The node stops: answers everything that is held.
@@ -31,14 +33,17 @@ class Committer {
 
  private:
   void gather();
+  std::unique_ptr<Batch> take(DurableShard& shard);
   void send();
   void on_failure(const Status& error);
   void on_outcomes(const std::vector<store::Outcome>& outcomes);
   void release(Batch& batch, const store::ShardCommit& committed);
+  void bounce(std::unique_ptr<Batch> batch, const store::ShardCommit& refused);
   void discard(Batch& batch, Errc code, const std::string& why);
 
   DataContext& context_;
   Parts parts_;
+  std::uint32_t database_;
   std::shared_ptr<store::Commit> commit_;
   std::vector<std::unique_ptr<Batch>> batches_;  // of its shards
   std::uint64_t numbers_ = 0;

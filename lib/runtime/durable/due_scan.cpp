@@ -5,7 +5,7 @@ namespace shardbus::runtime {
 Time DueScan::next_deadline() const {
   constexpr std::size_t kQueuedLoadsMax = 1024;
   const Usage& outbox = parts_.table.outbox();
-  if (busy_ || parts_.leases.held() == 0 || loader_.queued() > kQueuedLoadsMax ||
+  if (busy_ || parts_.leases.held() == 0 || loader_.queued(database_) > kQueuedLoadsMax ||
       outbox.items >= Outbox::kNodeLimit.items || outbox.bytes >= Outbox::kNodeLimit.bytes) {
     return kNever;
   }
@@ -16,7 +16,7 @@ void DueScan::plan() {
   grants_ = parts_.leases.grants();
   next_ = context_.now + Reminders::kHorizon / 3;
   for (const DurableShard& shard : parts_.table.shards()) {
-    if (!shard.serves()) continue;
+    if (!shard.serves() || shard.database != database_) continue;
     auto scan = std::ranges::find(scans_, &shard.entities.kind, &Scan::kind);
     if (scan == scans_.end()) {
       const std::int64_t until = parts_.link.store_time(context_.now + Reminders::kHorizon);
@@ -37,7 +37,7 @@ void DueScan::step() {
     scans_.pop_back();
     next_ = context_.now + 5 * StoreLink::kRetryDelay;
   };
-  parts_.link.store().find_due(scans_.back().query, parts_.link.then(done));
+  parts_.link.database(database_)->find_due(scans_.back().query, parts_.link.then(database_, done));
 }
 
 void DueScan::on_page(const std::vector<std::string>& ids) {

@@ -10,8 +10,8 @@ namespace shardbus::runtime {
 
 class DueScan {
  public:
-  DueScan(Loader::Parts parts, Loader& loader)
-      : context_(parts.entities.context), parts_(parts), loader_(loader) {}
+  DueScan(Loader::Parts parts, Loader& loader, std::uint32_t database)
+      : context_(parts.entities.context), parts_(parts), loader_(loader), database_(database) {}
 
   void step();
   [[nodiscard]] Time next_deadline() const;
@@ -28,6 +28,7 @@ class DueScan {
   DataContext& context_;
   Loader::Parts parts_;
   Loader& loader_;
+  std::uint32_t database_;   // each has its own scan
   std::vector<Scan> scans_;  // the last is in progress
   bool busy_ = false;
   Time next_{};

@@ -16,9 +16,16 @@ DurableRuntime::DurableRuntime(Surroundings node)
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, node.links, link_, table_, calls_),
       loader_(read_parts()),
-      scan_(read_parts(), loader_),
-      committer_(context_, {entities_.table, link_, table_, calls_, leases_, outbox_}),
       recorder_(context_, {entities_.activations, node.asks, table_, calls_, outbox_, reminders_}) {
+  add_databases();
+}
+
+void DurableRuntime::add_databases() {
+  const Committer::Parts parts{entities_.table, link_, table_, calls_, leases_, outbox_};
+  for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
+    scans_.emplace_back(read_parts(), loader_, next);
+    committers_.emplace_back(context_, parts, next);
+  }
 }
 
 void DurableRuntime::receive() {
@@ -32,21 +39,27 @@ void DurableRuntime::receive() {
 
 void DurableRuntime::send() {
   if (abandoned_) return;
-  closing_ ? release_when_idle() : scan_.step();
+  if (scans_.size() < table_.databases()) add_databases();
+  if (closing_) {
+    release_when_idle();
+  } else {
+    for (DueScan& scan : scans_) scan.step();
+  }
   leases_.step();
   loader_.step();
-  committer_.step();
+  for (Committer& committer : committers_) committer.step();
   table_.evict();
 }
 
 Time DurableRuntime::next_deadline() const {
   if (abandoned_) return kNever;
   if (link_.completions()->any()) return context_.now;
-  Time next =
-      std::min({leases_.next_deadline(), loader_.next_deadline(), committer_.next_deadline()});
-  if (!closing_)
-    next = std::min(
-        {next, reminders_.next_deadline(), outbox_.next_deadline(), scan_.next_deadline()});
+  Time next = std::min(leases_.next_deadline(), loader_.next_deadline());
+  for (const Committer& committer : committers_) next = std::min(next, committer.next_deadline());
+  if (!closing_) {
+    next = std::min({next, reminders_.next_deadline(), outbox_.next_deadline()});
+    for (const DueScan& scan : scans_) next = std::min(next, scan.next_deadline());
+  }
   return std::max(next, context_.now);
 }
 
@@ -56,7 +69,7 @@ void DurableRuntime::release_when_idle() {
     if (work->cell != nullptr && !work->mailbox.empty() && work->shard->pause != Pause::no_host)
       busy.insert(work->shard);
   }
-  closed_ = committer_.idle();
+  closed_ = std::ranges::all_of(committers_, &Committer::idle);
   for (const DurableShard& one : table_.shards()) {
     EntityShard& shard = one.entities;
     closed_ &= !busy.contains(&shard) && shard.turns == 0 && !shard.draining() && vacate(shard);
@@ -67,7 +80,8 @@ void DurableRuntime::abandon(std::string_view why) {
   const Raised queue_only(context_.in_user_code);
   abandoned_ = true;
   link_.completions()->close();
-  committer_.abandon(why);
+  add_databases();
+  for (Committer& committer : committers_) committer.abandon(why);
 }
 
 void DurableRuntime::set_owned(EntityShard& shard, bool owned) {
@@ -79,7 +93,8 @@ void DurableRuntime::set_owned(EntityShard& shard, bool owned) {
 bool DurableRuntime::vacate(EntityShard& shard) {
   if (shard.durable == nullptr) return true;
   leases_.release(*shard.durable);
-  return shard.durable->epoch == 0 && (!shard.durable->acquiring || !link_.failure().empty());
+  return shard.durable->epoch == 0 &&
+         (!shard.durable->acquiring || !link_.failure(shard.durable->database).empty());
 }
 
 std::shared_ptr<Messenger> DurableRuntime::messenger(EntityShard& shard) {
@@ -112,14 +127,16 @@ void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holde
 
 Pause DurableRuntime::check(EntityShard& shard) {
   DurableShard& durable = table_.shard(shard);
-  if (durable.serves() && !abandoned_) return table_.full() ? Pause::no_credit : Pause::none;
+  if (durable.serves() && !abandoned_)
+    return table_.full(durable.database) ? Pause::no_credit : Pause::none;
   if (shard.mode != EntityShard::Mode::moving) leases_.want(durable);
   return Pause::no_store;
 }
 
 DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
-  if (!link_.failure().empty()) return {link_.failure(), true};
   const DurableShard& durable = table_.shard(shard);
+  if (const std::string& failure = link_.failure(durable.database); !failure.empty())
+    return {failure, true};
   if (!durable.refusal.empty()) return {durable.refusal, durable.acquire_at > context_.now};
   return {"the store has not granted the shard's lease yet"};
 }

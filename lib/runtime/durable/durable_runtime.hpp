@@ -66,6 +66,7 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] Loader::Parts read_parts() {
     return {entities_, link_, table_, leases_, outbox_, reminders_};
   }
+  void add_databases();
   void release_when_idle();
 
   // Each part uses only those above it.
@@ -78,8 +79,8 @@ class DurableRuntime final : public DurablePort {
   Reminders reminders_;
   Leases leases_;
   Loader loader_;
-  DueScan scan_;
-  Committer committer_;
+  std::deque<DueScan> scans_;         // by database
+  std::deque<Committer> committers_;  // likewise
   TurnRecorder recorder_;
   DurableGate::WaitingBytes waiting_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   bool closing_ = false;

@@ -50,20 +50,42 @@ void DurableTable::evict() {
 
 Batch& DurableTable::batch(DurableShard& shard) {
   if (shard.open == nullptr) {
-    shard.open = std::make_unique<Batch>(shard, uncommitted_);
-    batched_.push_back(&shard);
+    shard.open = std::make_unique<Batch>(shard, commits_[shard.database].uncommitted);
+    queue(shard);
   }
   return *shard.open;
 }
 
-std::vector<DurableShard*> DurableTable::take_batched(std::size_t bytes) {
-  auto end = batched_.begin();
-  for (std::size_t taken = 0; end != batched_.end() && taken < bytes; ++end) {
+std::vector<DurableShard*> DurableTable::take_batched(std::uint32_t database, std::size_t bytes) {
+  std::vector<DurableShard*>& batched = commits_[database].batched;
+  auto end = batched.begin();
+  for (std::size_t taken = 0; end != batched.end() && taken < bytes; ++end) {
     if ((*end)->open != nullptr) taken += (*end)->open->usage.own().bytes;
   }
-  std::vector<DurableShard*> first(batched_.begin(), end);
-  batched_.erase(batched_.begin(), end);
+  std::vector<DurableShard*> first(batched.begin(), end);
+  batched.erase(batched.begin(), end);
   return first;
+}
+
+void DurableTable::assign(DurableShard& shard, std::uint32_t database) {
+  if (database >= commits_.size()) commits_.resize(database + 1);
+  shard.database = database;
+}
+
+Usage DurableTable::uncommitted() const {
+  Usage most;
+  for (const NextCommit& one : commits_) {
+    most = {std::max(most.items, one.uncommitted.items),
+            std::max(most.bytes, one.uncommitted.bytes)};
+  }
+  return most;
+}
+
+bool DurableTable::all_full() const {
+  for (std::uint32_t database = 0; database < databases(); ++database) {
+    if (!full(database)) return false;
+  }
+  return true;
 }
 
 store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {

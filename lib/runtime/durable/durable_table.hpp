@@ -90,6 +90,7 @@ struct Batch {
   Cached<std::shared_ptr<DurableCall>> calls;
   std::vector<UniqueFunction<void(bool)>> actions;
   UsageShare usage;
+  bool release = false;  // it ends the lease
 };
 
 struct DurableShard {
@@ -107,8 +108,11 @@ struct DurableShard {
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
 
   EntityShard& entities;
-  std::uint64_t epoch = 0;  // 0: no lease
-  Time valid_until{};       // for reads from memory
+  std::uint64_t epoch = 0;     // 0: no lease
+  Time valid_until{};          // for reads from memory
+  std::uint32_t database = 0;  // of its lease, or of the last attempt to get one
+  bool following = false;      // that database refused the lease; the shard may have moved
+  bool passed_over = false;    // its open batch had to wait, and is in no queue
   bool wanted = false;
   bool acquiring = false;
   bool releasing = false;
@@ -123,6 +127,7 @@ struct DurableShard {
   std::map<std::string, std::vector<Changes::Reply>> late_replies;
   std::unique_ptr<Batch> open;
   Batch* sent = nullptr;
+  std::unique_ptr<Batch> bounced;  // `sent`, until it can go to the shard's new database
 };
 
 class DurableTable {
@@ -147,22 +152,39 @@ class DurableTable {
   // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
   Batch& batch(DurableShard& shard);
   store::EntityWrite& write(Record& record, std::size_t bytes);
-  [[nodiscard]] bool has_batches() const { return !batched_.empty(); }
-  // Oldest first, until they have `bytes`. May include shards whose batch has ended since.
-  std::vector<DurableShard*> take_batched(std::size_t bytes = SIZE_MAX);
-
-  [[nodiscard]] const Usage& uncommitted() const { return uncommitted_; }
-  [[nodiscard]] const Usage& outbox() const { return outbox_; }
-  [[nodiscard]] bool full() const {
-    return uncommitted_.items >= context_.config.buffered_messages ||
-           uncommitted_.bytes >= context_.config.buffered_bytes;
+  [[nodiscard]] bool has_batches(std::uint32_t database) const {
+    return !commits_[database].batched.empty();
   }
+  // Oldest first, until they have `bytes`. May include shards whose batch has ended since.
+  std::vector<DurableShard*> take_batched(std::uint32_t database, std::size_t bytes = SIZE_MAX);
+  void queue(DurableShard& shard) { commits_[shard.database].batched.push_back(&shard); }
+
+  // Those that shards have been assigned to are numbered below this.
+  [[nodiscard]] std::uint32_t databases() const {
+    return static_cast<std::uint32_t>(commits_.size());
+  }
+  void assign(DurableShard& shard, std::uint32_t database);
+
+  // The limits apply to each database. This is the most that any has.
+  [[nodiscard]] Usage uncommitted() const;
+  [[nodiscard]] const Usage& outbox() const { return outbox_; }
+  [[nodiscard]] bool full(std::uint32_t database) const {
+    const Usage& held = commits_[database].uncommitted;
+    return held.items >= context_.config.buffered_messages ||
+           held.bytes >= context_.config.buffered_bytes;
+  }
+  [[nodiscard]] bool all_full() const;
 
  private:
+  struct NextCommit {
+    Usage uncommitted;
+    std::vector<DurableShard*> batched;
+  };
+
   DataContext& context_;
-  Usage uncommitted_, outbox_, hashes_;
+  Usage outbox_, hashes_;
+  std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;
-  std::vector<DurableShard*> batched_;
   std::vector<std::weak_ptr<Record>> idle_;
 };
 

@@ -6,6 +6,8 @@ namespace shardbus::runtime {
 
 namespace {
 
+constexpr const char* kLeaseEnded = "the lease expired or was taken over";
+
 std::string layout_of(const DurableShard& shard) {
   const TypeInfo& type = *shard.entities.kind.info;
   const std::string shards = std::to_string(type.shard_count) + " shards";
@@ -27,7 +29,9 @@ Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTa
       table_(table),
       calls_(calls),
       shared_(link.store().describe().shared),
-      interval_(context_.config.store.lease_time / 4) {}
+      interval_(context_.config.store.lease_time / 4) {
+  if (link.databases() != nullptr) link.databases()->announce(context_.self().value);
+}
 
 void Leases::want(DurableShard& shard) {
   if (!std::exchange(shard.wanted, true)) next_acquire_ = context_.now;
@@ -43,6 +47,8 @@ void Leases::release(DurableShard& shard) {
 
 void Leases::on_released(DurableShard& shard) {
   --held_;
+  --calling_[shard.database].held;
+  shard.following = shard.passed_over = false;
   shard.epoch = 0;
   shard.releasing = false;
   shard.sent = nullptr;
@@ -68,7 +74,9 @@ void Leases::lose(DurableShard& shard, Errc code, const std::string& why) {
   shard.releasing = true;  // so that nothing more is written
   entities_.moves.interrupt(shard.entities, why);
   const std::unique_ptr<Batch> open = std::move(shard.open);
+  const std::unique_ptr<Batch> bounced = std::move(shard.bounced);
   on_released(shard);
+  if (bounced != nullptr) refuse(*bounced, code, why);
   if (open != nullptr) refuse(*open, code, why);
   entities_.table.unpause(Pause::no_credit);
 }
@@ -84,13 +92,68 @@ void Leases::step() {
     context_.listener->log(LogLevel::warn, "lease.lost",
                            "shards=" + std::to_string(std::exchange(lost_, 0)) + " " + first_lost_);
   }
-  if (!acquiring_ && next_acquire_ <= context_.now) acquire();
-  if (!renewing_ && held_ > 0 && next_renewal_ <= context_.now) renew();
+  if (!to_follow_.empty()) {
+    for (const auto& [database, shards] : std::exchange(to_follow_, {})) follow(database, shards);
+  }
+  if (next_acquire_ <= context_.now) acquire();
+  for (std::uint32_t database = 0; database < calling_.size(); ++database) {
+    if (calling_[database].renewal() <= context_.now) renew(database);
+  }
 }
 
 Time Leases::next_deadline() const {
-  return std::min(acquiring_ ? kNever : next_acquire_,
-                  renewing_ || held_ == 0 ? kNever : next_renewal_);
+  Time next = to_follow_.empty() ? next_acquire_ : context_.now;
+  for (const Calling& calling : calling_) next = std::min(next, calling.renewal());
+  return next;
+}
+
+void Leases::assign(DurableShard& shard, std::uint32_t database) {
+  if (database >= calling_.size()) calling_.resize(database + 1);
+  table_.assign(shard, database);
+  if (shard.entities.kind.durable != nullptr)
+    shard.entities.backlog = &entities_.table.durable_backlog(database);
+}
+
+void Leases::on_stale(DurableShard& shard) {
+  if (link_.databases() == nullptr) return lose(shard, Errc::stale_owner, kLeaseEnded);
+  if (!std::exchange(shard.following, true)) to_follow_[shard.database].push_back(&shard);
+}
+
+// Also for shards that were refused a lease, which only need to know where to ask next.
+void Leases::follow(std::uint32_t database, const Shards& shards) {
+  std::vector<store::Fence> fences;
+  fences.reserve(shards.size());
+  for (const DurableShard* const shard : shards) fences.push_back(shard->fence());
+  auto done = [this, database, shards, fences](Result<std::vector<store::Relocation>> result) {
+    for (std::size_t i = 0; i < shards.size(); ++i) {
+      DurableShard& shard = *shards[i];
+      if (shard.database != database || shard.epoch != fences[i].epoch) continue;
+      const store::Relocation to = result ? result->at(i) : store::Relocation{database};
+      if (shard.following) {
+        on_followed(shard, to);
+      } else if (shard.epoch == 0 && to.database != database) {
+        next_acquire_ = context_.now;
+      }
+    }
+    publish_fences();
+  };
+  link_.databases()->follow(database, std::move(fences), link_.then(database, std::move(done)));
+}
+
+void Leases::on_followed(DurableShard& shard, store::Relocation to) {
+  shard.following = false;
+  if (to.epoch == 0) {
+    if (shard.bounced != nullptr) context_.count(Count::stale_commits);
+    return lose(shard, Errc::stale_owner, kLeaseEnded);
+  }
+  --calling_[shard.database].held;
+  assign(shard, to.database);
+  ++calling_[shard.database].held;
+  calling_[shard.database].next_renewal = context_.now;
+  shard.epoch = to.epoch;
+  table_.queue(shard);
+  ++grants_;
+  entities_.table.unpause(shard.entities);
 }
 
 // The epoch makes any takeover safe. This rule keeps two sides of a partition from taking turns.
@@ -106,67 +169,95 @@ bool Leases::may_displace(const store::Owner& holder) const {
 
 void Leases::acquire() {
   next_acquire_ = kNever;
-  std::vector<DurableShard*> asked;
-  std::vector<store::LeaseRequest> requests;
+  std::map<std::uint32_t, Shards> wanted;
   for (DurableShard& shard : table_.shards()) {
-    if (!shard.wanted || shard.epoch != 0) continue;
+    if (!shard.wanted || shard.epoch != 0 || shard.acquiring) continue;
     if (shard.acquire_at > context_.now) {
       next_acquire_ = std::min(next_acquire_, shard.acquire_at);
       continue;
     }
+    if (const DatabaseSet* const databases = link_.databases())
+      assign(shard, databases->home(shard.type(), shard.fence().shard));
+    if (calling_[shard.database].acquiring) {
+      calling_[shard.database].more_wanted = true;
+    } else {
+      wanted[shard.database].push_back(&shard);
+    }
+  }
+  for (const auto& [database, asked] : wanted) acquire_from(database, asked);
+}
+
+void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
+  std::vector<store::LeaseRequest> requests;
+  for (DurableShard* const one : asked) {
+    DurableShard& shard = *one;
     shard.acquiring = true;
     // The leases of an embedded store never expire, so a pin would lock out the next incarnation.
     shard.pinned = shared_ && shard.entities.kind.behaviour.durability.reads == Reads::leased;
-    asked.push_back(&shard);
     requests.push_back({shard.type(), shard.entities.id.value, layout_of(shard),
                         may_displace(shard.holder) ? shard.holder.key : 0, shard.pinned});
   }
-  if (asked.empty()) return;
-  acquiring_ = true;
-  const auto done = [this, asked, sent = context_.now](Result<Store::Timed<store::Lease>> result) {
-    acquiring_ = false;
-    next_acquire_ = std::min(next_acquire_, context_.now + StoreLink::kRetryDelay);
+  calling_[database].acquiring = true;
+  const auto done = [this, database, asked,
+                     sent = context_.now](Result<Store::Timed<store::Lease>> result) {
+    calling_[database].acquiring = false;
+    const bool more = std::exchange(calling_[database].more_wanted, false);
+    next_acquire_ =
+        std::min(next_acquire_, more ? context_.now : context_.now + StoreLink::kRetryDelay);
     for (DurableShard* const shard : asked) shard->acquiring = false;
-    if (!result) return entities_.table.sweep_by(context_.now);
-    link_.observe_clock(sent, result->now_ms);
-    const std::size_t before = held_;
-    for (std::size_t i = 0; i < asked.size(); ++i) {
-      const store::Lease& lease = result->results.at(i);
-      lease.granted ? on_grant(*asked[i], lease, sent) : on_refusal(*asked[i], lease);
-    }
-    if (held_ == before) return;
-    ++grants_;
-    publish_fences();
-    entities_.table.unpause(Pause::no_store);
+    result ? on_acquired(database, asked, *result, sent) : entities_.table.sweep_by(context_.now);
   };
   const NodeInfo& self = context_.config.self;
-  link_.store().acquire({self.key.value, self.name, self.incarnation},
-                        context_.config.store.lease_time, std::move(requests), link_.then(done));
+  link_.database(database)->acquire({self.key.value, self.name, self.incarnation},
+                                    context_.config.store.lease_time, std::move(requests),
+                                    link_.then(database, done));
+}
+
+void Leases::on_acquired(std::uint32_t database, const Shards& asked,
+                         const Store::Timed<store::Lease>& leases, Time sent) {
+  link_.observe_clock(database, sent, leases.now_ms);
+  const std::size_t before = held_;
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const store::Lease& lease = leases.results.at(i);
+    lease.granted ? on_grant(*asked[i], lease, sent) : on_refusal(*asked[i], lease);
+  }
+  if (held_ == before) return;
+  ++grants_;
+  publish_fences();
+  entities_.table.unpause(Pause::no_store);
 }
 
 void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent) {
+  Calling& calling = calling_[shard.database];
   ++held_;
+  ++calling.held;
   shard.epoch = lease.epoch;
   shard.holder = {};
   shard.refusal.clear();
   extend(shard, sent);
-  next_renewal_ = std::min(next_renewal_, sent + interval_);
+  calling.next_renewal = std::min(calling.next_renewal, sent + interval_);
   if (!shard.wanted) release(shard);
 }
 
 void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   context_.count(Count::lease_retries);
+  const DatabaseSet* const databases = link_.databases();
+  if (databases != nullptr) to_follow_[shard.database].push_back(&shard);
   const bool is_new = std::exchange(shard.holder, lease.holder).key != lease.holder.key;
   if (is_new && may_displace(lease.holder)) {
     next_acquire_ = context_.now;
     return;
   }
+  if (databases != nullptr && lease.holder.key == 0 && lease.layout == layout_of(shard))
+    return;  // it is in another database
   shard.refusal = lease.layout == layout_of(shard)
                       ? "node '" + lease.holder.name +
                             "' holds the shard's lease until it expires; if that node is running, "
                             "give both the same seeds, or different cluster names"
                       : "the type is leased with " + lease.layout + " and this node has " +
                             layout_of(shard) + "; stop all nodes to change that";
+  if (databases != nullptr && lease.layout != layout_of(shard) && databases->lists(shard.type()))
+    shard.refusal += ", after moving all its shards to the first database and dropping the source";
   if (context_.now < last_logged_ + std::chrono::seconds(5) && last_logged_ != Time{}) return;
   last_logged_ = context_.now;
   context_.listener->log(LogLevel::warn, "lease.waiting",
@@ -183,42 +274,42 @@ void Leases::publish_fences() {
   const std::lock_guard lock(mutex_);
   fences_.clear();
   for (const DurableShard& shard : table_.shards()) {
-    if (shard.epoch != 0) fences_.push_back(shard.fence());
+    if (shard.epoch != 0) fences_[shard.database].push_back(shard.fence());
   }
 }
 
-void Leases::renew() {
+void Leases::renew(std::uint32_t database) {
   publish_fences();
   std::vector<std::pair<DurableShard*, std::uint64_t>> asked;
   for (DurableShard& shard : table_.shards()) {
-    if (shard.epoch != 0) asked.emplace_back(&shard, shard.epoch);
+    if (shard.epoch != 0 && shard.database == database) asked.emplace_back(&shard, shard.epoch);
   }
-  renewing_ = true;
-  next_renewal_ = context_.now + interval_;
-  const auto done = [this, asked,
+  calling_[database].renewing = true;
+  calling_[database].next_renewal = context_.now + interval_;
+  const auto done = [this, database, asked,
                      sent = context_.now](Result<Store::Timed<store::Outcome>> result) {
-    renewing_ = false;
+    calling_[database].renewing = false;
     if (!result) {
-      next_renewal_ = context_.now + StoreLink::kRetryDelay;
+      calling_[database].next_renewal = context_.now + StoreLink::kRetryDelay;
       return;
     }
-    link_.observe_clock(sent, result->now_ms);
+    link_.observe_clock(database, sent, result->now_ms);
     for (std::size_t i = 0; i < asked.size(); ++i) {
       DurableShard& shard = *asked[i].first;
-      if (shard.epoch != asked[i].second || shard.releasing) continue;
-      result->results.at(i) == store::Outcome::committed
-          ? extend(shard, sent)
-          : lose(shard, Errc::stale_owner, "the lease expired or was taken over");
+      if (shard.epoch != asked[i].second || shard.database != database || shard.releasing) continue;
+      result->results.at(i) == store::Outcome::committed ? extend(shard, sent) : on_stale(shard);
     }
   };
-  link_.store().renew(context_.config.store.lease_time, fences_, link_.then(done));
+  link_.database(database)->renew(context_.config.store.lease_time, fences_.at(database),
+                                  link_.then(database, done));
 }
 
 void Leases::keep_alive(Time now) {
   const std::lock_guard lock(mutex_);
   if (fences_.empty() || now < kept_alive_ + interval_) return;
   kept_alive_ = now;
-  link_.store().renew(context_.config.store.lease_time, fences_, [](const auto& /*result*/) {});
+  for (const auto& [database, fences] : fences_)
+    link_.database(database)->renew(context_.config.store.lease_time, fences, [](const auto&) {});
 }
 
 }  // namespace shardbus::runtime

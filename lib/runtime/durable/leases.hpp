@@ -22,6 +22,8 @@ class Leases {
   // Refuses the output that has not been sent to the store, and discards the active entities. The
   // next lease has a higher epoch, so no open commit can land after they have recovered.
   void lose(DurableShard& shard, Errc code, const std::string& why);
+  // The shard's database refused its lease. It is lost unless it has moved to another.
+  void on_stale(DurableShard& shard);
   void refuse(Batch& batch, Errc code, std::string_view why);
 
   void step();
@@ -34,11 +36,29 @@ class Leases {
   [[nodiscard]] std::uint64_t grants() const { return grants_; }
 
  private:
+  // Each database has its own calls, so that one that hangs delays no other.
+  struct Calling {
+    [[nodiscard]] Time renewal() const { return renewing || held == 0 ? kNever : next_renewal; }
+
+    std::size_t held = 0;
+    bool acquiring = false;
+    bool more_wanted = false;  // than it is acquiring
+    bool renewing = false;
+    Time next_renewal{};
+  };
+  using Shards = std::vector<DurableShard*>;
+
+  void assign(DurableShard& shard, std::uint32_t database);
   void acquire();
+  void acquire_from(std::uint32_t database, const Shards& asked);
+  void on_acquired(std::uint32_t database, const Shards& asked,
+                   const Store::Timed<store::Lease>& leases, Time sent);
+  void follow(std::uint32_t database, const Shards& shards);
+  void on_followed(DurableShard& shard, store::Relocation to);
   void on_grant(DurableShard& shard, const store::Lease& lease, Time sent);
   void on_refusal(DurableShard& shard, const store::Lease& lease);
   [[nodiscard]] bool may_displace(const store::Owner& holder) const;
-  void renew();
+  void renew(std::uint32_t database);
   void extend(DurableShard& shard, Time sent) const;
   void publish_fences();
 
@@ -50,17 +70,16 @@ class Leases {
   Calls& calls_;
   const bool shared_;
   const Duration interval_;
-  bool acquiring_ = false;
-  bool renewing_ = false;
+  std::deque<Calling> calling_{1};             // by database
+  std::map<std::uint32_t, Shards> to_follow_;  // likewise
   Time next_acquire_ = kNever;
-  Time next_renewal_{};
   Time last_logged_{};
   std::size_t lost_ = 0;  // in this pass, for one line in the log
   std::string first_lost_;
   std::size_t held_ = 0;
   std::uint64_t grants_ = 0;
-  std::mutex mutex_;  // guards the rest, for keep_alive
-  std::vector<store::Fence> fences_;
+  std::mutex mutex_;                                           // guards the rest, for keep_alive
+  std::map<std::uint32_t, std::vector<store::Fence>> fences_;  // by database
   Time kept_alive_{};
 };
 

@@ -18,6 +18,11 @@ std::string damage_of(const store::StoredEntity& stored) {
          "; restore them from a backup";
 }
 
+store::EntityKey key_of(const Record& record) {
+  store::Fence fence = record.shard.fence();
+  return {std::move(fence.type), record.id, fence.shard};
+}
+
 }  // namespace
 
 bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
@@ -29,7 +34,20 @@ bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
 }
 
 void Loader::load(Record& record) {
-  if (!std::exchange(record.loading, true)) loads_.waiting.push_back({record.weak_from_this()});
+  if (!std::exchange(record.loading, true)) add(record, {record.weak_from_this()});
+}
+
+void Loader::add(const Record& record, Request request) {
+  if (record.shard.database >= readers_.size()) readers_.resize(record.shard.database + 1);
+  Reader& reader = readers_[record.shard.database];
+  (request.operation.empty() ? reader.loads : reader.lookups).waiting.push_back(std::move(request));
+}
+
+std::shared_ptr<Record> Loader::answered(std::uint32_t database, const Request& request) {
+  std::shared_ptr<Record> record = request.record.lock();
+  if (record == nullptr || record->shard.database == database) return record;
+  add(*record, request);
+  return nullptr;
 }
 
 // One lookup also covers the messages behind this one.
@@ -53,48 +71,61 @@ bool Loader::knows_operations(Record& record, const Letter& letter) {
     for (const std::string_view id : ids_of(*next)) {
       if (state_of(id) != State::unknown) continue;
       index.set(id, {State::looking});
-      lookups_.waiting.push_back({record.weak_from_this(), std::string(id)});
+      add(record, {record.weak_from_this(), std::string(id)});
     }
   }
   return false;
 }
 
-std::vector<Loader::Request> Loader::Queue::take(std::size_t most) {
-  if (singly > 0) {
-    --singly;
+std::vector<Loader::Request> Loader::take(std::uint32_t database, Queue& queue, std::size_t most) {
+  if (queue.singly > 0) {
+    --queue.singly;
     most = 1;
   }
   std::vector<Request> taken;
-  for (; !waiting.empty() && taken.size() < most; waiting.pop_front()) {
-    if (!waiting.front().record.expired()) taken.push_back(std::move(waiting.front()));
+  for (; !queue.waiting.empty() && taken.size() < most; queue.waiting.pop_front()) {
+    Request& request = queue.waiting.front();
+    if (answered(database, request) != nullptr) taken.push_back(std::move(request));
   }
-  busy = !taken.empty();
+  queue.busy = !taken.empty();
   return taken;
 }
 
 void Loader::step() {
-  if (loads_.due() <= context_.now) send_loads();
-  if (lookups_.due() <= context_.now) send_lookups();
+  for (std::uint32_t database = 0; database < readers_.size(); ++database) {
+    if (readers_[database].loads.due() <= context_.now) send_loads(database);
+    if (readers_[database].lookups.due() <= context_.now) send_lookups(database);
+  }
 }
 
-void Loader::send_loads() {
+Time Loader::next_deadline() const {
+  Time next = kNever;
+  for (const Reader& one : readers_) next = std::min({next, one.loads.due(), one.lookups.due()});
+  return next;
+}
+
+void Loader::send_loads(std::uint32_t database) {
   constexpr std::size_t kPerCall = 512;
-  std::vector<Request> sent = loads_.take(kPerCall);
+  std::vector<Request> sent = take(database, readers_[database].loads, kPerCall);
   if (sent.empty()) return;
   std::vector<store::EntityKey> keys;
   for (const Request& request : sent) {
     const std::shared_ptr<Record> record = request.record.lock();
-    keys.push_back({record->shard.type(), record->id});
+    keys.push_back(key_of(*record));
   }
-  auto done = [this, sent = std::move(sent)](Result<std::vector<store::StoredEntity>> result) {
-    loads_.busy = false;
-    if (!result) return on_failure(loads_, sent, result.error());
+  auto done = [this, database,
+               sent = std::move(sent)](Result<std::vector<store::StoredEntity>> result) {
+    Queue& loads = readers_[database].loads;
+    loads.busy = false;
+    if (!result) return on_failure(database, loads, sent, result.error());
     for (std::size_t i = 0; i < result->size(); ++i) {
-      if (const auto record = sent.at(i).record.lock()) on_loaded(*record, std::move((*result)[i]));
+      if (const auto record = answered(database, sent.at(i)))
+        on_loaded(*record, std::move((*result)[i]));
     }
-    loads_.waiting.insert(loads_.waiting.begin(), sent.begin() + std::ssize(*result), sent.end());
+    loads.waiting.insert(loads.waiting.begin(), sent.begin() + std::ssize(*result), sent.end());
   };
-  parts_.link.store().load(std::move(keys), parts_.link.then(std::move(done)));
+  parts_.link.database(database)->load(std::move(keys),
+                                       parts_.link.then(database, std::move(done)));
 }
 
 void Loader::on_loaded(Record& record, store::StoredEntity stored) {
@@ -116,37 +147,40 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   parts_.reminders.restore(record, std::move(stored.reminders));
 }
 
-void Loader::send_lookups() {
+void Loader::send_lookups(std::uint32_t database) {
   constexpr std::size_t kPerCall = 1024;
-  std::vector<Request> sent = lookups_.take(kPerCall);
+  std::vector<Request> sent = take(database, readers_[database].lookups, kPerCall);
   if (sent.empty()) return;
   std::vector<store::OperationKey> keys;
   for (const Request& request : sent) {
     const std::shared_ptr<Record> record = request.record.lock();
-    keys.push_back({{record->shard.type(), record->id}, request.operation});
+    keys.push_back({key_of(*record), request.operation});
   }
-  auto done =
-      [this, sent = std::move(sent)](Result<std::vector<std::optional<store::Operation>>> result) {
-        lookups_.busy = false;
-        if (!result) return on_failure(lookups_, sent, result.error());
-        for (std::size_t i = 0; i < sent.size(); ++i) {
-          const std::shared_ptr<Record> record = sent[i].record.lock();
-          if (record == nullptr) continue;
-          OperationIndex::Entry entry{OperationIndex::State::absent};
-          if (auto& found = result->at(i))
-            entry = {OperationIndex::State::stored, {}, std::move(*found)};
-          record->operations->set(sent[i].operation, std::move(entry));
-          wake(*record);
-        }
-      };
-  parts_.link.store().find_operations(std::move(keys), parts_.link.then(std::move(done)));
+  auto done = [this, database, sent = std::move(sent)](
+                  Result<std::vector<std::optional<store::Operation>>> result) {
+    Queue& lookups = readers_[database].lookups;
+    lookups.busy = false;
+    if (!result) return on_failure(database, lookups, sent, result.error());
+    for (std::size_t i = 0; i < sent.size(); ++i) {
+      const std::shared_ptr<Record> record = answered(database, sent[i]);
+      if (record == nullptr) continue;
+      OperationIndex::Entry entry{OperationIndex::State::absent};
+      if (auto& found = result->at(i))
+        entry = {OperationIndex::State::stored, {}, std::move(*found)};
+      record->operations->set(sent[i].operation, std::move(entry));
+      wake(*record);
+    }
+  };
+  parts_.link.database(database)->find_operations(std::move(keys),
+                                                  parts_.link.then(database, std::move(done)));
 }
 
 // Asks fail at once. Tells stay queued, and have their entity ask again after the delay.
-void Loader::on_failure(Queue& queue, const std::vector<Request>& sent, const Status& error) {
+void Loader::on_failure(std::uint32_t database, Queue& queue, const std::vector<Request>& sent,
+                        const Status& error) {
   const bool damaged = error.code() == Errc::store_corrupt;
   if (damaged && sent.size() == 1) {
-    const std::shared_ptr<Record> record = sent[0].record.lock();
+    const std::shared_ptr<Record> record = answered(database, sent[0]);
     if (record == nullptr) return;
     cancel(*record, sent[0]);
     return refuse_damaged(*record, error.message());
@@ -157,7 +191,7 @@ void Loader::on_failure(Queue& queue, const std::vector<Request>& sent, const St
   queue.retry_at = context_.now + StoreLink::kRetryDelay;
   const Record* last = nullptr;
   for (const Request& request : std::exchange(queue.waiting, {})) {
-    const std::shared_ptr<Record> record = request.record.lock();
+    const std::shared_ptr<Record> record = answered(database, request);
     if (record == nullptr) continue;
     cancel(*record, request);
     Work* const work = record->work();

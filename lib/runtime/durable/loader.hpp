@@ -25,8 +25,10 @@ class Loader {
   void load(Record& record);
 
   void step();
-  [[nodiscard]] Time next_deadline() const { return std::min(loads_.due(), lookups_.due()); }
-  [[nodiscard]] std::size_t queued() const { return loads_.waiting.size(); }
+  [[nodiscard]] Time next_deadline() const;
+  [[nodiscard]] std::size_t queued(std::uint32_t database) const {
+    return database < readers_.size() ? readers_[database].loads.waiting.size() : 0;
+  }
 
  private:
   struct Request {
@@ -36,8 +38,6 @@ class Loader {
   // Bounded by the messages that wait for it, and by DueScan's own limit.
   struct Queue {
     [[nodiscard]] Time due() const { return busy || waiting.empty() ? kNever : retry_at; }
-    // Leaves out those whose lease has ended.
-    std::vector<Request> take(std::size_t most);
 
     std::deque<Request> waiting;
     bool busy = false;
@@ -45,18 +45,28 @@ class Loader {
     std::size_t singly = 0;  // so many go one at a time, to find the one that is damaged
   };
 
+  struct Reader {
+    Queue loads, lookups;
+  };
+
+  void add(const Record& record, Request request);
+  // Leaves out those whose lease has ended, or whose shard has moved.
+  std::vector<Request> take(std::uint32_t database, Queue& queue, std::size_t most);
+  // Null unless the database's answer is of use. Asks the shard's new database if it has moved.
+  std::shared_ptr<Record> answered(std::uint32_t database, const Request& request);
   bool knows_operations(Record& record, const Letter& letter);
-  void send_loads();
+  void send_loads(std::uint32_t database);
   void on_loaded(Record& record, store::StoredEntity stored);
-  void send_lookups();
-  void on_failure(Queue& queue, const std::vector<Request>& sent, const Status& error);
+  void send_lookups(std::uint32_t database);
+  void on_failure(std::uint32_t database, Queue& queue, const std::vector<Request>& sent,
+                  const Status& error);
   void cancel(Record& record, const Request& request);
   void refuse_damaged(Record& record, const std::string& why);
   void wake(const Record& record);
 
   DataContext& context_;
   Parts parts_;
-  Queue loads_, lookups_;
+  std::deque<Reader> readers_;  // by database
 };
 
 }  // namespace shardbus::runtime

@@ -93,7 +93,8 @@ void Reminders::fire() {
     record->mail->due_ms = Mail::kNotDue;
     table_.may_evict(*record);
     // A stuck receiver may be waiting for a reminder, so those use the reserve too.
-    if (!outbox_.has_room(*record, true)) continue;  // the next scan finds it again
+    if (!outbox_.has_room(*record, true) || table_.full(record->shard.database))
+      continue;  // the next scan finds it again
     fire_due(*record, link_.store_time(context_.now));
     watch(*record);
   }
@@ -119,7 +120,7 @@ void Reminders::fire_due(Record& record, std::int64_t now_ms) {
 }
 
 Time Reminders::next_deadline() const {
-  return due_.empty() || table_.full() ? kNever : link_.local_time(due_.begin()->first);
+  return due_.empty() || table_.all_full() ? kNever : link_.local_time(due_.begin()->first);
 }
 
 }  // namespace shardbus::runtime

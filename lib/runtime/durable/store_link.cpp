@@ -4,24 +4,42 @@
 
 namespace shardbus::runtime {
 
-void StoreLink::on_success() {
-  if (failure_.empty()) return;
-  failure_.clear();
-  const Duration outage = context_.now - std::exchange(failing_since_, kNever);
+StoreLink::StoreLink(DataContext& context, std::weak_ptr<NodeMessenger> node)
+    : context_(context),
+      completions_(std::make_shared<Completions>(std::move(node))),
+      databases_(dynamic_cast<DatabaseSet*>(&store())) {}
+
+const std::string& StoreLink::failure(std::uint32_t database) const {
+  static const std::string kNone;
+  const auto found = outages_.find(database);
+  return found == outages_.end() ? kNone : found->second.error;
+}
+
+Time StoreLink::failing_since(std::uint32_t database) const {
+  const auto found = outages_.find(database);
+  return found == outages_.end() ? kNever : found->second.since;
+}
+
+void StoreLink::on_success(std::uint32_t database) {
+  const auto ended = outages_.extract(database);
+  if (ended.empty()) return;
+  const Duration outage = context_.now - ended.mapped().since;
   context_.listener->log(LogLevel::info, "store.recovered",
-                         "after_ms=" + std::to_string(outage / milliseconds(1)));
+                         "after_ms=" + std::to_string(outage / milliseconds(1)) +
+                             (database == 0 ? "" : " database=" + std::to_string(database)));
 }
 
-void StoreLink::on_failure(const Status& error) {
-  if (failure_.empty()) {
-    failing_since_ = context_.now;
-    context_.listener->log(LogLevel::error, "store.failed", "error=" + error.message());
-  }
-  failure_ = error.text().empty() ? error.message() : error.text();
+void StoreLink::on_failure(std::uint32_t database, const Status& error) {
+  const auto [outage, began] = outages_.try_emplace(database, Outage{{}, context_.now});
+  if (began) context_.listener->log(LogLevel::error, "store.failed", "error=" + error.message());
+  outage->second.error = error.text().empty() ? error.message() : error.text();
 }
 
-// The offset moves only as far as it must, so a slow call does not disturb a good estimate.
-void StoreLink::observe_clock(Time sent, std::int64_t now_ms) {
+// The offset moves only as far as it must, so a slow call does not disturb a good estimate. It
+// follows one database, or it would jump between their clocks.
+void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms) {
+  if (database > clock_source_) return;
+  clock_source_ = database;
   const Duration lowest = milliseconds(now_ms) - context_.config.clock().time_since_epoch();
   const Duration highest = milliseconds(now_ms + 1) - sent.time_since_epoch();
   offset_ = std::max(lowest, std::min(offset_, highest));

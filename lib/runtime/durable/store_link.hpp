@@ -1,11 +1,12 @@
 // The store as the parts of one data plane see it: its health, its clock, and the way back.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
 #include "runtime/entity/completions.hpp"
-#include "shardbus/store.hpp"
+#include "shardbus/databases.hpp"
 
 namespace shardbus::runtime {
 
@@ -13,26 +14,32 @@ class StoreLink {
  public:
   static constexpr Duration kRetryDelay = milliseconds(100);
 
-  StoreLink(DataContext& context, std::weak_ptr<NodeMessenger> node)
-      : context_(context), completions_(std::make_shared<Completions>(std::move(node))) {}
+  StoreLink(DataContext& context, std::weak_ptr<NodeMessenger> node);
 
   [[nodiscard]] Store& store() const { return *context_.config.store.custom; }
+  // Null if the store has only database 0.
+  [[nodiscard]] DatabaseSet* databases() const { return databases_; }
+  // Keep it only for the length of a call. Threads: any.
+  [[nodiscard]] std::shared_ptr<Store> database(std::uint32_t number) const {
+    return databases_ != nullptr ? databases_->database(number) : context_.config.store.custom;
+  }
   [[nodiscard]] const std::shared_ptr<Completions>& completions() const { return completions_; }
-  // The callback of a store call. `handle` gets the result within a pass.
+  // The callback of a call to a database. `handle` gets the result within a pass.
   template <class Handle>
-  auto then(Handle handle) {
-    return completions_->into_pass([this, handle = std::move(handle)](auto result) mutable {
-      result ? on_success() : on_failure(result.error());
-      handle(std::move(result));
-    });
+  auto then(std::uint32_t database, Handle handle) {
+    return completions_->into_pass(
+        [this, database, handle = std::move(handle)](auto result) mutable {
+          result ? on_success(database) : on_failure(database, result.error());
+          handle(std::move(result));
+        });
   }
 
-  // The error of the last call; empty if that succeeded.
-  [[nodiscard]] const std::string& failure() const { return failure_; }
-  [[nodiscard]] Time failing_since() const { return failing_since_; }
+  // The error of the database's last call; empty if that succeeded.
+  [[nodiscard]] const std::string& failure(std::uint32_t database) const;
+  [[nodiscard]] Time failing_since(std::uint32_t database) const;
 
-  // The store's clock showed `now_ms` at some point since `sent`.
-  void observe_clock(Time sent, std::int64_t now_ms);
+  // A database's clock showed `now_ms` at some point since `sent`.
+  void observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms);
   [[nodiscard]] std::int64_t store_time(Time time) const {
     return std::chrono::floor<milliseconds>(time.time_since_epoch() + offset_).count();
   }
@@ -41,13 +48,19 @@ class StoreLink {
   }
 
  private:
-  void on_success();
-  void on_failure(const Status& error);
+  struct Outage {
+    std::string error;
+    Time since{};
+  };
+
+  void on_success(std::uint32_t database);
+  void on_failure(std::uint32_t database, const Status& error);
 
   DataContext& context_;
   std::shared_ptr<Completions> completions_;
-  std::string failure_;
-  Time failing_since_ = kNever;
+  DatabaseSet* const databases_;
+  std::map<std::uint32_t, Outage> outages_;
+  std::uint32_t clock_source_ = UINT32_MAX;
   Duration offset_ = Duration::min();
 };
 

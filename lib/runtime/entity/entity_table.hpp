@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -249,7 +250,16 @@ class EntityTable {
   [[nodiscard]] Backlog& remote_backlog() { return remote_backlog_; }
   // Separate, so that a store outage does not affect other types.
   [[nodiscard]] Backlog& durable_backlog() { return durable_backlog_; }
+  // Likewise, so that an outage of one database does not affect the shards of the others.
+  [[nodiscard]] Backlog& durable_backlog(std::uint32_t database) {
+    if (database == 0) return durable_backlog_;
+    const Backlog empty{durable_backlog_.message_limit, durable_backlog_.byte_limit};
+    return database_backlogs_.try_emplace(database, empty).first->second;
+  }
   [[nodiscard]] bool any_reaches(QueueSize limit) const {
+    for (const auto& [database, backlog] : database_backlogs_) {
+      if (backlog.size().reaches(limit)) return true;
+    }
     return local_backlog_.size().reaches(limit) || remote_backlog_.size().reaches(limit) ||
            durable_backlog_.size().reaches(limit);
   }
@@ -293,6 +303,7 @@ class EntityTable {
   DurablePort* durable_ = nullptr;
   RememberPort* remember_ = nullptr;
   Backlog local_backlog_, remote_backlog_, durable_backlog_;
+  std::map<std::uint32_t, Backlog> database_backlogs_;
   QueueSize share_, half_;        // of the buffer limit
   std::deque<EntityKind> kinds_;  // by TypeInfo::index
   std::vector<std::unique_ptr<Work>> works_;

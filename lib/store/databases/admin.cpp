@@ -1,0 +1,317 @@
+// The commands that change the directory. Each records its intent there before it touches a shard.
+#include <thread>
+
+#include "store/databases/routed.hpp"
+#include "store/databases/transfer.hpp"
+#include "store/url.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+using Progress = DatabaseAdmin::Progress;
+
+[[noreturn]] void refuse_command(const std::string& why) {
+  fail(Errc::invalid_argument, why);
+}
+
+std::uint32_t database_named(const Directory& directory, const std::string& name) {
+  std::string names;
+  for (std::uint32_t number = 0; number < directory.databases.size(); ++number) {
+    if (directory.databases[number].name == name) return number;
+    names += (number == 0 ? "" : ", ") + directory.databases[number].name;
+  }
+  refuse_command("there is no database '" + redact_store_url(name) + "'; use one of " + names +
+                 ", or add it with `store add`");
+}
+
+void check_new_database(const std::string& name, const std::string& url) {
+  constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyz0123456789-_";
+  if (name.empty() || name.size() > 32 || name.find_first_not_of(kAllowed) != std::string::npos) {
+    refuse_command("'" + redact_store_url(name) +
+                   "' is no name for a database; use 1 to 32 of a-z, 0-9, - and _");
+  }
+  if (has_password(url)) {
+    refuse_command("the URL '" + redact_store_url(url) +
+                   "' has a password, which the directory must not store; put it into the password "
+                   "file (~/.pgpass or PGPASSFILE) of every node and of this command");
+  }
+}
+
+void require_unused(Connection& db, const Directory& directory, const Database& database,
+                    const std::string& cluster) {
+  for (const Database& other : directory.databases) {
+    if (other.identity == database.identity)
+      refuse_command(database.url + " is already in the directory, as '" + other.name + "'");
+  }
+  const Directory own = load_directory(db, cluster);
+  const bool foreign =
+      own.version != 0 && own.databases[0].identity != directory.databases[0].identity;
+  if (foreign || db.query("SELECT FROM shardbus.types WHERE cluster = $1", {cluster}).next())
+    refuse_command(database.url + " already has data of cluster '" + cluster +
+                   "'; use an empty one");
+}
+
+// The databases of the type's shards, for a type that the directory may not list yet.
+std::vector<std::uint32_t> homes_of_type(Fleet& fleet, const std::string& type) {
+  const Directory& directory = fleet.directory();
+  if (const auto listed = directory.types.find(type); listed != directory.types.end())
+    return listed->second;
+  const Survey found = survey(fleet.at(0), fleet.cluster(), type);
+  if (found.layout.empty() || type.starts_with('$')) {
+    refuse_command("cluster '" + fleet.cluster() + "' has no durable type '" + type +
+                   "'; `store status` lists the types");
+  }
+  if (found.shard_count == 0) {
+    refuse_command("type " + type + " has " + found.layout +
+                   ", and only nodes know that partitioner; it must stay in the first database");
+  }
+  return std::vector<std::uint32_t>(found.shard_count);
+}
+
+Move& move_on_record(Directory& directory, const std::string& type) {
+  const auto found = directory.moves.find(type);
+  if (found == directory.moves.end())
+    refuse_command("no move of '" + type + "' is on record; `store databases` lists them");
+  return found->second;
+}
+
+// What is left of the move, in the direction of its phase.
+std::vector<Leg> remaining_legs(const Directory& directory, const std::string& type) {
+  const Move& move = directory.moves.at(type);
+  const std::vector<std::uint32_t>& homes = directory.types.at(type);
+  const bool forward = move.phase == MovePhase::moving || move.phase == MovePhase::moved;
+  std::vector<Leg> legs;
+  for (const auto& [root, origin] : move.from) {
+    const std::uint32_t from = homes[root];
+    const std::uint32_t to = forward ? move.to : origin;
+    if (from == to) continue;
+    auto leg =
+        std::ranges::find_if(legs, [&](const Leg& l) { return l.from == from && l.to == to; });
+    if (leg == legs.end())
+      leg = legs.insert(leg, {type, static_cast<std::uint32_t>(homes.size()), from, to});
+    leg->roots.insert(root);
+  }
+  return legs;
+}
+
+std::set<std::uint32_t> databases_of(const Move& move) {
+  std::set<std::uint32_t> databases{move.to};
+  for (const auto& [root, from] : move.from) databases.insert(from);
+  return databases;
+}
+
+// Waits until no node can be reading the copies under a lease that it got from this database.
+void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pacer) {
+  std::int64_t quiet_ms = 0;
+  for (const std::uint32_t root : leg.roots)
+    quiet_ms = std::max(quiet_ms, found.away.at(root).quiet_ms);
+  pacer.enter(MoveProgress::Stage::dropping);
+  while (db.query("SELECT WHERE shardbus.now_ms() < $1::bigint", {quiet_ms}).next())
+    std::this_thread::sleep_for(milliseconds(100));
+  Side side(db, found.type);
+  sweep(side, leg, pacer, true);
+  db.query("UPDATE shardbus.away SET kept = false WHERE type = $1::bigint", {found.type});
+}
+
+class Admin final : public DatabaseAdmin {
+ public:
+  explicit Admin(DriverOptions options) : options_(std::move(options)) {}
+
+  Directory directory() override {
+    Fleet fleet(options_with(true));
+    for (const auto& [type, move] : fleet.directory().moves) fleet.trace(type);
+    return fleet.directory();
+  }
+
+  void add(const std::string& name, const std::string& url) override {
+    check_new_database(name, url);
+    Fleet fleet(options_);
+    std::vector<Database>& databases = fleet.directory().databases;
+    const auto known = std::ranges::find(databases, name, &Database::name);
+    if (known == databases.begin())
+      refuse_command("'" + name + "' is the database of --store; choose another name");
+    if (known == databases.end() && databases.size() == kDatabasesMax)
+      refuse_command("the directory is full: a cluster has at most 64 databases");
+    Database database{name, redact_store_url(url)};
+    Connection& db = fleet.examine(database);
+    if (known == databases.end()) {
+      require_unused(db, fleet.directory(), database, fleet.cluster());
+      databases.push_back(database);
+      mark_as_added(db, fleet.cluster(), fleet.directory());
+    } else if (known->identity == database.identity) {
+      *known = database;
+    } else {
+      refuse_command("'" + name + "' already names " + known->url + "; choose another name");
+    }
+    fleet.save();
+  }
+
+  void move(const std::string& type, const std::vector<std::uint32_t>& shards,
+            const std::string& to, const MoveOptions& options, const Progress& progress) override {
+    auto fleet = begin(options);
+    Directory& directory = fleet->directory();
+    if (const auto last = directory.moves.find(type); last != directory.moves.end()) {
+      refuse_command(last->second.finished()
+                         ? "the last move of " + type +
+                               " has kept its source; use --drop-source first"
+                         : "a move of " + type + " is unfinished; use --resume or --rollback");
+    }
+    Move move{MovePhase::moving, database_named(directory, to)};
+    const std::vector<std::uint32_t> homes = homes_of_type(*fleet, type);
+    const auto count = static_cast<std::uint32_t>(homes.size());
+    for (std::size_t i = 0; i < (shards.empty() ? count : shards.size()); ++i) {
+      const std::uint32_t root = shards.empty() ? static_cast<std::uint32_t>(i) : shards[i];
+      if (root >= count) {
+        refuse_command("shard " + std::to_string(root) + " is not among 0 to " +
+                       std::to_string(count - 1) + "; a split-off shard moves with its original");
+      }
+      if (homes[root] != move.to) move.from[root] = homes[root];
+    }
+    if (move.from.empty()) refuse_command("these shards are already in database '" + to + "'");
+    for (const std::uint32_t database : databases_of(move)) fleet->at(database);
+    directory.types[type] = homes;
+    directory.moves[type] = move;
+    carry_out(std::move(fleet), type, options, progress);
+  }
+
+  void resume(const std::string& type, const MoveOptions& options,
+              const Progress& progress) override {
+    auto fleet = begin(options);
+    if (move_on_record(fleet->directory(), type).finished()) return;
+    fleet->trace(type);
+    carry_out(std::move(fleet), type, options, progress);
+  }
+
+  void roll_back(const std::string& type, const MoveOptions& options,
+                 const Progress& progress) override {
+    auto fleet = begin(options);
+    Move& move = move_on_record(fleet->directory(), type);
+    fleet->trace(type);
+    move.phase = MovePhase::rolling_back;
+    carry_out(std::move(fleet), type, options, progress);
+  }
+
+  void drop(const std::string& type, const MoveOptions& options, const Progress& progress) override;
+
+ private:
+  [[nodiscard]] DriverOptions options_with(bool read_only) const {
+    DriverOptions options = options_;
+    options.read_only = read_only;
+    return options;
+  }
+
+  [[nodiscard]] std::unique_ptr<Fleet> begin(const MoveOptions& options) const {
+    if (options.batch < 2 || options.batch > 50'000)
+      refuse_command("the batch is " + std::to_string(options.batch) + " rows; use 2 to 50000");
+    if (options.rest < milliseconds(0) || options.rest > std::chrono::minutes(1))
+      refuse_command("the rest is " + std::to_string(options.rest.count()) + " ms; use 0 to 60000");
+    return std::make_unique<Fleet>(options_with(options.dry_run));
+  }
+
+  static Pacer pacer_for(Fleet& fleet, const Leg& leg, const MoveOptions& options,
+                         const Progress& progress) {
+    const std::vector<Database>& databases = fleet.directory().databases;
+    return {options,
+            progress,
+            {.from = databases[leg.from].name,
+             .to = leg.to == leg.from ? "" : databases[leg.to].name,
+             .shards = static_cast<std::uint32_t>(leg.roots.size())}};
+  }
+
+  void carry_out(std::unique_ptr<Fleet> fleet, const std::string& type, const MoveOptions& options,
+                 const Progress& progress);
+  void transfer(std::unique_ptr<Fleet>& fleet, const Leg& leg, Pacer& pacer);
+
+  DriverOptions options_;
+};
+
+void Admin::carry_out(std::unique_ptr<Fleet> fleet, const std::string& type,
+                      const MoveOptions& options, const Progress& progress) {
+  if (!options.dry_run) fleet->save();
+  for (const Leg& leg : remaining_legs(fleet->directory(), type)) {
+    Pacer pacer = pacer_for(*fleet, leg, options, progress);
+    if (options.dry_run) {
+      Side side(fleet->at(leg.from), survey(fleet->at(leg.from), fleet->cluster(), type).type);
+      sweep(side, leg, pacer, false);
+    } else {
+      transfer(fleet, leg, pacer);
+      for (const std::uint32_t root : leg.roots) fleet->directory().types.at(type)[root] = leg.to;
+      fleet->save();
+    }
+    pacer.enter(MoveProgress::Stage::done);
+  }
+  if (options.dry_run) return;
+  Move& move = fleet->directory().moves.at(type);
+  for (const std::uint32_t database : databases_of(move))
+    ChangeLog::stop(fleet->at(database), survey(fleet->at(database), fleet->cluster(), type).type);
+  move.phase = move.phase == MovePhase::moving ? MovePhase::moved : MovePhase::rolled_back;
+  fleet->save();
+}
+
+// The source ends a session that keeps its commits waiting for too long.
+void Admin::transfer(std::unique_ptr<Fleet>& fleet, const Leg& leg, Pacer& pacer) {
+  constexpr int kAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    {
+      Transfer one(*fleet, leg, pacer);
+      try {
+        return one.run(attempt == kAttempts);
+      } catch (const ResultError&) {
+        if (!one.frozen() || attempt == kAttempts) throw;
+      }
+    }
+    const std::uint64_t version = fleet->directory().version;
+    fleet.reset();
+    fleet = std::make_unique<Fleet>(options_);
+    if (fleet->directory().version != version)
+      fail(Errc::config_mismatch, "another command changed the directory of databases");
+    fleet->trace(leg.type);
+    if (fleet->directory().home(leg.type, *leg.roots.begin()) == leg.to) return;
+  }
+}
+
+void Admin::drop(const std::string& type, const MoveOptions& options, const Progress& progress) {
+  const auto fleet = begin(options);
+  Directory& directory = fleet->directory();
+  const Move move = move_on_record(directory, type);
+  if (!move.finished())
+    refuse_command("the move of " + type + " is unfinished; use --resume or --rollback first");
+  const std::vector<std::uint32_t> homes = directory.types.at(type);
+  // Each shard must be where the directory says, before its other copy goes.
+  std::map<std::uint32_t, Survey> surveys;
+  for (const std::uint32_t database : databases_of(move))
+    surveys[database] = survey(fleet->at(database), fleet->cluster(), type);
+  for (const auto& [root, from] : move.from) {
+    const Survey& home = surveys.at(homes[root]);
+    if (home.type != 0 && !home.away.contains(root)) continue;
+    fail(Errc::store_corrupt, "database '" + directory.databases[homes[root]].name +
+                                  "' lacks shard " + std::to_string(root) +
+                                  "; was it restored to an earlier time? Nothing was dropped");
+  }
+  for (const auto& [database, found] : surveys) {
+    Leg leg{type, static_cast<std::uint32_t>(homes.size()), database, database};
+    for (const auto& [root, away] : found.away) {
+      if (away.kept && root < homes.size() && homes[root] != database) leg.roots.insert(root);
+    }
+    if (leg.roots.empty()) continue;
+    Pacer pacer = pacer_for(*fleet, leg, options, progress);
+    Side side(fleet->at(database), found.type);
+    options.dry_run ? sweep(side, leg, pacer, false) : drop_copies(side.db, found, leg, pacer);
+    pacer.enter(MoveProgress::Stage::done);
+  }
+  if (options.dry_run) return;
+  directory.moves.erase(type);
+  if (std::ranges::count(homes, 0U) == std::ssize(homes)) {
+    unpin_layout(fleet->at(0), survey(fleet->at(0), fleet->cluster(), type).type);
+    directory.types.erase(type);
+  }
+  fleet->save();
+}
+
+}  // namespace
+
+std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options) {
+  return std::make_unique<Admin>(std::move(options));
+}
+
+}  // namespace shardbus::store::databases

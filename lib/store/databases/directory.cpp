@@ -1,0 +1,18 @@
+#include "base/hash.hpp"
+#include "shardbus/databases.hpp"
+
+namespace shardbus::store {
+
+std::uint32_t Directory::home(std::string_view type, std::uint32_t shard) const {
+  const auto found = types.find(type);
+  if (found == types.end() || root_of(shard) >= found->second.size()) return 0;
+  return found->second[root_of(shard)];
+}
+
+std::uint32_t Directory::home_of(std::string_view type, std::string_view id) const {
+  const auto found = types.find(type);
+  if (found == types.end() || found->second.empty()) return 0;
+  return found->second[shard_of(id, static_cast<std::uint32_t>(found->second.size())).value];
+}
+
+}  // namespace shardbus::store

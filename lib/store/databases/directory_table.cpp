@@ -1,0 +1,111 @@
+#include "store/databases/directory_table.hpp"
+
+#include "shardbus/codec.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+constexpr std::uint32_t kDirectoryFormat = 1;
+
+struct DirectoryHeader {
+  std::uint32_t format = 0;
+  MSGPACK_DEFINE_MAP(format)
+};
+
+struct StoredDatabase {
+  std::string name, url, identity;
+  MSGPACK_DEFINE_MAP(name, url, identity)
+};
+
+struct StoredMove {
+  std::uint8_t phase = 0;
+  std::uint32_t to = 0;
+  std::map<std::uint32_t, std::uint32_t> from;
+  MSGPACK_DEFINE_MAP(phase, to, from)
+};
+
+struct StoredDirectory {
+  std::uint32_t format = kDirectoryFormat;
+  std::vector<StoredDatabase> databases;
+  std::map<std::string, std::vector<std::uint32_t>> types;
+  std::map<std::string, StoredMove> moves;
+  MSGPACK_DEFINE_MAP(format, databases, types, moves)
+};
+
+std::string encode_directory(const Directory& directory) {
+  StoredDirectory stored;
+  for (const Database& one : directory.databases)
+    stored.databases.push_back({one.name, one.url, one.identity});
+  stored.types.insert(directory.types.begin(), directory.types.end());
+  for (const auto& [type, move] : directory.moves)
+    stored.moves[type] = {static_cast<std::uint8_t>(move.phase), move.to, move.from};
+  return std::string(pack(stored));
+}
+
+bool is_consistent(const StoredDirectory& stored) {
+  const std::size_t count = stored.databases.size();
+  bool valid = count > 0 && count <= kDatabasesMax;
+  for (const auto& [type, homes] : stored.types)
+    valid = valid && !homes.empty() && *std::max_element(homes.begin(), homes.end()) < count;
+  for (const auto& [type, move] : stored.moves) {
+    const auto homes = stored.types.find(type);
+    valid = valid && homes != stored.types.end() && move.to < count &&
+            move.phase <= static_cast<std::uint8_t>(MovePhase::rolled_back);
+    for (const auto& [root, from] : move.from)
+      valid = valid && root < homes->second.size() && from < count;
+  }
+  return valid;
+}
+
+Directory decode_directory(std::uint64_t version, std::string_view content) {
+  if (const auto header = unpack<DirectoryHeader>(content);
+      header && header->format > kDirectoryFormat) {
+    fail(Errc::version_mismatch, "the directory of databases has format " +
+                                     std::to_string(header->format) + "; use a newer shardbus");
+  }
+  const auto stored = unpack<StoredDirectory>(content);
+  if (!stored || !is_consistent(*stored))
+    fail(Errc::store_corrupt, "the table shardbus.directory is damaged; restore its row");
+  Directory directory{version};
+  for (const StoredDatabase& one : stored->databases)
+    directory.databases.push_back({one.name, one.url, one.identity});
+  directory.types.insert(stored->types.begin(), stored->types.end());
+  for (const auto& [type, move] : stored->moves)
+    directory.moves[type] = {static_cast<MovePhase>(move.phase), move.to, move.from};
+  return directory;
+}
+
+}  // namespace
+
+Directory load_directory(Connection& db, const std::string& cluster, std::uint64_t known) {
+  Rows row = db.query(
+      "SELECT version, content FROM shardbus.directory WHERE cluster = $1 AND version > $2",
+      {cluster, known});
+  return row.next() ? decode_directory(row.u64(0), row.view(1)) : Directory();
+}
+
+void store_directory(Connection& db, const std::string& cluster, Directory& directory) {
+  Rows stored = db.query(
+      "INSERT INTO shardbus.directory AS d VALUES ($1, $2, $3) ON CONFLICT (cluster) DO UPDATE "
+      "SET version = $2, content = $3 WHERE d.version = $2 - 1 RETURNING version",
+      {cluster, directory.version + 1, encode_directory(directory)});
+  if (!stored.next())
+    fail(Errc::config_mismatch, "another command changed the directory of databases; try again");
+  ++directory.version;
+}
+
+void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory) {
+  db.query(
+      "INSERT INTO shardbus.directory VALUES ($1, 1, $2) "
+      "ON CONFLICT (cluster) DO UPDATE SET content = $2",
+      {cluster, encode_directory(directory)});
+}
+
+void require_first(const Directory& directory, const std::string& identity,
+                   const std::string& location) {
+  if (directory.databases.empty() || directory.databases.front().identity == identity) return;
+  fail(Errc::config_mismatch, location + " was added to another database of this cluster; use " +
+                                  "the first one, " + directory.databases.front().url);
+}
+
+}  // namespace shardbus::store::databases

@@ -1,0 +1,23 @@
+// The stored form of the directory. Errors are thrown as ResultError.
+#pragma once
+
+#include "shardbus/databases.hpp"
+#include "store/postgresql/connection.hpp"
+
+namespace shardbus::store::databases {
+
+using postgresql::Connection;
+using postgresql::Rows;
+
+inline constexpr std::size_t kDatabasesMax = 64;
+
+// Version 0 and no databases unless the stored one is newer than `known`.
+Directory load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
+// Stores it as the next version. Fails if another has been stored since it was loaded.
+void store_directory(Connection& db, const std::string& cluster, Directory& directory);
+// The other databases keep the directory that added them, so that none is mistaken for the first.
+void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory);
+void require_first(const Directory& directory, const std::string& identity,
+                   const std::string& location);
+
+}  // namespace shardbus::store::databases

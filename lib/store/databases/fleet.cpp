@@ -1,0 +1,119 @@
+#include "store/databases/fleet.hpp"
+
+#include <set>
+
+#include "base/hash.hpp"
+#include "store/databases/pools.hpp"
+#include "store/postgresql/dialer.hpp"
+#include "store/postgresql/schema.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+// Rows travel as text, so both sides must write it alike. Every query goes by a key. The server
+// must notice a tool whose machine is gone, or its lock would outlive it by hours.
+constexpr const char* kToolSettings = R"(
+  SET bytea_output = hex; SET default_transaction_isolation = 'read committed';
+  SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET statement_timeout = 0;
+  SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
+  SELECT set_config('synchronous_commit', 'on', false)
+  WHERE current_setting('synchronous_commit') = 'off')";
+
+}  // namespace
+
+Fleet::Fleet(const DriverOptions& first) : options_(first) {
+  Link& link = *(links_[0] = connect(first, false));
+  if (postgresql::schema_version(*link.db) > 1) {
+    lock_out_others(link);
+    directory_ = load_directory(*link.db, cluster());
+  } else if (!first.read_only) {
+    fail(Errc::version_mismatch,
+         first.location + " has schema version 1; start a node of this release on it first");
+  }
+  require_first(directory_, link.identity, first.location);
+  if (directory_.databases.empty())
+    directory_.databases.push_back({"first", first.location, link.identity});
+}
+
+std::unique_ptr<Fleet::Link> Fleet::connect(DriverOptions options, bool prepare) {
+  auto link = std::make_unique<Link>(Link{std::move(options)});
+  postgresql::Dialer dialer(link->options);
+  link->db = std::make_unique<Connection>(dialer.dial(dialer.time_for_all_hosts()), link->options,
+                                          never_.descriptor());
+  link->db->set_grace(dialer.time_for_all_hosts());
+  DriverOptions check = link->options;
+  check.read_only = !prepare;
+  link->identity = postgresql::prepare_database(*link->db, check, {});
+  link->db->script(kToolSettings);
+  return link;
+}
+
+// The session of a tool that was killed may take a moment to end.
+void Fleet::lock_out_others(Link& link) {
+  if (options_.read_only) return;
+  try {
+    link.db->script("BEGIN; SET LOCAL lock_timeout = 2000");
+    link.db->query("SELECT pg_advisory_lock($1::bigint)", {fnv1a64("shardbus move " + cluster())});
+    link.db->script("COMMIT");
+  } catch (const ResultError&) {
+    if (!roll_back_if_locked(*link.db)) throw;
+    fail(Errc::config_mismatch, "another `store move` or `store add` is working on " +
+                                    link.options.location + "; wait for it, or stop it");
+  }
+  link.db->set_grace(std::chrono::minutes(1));  // a batch may have very large states
+}
+
+Connection& Fleet::at(std::uint32_t number) {
+  if (const auto found = links_.find(number); found != links_.end()) return *found->second->db;
+  if (number >= directory_.databases.size())
+    fail(Errc::store_corrupt, "the directory lacks database " + std::to_string(number));
+  const Database& database = directory_.databases[number];
+  auto link = connect(options_for(database, options_), false);
+  require_identity(database, link->identity);
+  lock_out_others(*link);
+  return *(links_[number] = std::move(link))->db;
+}
+
+Connection& Fleet::examine(Database& database) {
+  examined_ = connect(options_for(database, options_), true);
+  database.identity = examined_->identity;
+  return *examined_->db;
+}
+
+void Fleet::trace(const std::string& type) {
+  const auto move = directory_.moves.find(type);
+  if (move == directory_.moves.end() || move->second.finished()) return;
+  std::map<std::uint32_t, Survey> surveys;
+  const auto away_from = [&](std::uint32_t database, std::uint32_t root) -> const Away* {
+    if (!surveys.contains(database)) surveys[database] = survey(at(database), cluster(), type);
+    const auto found = surveys[database].away.find(root);
+    return found == surveys[database].away.end() ? nullptr : &found->second;
+  };
+  std::set<std::pair<std::uint32_t, std::uint64_t>> arrivals;
+  for (const auto& [root, from] : move->second.from) {
+    std::uint32_t& home = directory_.types.at(type).at(root);
+    std::uint64_t ticket = 0;
+    for (std::size_t hops = 0; const Away* away = away_from(home, root); ++hops) {
+      if (away->arriving && away->ticket == ticket) {
+        arrivals.emplace(home, ticket);
+        break;
+      }
+      if (hops > 2 * kDatabasesMax) {
+        fail(Errc::store_corrupt, "no database has shard " + std::to_string(root) + " of " + type +
+                                      "; if one was restored on its own, restore all of them");
+      }
+      ticket = away->arriving ? 0 : away->ticket;
+      home = away->database;
+    }
+  }
+  if (options_.read_only) return;
+  for (const auto& [database, ticket] : arrivals) admit(at(database), cluster(), type, ticket);
+}
+
+bool roll_back_if_locked(Connection& db) {
+  if (db.error_state() != "55P03" && db.error_state() != "40P01") return false;
+  db.script("ROLLBACK");
+  return true;
+}
+
+}  // namespace shardbus::store::databases

@@ -1,0 +1,153 @@
+#include "store/databases/pools.hpp"
+
+#include "store/url.hpp"
+#include "transport/threads.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+class UnopenedStore final : public SessionStore {
+ public:
+  explicit UnopenedStore(std::string error) : error_(std::move(error)) {}
+
+  void submit(std::shared_ptr<Call> call) override {
+    call->finish({Errc::store_unavailable, error_});
+  }
+  [[nodiscard]] Description describe() const override { return {}; }
+  [[nodiscard]] Health health() const override { return {false, error_}; }
+  std::shared_ptr<RememberStore> remember_store() override {
+    return remember_through([error = error_](const std::shared_ptr<Call>& call) {
+      call->finish({Errc::store_unavailable, error});
+    });
+  }
+
+ private:
+  std::string error_;
+};
+
+// A pool must not be destroyed by one of its own threads, which may be in the middle of a call.
+void destroy_pool(std::shared_ptr<SessionStore> pool) {
+  while (pool.use_count() > 1) std::this_thread::sleep_for(milliseconds(1));
+  pool.reset();
+}
+
+}  // namespace
+
+DriverOptions options_for(const Database& database, DriverOptions first) {
+  const StoreUrl url = parse_store_url(database.url);
+  first.location = redact_store_url(database.url);
+  if (url.driver != Driver::postgresql)
+    fail(Errc::invalid_argument, first.location + " is not PostgreSQL; use postgresql://...");
+  check_postgresql_url(url.target);
+  first.target = url.target;
+  return first;
+}
+
+void require_identity(const Database& database, const std::string& identity) {
+  if (identity == database.identity) return;
+  fail(Errc::config_mismatch, redact_store_url(database.url) +
+                                  " is not the database that was added as '" + database.name +
+                                  "'; restore that one, or give its URL to `store add`");
+}
+
+Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
+    : options_(std::move(options)),
+      log_(std::move(log)),
+      slots_{{std::static_pointer_cast<SessionStore>(std::move(first))}} {}
+
+void Pools::connect(const std::vector<Database>& databases) {
+  const std::lock_guard lock(mutex_);
+  if (closed_) return;
+  slots_.resize(std::max(slots_.size(), databases.size()));
+  for (std::uint32_t number = 1; number < databases.size(); ++number) {
+    Slot& slot = slots_[number];
+    if (slot.opening || slot.url == databases[number].url) continue;
+    try {
+      transport::start_thread("sb-store-open", [self = shared_from_this(), number,
+                                                database = databases[number]] {
+        self->open(number, database);
+      }).detach();
+      slot.opening = true;
+    } catch (const std::system_error& error) {
+      slot.error = error.what();
+    }
+  }
+}
+
+void Pools::open(std::uint32_t number, const Database& database) {
+  std::shared_ptr<SessionStore> pool;
+  std::string error;
+  try {
+    // The pool is destroyed by `close`, or below, while this object is alive.
+    pool = std::static_pointer_cast<SessionStore>(
+        open_postgresql(options_for(database, options_),
+                        [this](LogLevel level, std::string_view event, std::string_view text) {
+                          log(level, event, text);
+                        }));
+    require_identity(database, pool->describe().identity);
+  } catch (const ResultError& failure) {
+    error = "database '" + database.name + "': " + failure.status().text();
+  } catch (const std::exception& failure) {
+    error = "database '" + database.name + "': " + failure.what();
+  }
+  bool is_news = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!closed_) {
+      Slot& slot = slots_[number];
+      is_news = std::exchange(slot.error, error) != error;
+      slot.opening = false;
+      if (error.empty()) {
+        std::swap(slot.store, pool);
+        slot.url = database.url;
+      }
+    }
+    changed_.notify_all();
+  }
+  if (error.empty()) {
+    log(LogLevel::info, "store.opened", "store=" + database.url + " database=" + database.name);
+  } else if (is_news) {
+    log(LogLevel::warn, "store.disconnected", "error=" + error);
+  }
+  destroy_pool(std::move(pool));
+}
+
+void Pools::log(LogLevel level, std::string_view event, std::string_view text) {
+  const std::lock_guard lock(log_mutex_);
+  if (log_) log_(level, event, text);
+}
+
+void Pools::await(milliseconds limit) {
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, limit, [this] { return std::ranges::none_of(slots_, &Slot::opening); });
+}
+
+void Pools::close() {
+  std::vector<Slot> slots;
+  {
+    const std::lock_guard lock(mutex_);
+    closed_ = true;
+    slots.swap(slots_);
+  }
+  for (Slot& slot : slots) destroy_pool(std::move(slot.store));
+  const std::lock_guard lock(log_mutex_);
+  log_ = {};
+}
+
+std::uint32_t Pools::size() const {
+  const std::lock_guard lock(mutex_);
+  return static_cast<std::uint32_t>(slots_.size());
+}
+
+std::shared_ptr<SessionStore> Pools::at(std::uint32_t number) const {
+  const std::lock_guard lock(mutex_);
+  if (number < slots_.size()) {
+    const Slot& slot = slots_[number];
+    return slot.store ? slot.store : std::make_shared<UnopenedStore>(slot.error);
+  }
+  return std::make_shared<UnopenedStore>(closed_ ? "the store is closed"
+                                                 : "database " + std::to_string(number) +
+                                                       " is not in this node's directory yet");
+}
+
+}  // namespace shardbus::store::databases

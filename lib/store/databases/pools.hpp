@@ -1,0 +1,77 @@
+// One connection pool, with its circuit breaker, for each database of the directory.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+
+#include "store/databases/directory_table.hpp"
+#include "store/session_store.hpp"
+
+namespace shardbus::store::databases {
+
+// Each added database is opened on a thread of its own, which `close` does not wait for.
+// Threads: safe from any.
+class Pools : public std::enable_shared_from_this<Pools> {
+ public:
+  Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log);
+
+  // Starts opening those that are not open at their URL, and not being opened.
+  void connect(const std::vector<Database>& databases);
+  // Until each of those attempts has ended, or the limit.
+  void await(milliseconds limit);
+  // Ends the open calls. Not from one of their callbacks.
+  void close();
+
+  [[nodiscard]] std::uint32_t size() const;
+  // One that is not open fails every call. Keep it only for the length of a call.
+  [[nodiscard]] std::shared_ptr<SessionStore> at(std::uint32_t number) const;
+
+  // Runs `work(Connection&)` on a connection of the pool.
+  template <class T, class Work>
+  void run(std::uint32_t number, CallKind kind, Work work, Store::Done<T> done) const {
+    at(number)->submit(std::make_shared<SqlCall<T, Work>>(kind, std::move(work), std::move(done)));
+  }
+
+ private:
+  template <class T, class Work>
+  class SqlCall final : public Call {
+   public:
+    SqlCall(CallKind kind, Work work, Store::Done<T> done)
+        : Call(kind, 0), work_(std::move(work)), done_(std::move(done)) {}
+    void finish(Status status) override {
+      auto done = std::move(done_);
+      done(status.ok() ? Result<T>(std::move(result_)) : Result<T>(std::move(status)));
+    }
+
+   private:
+    void execute(Session& session) override { result_ = work_(*session.server()); }
+
+    Work work_;
+    Store::Done<T> done_;
+    T result_{};
+  };
+
+  struct Slot {
+    std::shared_ptr<SessionStore> store{};
+    std::string url{};  // of `store`
+    std::string error = "connecting";
+    bool opening = false;
+  };
+
+  void open(std::uint32_t number, const Database& database);
+  void log(LogLevel level, std::string_view event, std::string_view text);
+
+  const DriverOptions options_;
+  std::mutex log_mutex_;
+  LogSink log_;  // empty once closed, as its node may be gone
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::vector<Slot> slots_;
+  bool closed_ = false;
+};
+
+// Errors: invalid_argument, thrown as ResultError.
+DriverOptions options_for(const Database& database, DriverOptions first);
+void require_identity(const Database& database, const std::string& identity);
+
+}  // namespace shardbus::store::databases

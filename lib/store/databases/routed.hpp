@@ -1,0 +1,19 @@
+// The entry points of this folder.
+#pragma once
+
+#include "shardbus/databases.hpp"
+#include "store/drivers.hpp"
+
+namespace shardbus::store::databases {
+
+class Routing;
+
+// The first database, and those of its directory. Throws ResultError.
+std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log);
+std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
+
+std::shared_ptr<RememberStore> routed_remember_store(std::shared_ptr<Routing> routing);
+// Counts each shard once, in the database that has it.
+void summarize_all(std::shared_ptr<Routing> routing, Store::Done<std::vector<TypeSummary>> done);
+
+}  // namespace shardbus::store::databases

@@ -1,0 +1,307 @@
+// The Store of a PostgreSQL cluster, over all databases of its directory.
+#include <future>
+
+#include "store/databases/routed.hpp"
+#include "store/databases/routing.hpp"
+#include "transport/threads.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+using SharedRouting = std::shared_ptr<Routing>;
+using HomeList = std::vector<std::uint32_t>;
+using FoundOperations = std::vector<std::optional<Operation>>;
+
+// Calls `use(homes, done)` once the keys are found.
+template <class T, class Use>
+void with_homes(const SharedRouting& routing, std::vector<EntityKey> keys, Store::Done<T> done,
+                Use use) {
+  routing->locate(std::move(keys), [done = std::move(done),
+                                    use = std::move(use)](const Result<HomeList>& homes) mutable {
+    homes ? use(*homes, std::move(done)) : done(homes.error());
+  });
+}
+
+// Calls `ask(database, done)` for each in turn, and gives all results. The first error ends it.
+template <class T, class Ask>
+void in_turn(HomeList databases, Ask ask, Store::Done<std::vector<T>> done,
+             std::vector<T> results = {}) {
+  if (results.size() == databases.size()) return done(std::move(results));
+  const std::uint32_t next = databases[results.size()];
+  ask(next, Store::Done<T>([databases = std::move(databases), ask, done = std::move(done),
+                            results = std::move(results)](Result<T> result) mutable {
+        if (!result) return done(result.error());
+        results.push_back(std::move(*result));
+        in_turn<T>(std::move(databases), std::move(ask), std::move(done), std::move(results));
+      }));
+}
+
+HomeList distinct_homes(const HomeList& homes) {
+  const std::set<std::uint32_t> distinct(homes.begin(), homes.end());
+  return {distinct.begin(), distinct.end()};
+}
+
+template <class T>
+std::vector<T> part_in(std::uint32_t database, const HomeList& homes, const std::vector<T>& all) {
+  std::vector<T> part;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (homes[i] == database) part.push_back(all[i]);
+  }
+  return part;
+}
+
+// Puts the databases' results in the order of the keys, as far as they go.
+template <class T>
+Store::Done<std::vector<std::vector<T>>> interleave(HomeList homes,
+                                                    Store::Done<std::vector<T>> done) {
+  return [homes = std::move(homes),
+          done = std::move(done)](Result<std::vector<std::vector<T>>> parts) mutable {
+    if (!parts) return done(parts.error());
+    const HomeList databases = distinct_homes(homes);
+    std::vector<std::size_t> used(databases.size());
+    std::vector<T> all;
+    for (const std::uint32_t home : homes) {
+      const auto at =
+          static_cast<std::size_t>(std::ranges::find(databases, home) - databases.begin());
+      if (used[at] == (*parts)[at].size()) break;
+      all.push_back(std::move((*parts)[at][used[at]++]));
+    }
+    done(std::move(all));
+  };
+}
+
+void page_of_letters(const SharedRouting& routing, std::uint64_t after, std::uint32_t limit,
+                     Store::Done<std::vector<DeadLetter>> done) {
+  const std::uint64_t database = after / kDeadLetterStride;
+  if (database > 0 && database >= routing->pools().size()) return done(std::vector<DeadLetter>());
+  auto on_page = [=, done = std::move(done)](Result<std::vector<DeadLetter>> page) mutable {
+    if (!page) return done(page.error());
+    if (page->empty())
+      return page_of_letters(routing, (database + 1) * kDeadLetterStride, limit, std::move(done));
+    for (DeadLetter& letter : *page) letter.number += database * kDeadLetterStride;
+    done(std::move(page));
+  };
+  routing->pools()
+      .at(static_cast<std::uint32_t>(database))
+      ->dead_letters(after % kDeadLetterStride, limit, std::move(on_page));
+}
+
+// A shard's database can refuse it for a moment after its source has let it go.
+void store_partition(const SharedRouting& routing, const Partition& next,
+                     const std::vector<std::uint32_t>& shards, Store::Done<Outcome> done,
+                     int attempts) {
+  const auto send = [=](const HomeList& homes, Store::Done<Outcome> then) {
+    routing->pools()
+        .at(homes.front())
+        ->repartition(next, shards, [=, then = std::move(then)](Result<Outcome> outcome) mutable {
+          if (outcome || !is_moved_error(outcome.error()) || attempts == 1)
+            return then(std::move(outcome));
+          store_partition(routing, next, shards, std::move(then), attempts - 1);
+        });
+  };
+  with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
+}
+
+class RoutedStore final : public Store, public DatabaseSet {
+ public:
+  explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
+  ~RoutedStore() override {
+    closing_.set_value();
+    if (watcher_.joinable()) watcher_.join();
+    pools().close();
+  }
+
+  // A database that does not answer delays the start by `timeout`, but does not prevent it.
+  void start(const DriverOptions& options) {
+    std::promise<Result<bool>> promise;
+    auto refreshed = promise.get_future();
+    routing_->refresh([kept = std::move(promise)](Result<bool> result) mutable {
+      kept.set_value(std::move(result));
+    });
+    if (const Result<bool> result = refreshed.get(); !result) throw ResultError(result.error());
+    routing_->check_first(pools().at(0)->describe());
+    pools().await(options.timeout);
+    watcher_ = transport::start_thread("sb-store-watch", [this] {
+      const std::future<void> closed = closing_.get_future();
+      while (closed.wait_for(milliseconds(500)) == std::future_status::timeout)
+        routing_->maintain();
+    });
+  }
+
+  void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
+               Done<Timed<Lease>> done) override {
+    pools().at(0)->acquire(std::move(owner), duration, std::move(requests), std::move(done));
+  }
+  void renew(milliseconds duration, std::vector<Fence> fences, Done<Timed<Outcome>> done) override {
+    pools().at(0)->renew(duration, std::move(fences), std::move(done));
+  }
+  void commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) override {
+    pools().at(0)->commit(std::move(commit), std::move(done));
+  }
+
+  void load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) override {
+    using Entities = std::vector<StoredEntity>;
+    const auto send = [routing = routing_, keys](const HomeList& homes, Done<Entities> then) {
+      const auto ask = [=](std::uint32_t database, Done<Entities> part) {
+        routing->pools().at(database)->load(part_in(database, homes, keys), std::move(part));
+      };
+      in_turn<Entities>(distinct_homes(homes), ask, interleave(homes, std::move(then)));
+    };
+    with_homes(routing_, std::move(keys), std::move(done), send);
+  }
+
+  void find_operations(std::vector<OperationKey> keys, Done<FoundOperations> done) override {
+    std::vector<EntityKey> entities;
+    entities.reserve(keys.size());
+    for (const OperationKey& key : keys) entities.push_back(key.entity);
+    const auto send = [routing = routing_, keys](const HomeList& homes,
+                                                 Done<FoundOperations> then) {
+      const auto ask = [=](std::uint32_t database, Done<FoundOperations> part) {
+        routing->pools().at(database)->find_operations(part_in(database, homes, keys),
+                                                       std::move(part));
+      };
+      in_turn<FoundOperations>(distinct_homes(homes), ask, interleave(homes, std::move(then)));
+    };
+    with_homes(routing_, std::move(entities), std::move(done), send);
+  }
+
+  void find_due(DueQuery query, Done<std::vector<std::string>> done) override {
+    using Ids = std::vector<std::string>;
+    std::vector<EntityKey> roots;
+    for (const std::uint32_t shard : query.shards) roots.push_back({query.type, {}, shard});
+    const auto send = [routing = routing_, query](const HomeList& homes, Done<Ids> then) {
+      const auto ask = [=](std::uint32_t database, Done<Ids> part) {
+        DueQuery some = query;
+        some.shards = part_in(database, homes, query.shards);
+        routing->pools().at(database)->find_due(std::move(some), std::move(part));
+      };
+      auto merge = [limit = query.limit,
+                    then = std::move(then)](const Result<std::vector<Ids>>& parts) mutable {
+        if (!parts) return then(parts.error());
+        std::set<std::string> sorted;
+        for (const Ids& part : *parts) sorted.insert(part.begin(), part.end());
+        Ids ids(sorted.begin(), sorted.end());
+        ids.resize(std::min<std::size_t>(ids.size(), limit));
+        then(std::move(ids));
+      };
+      in_turn<Ids>(homes.empty() ? HomeList{0} : distinct_homes(homes), ask, std::move(merge));
+    };
+    with_homes(routing_, std::move(roots), std::move(done), send);
+  }
+
+  void events(EntityKey key, std::uint64_t after_revision, std::uint32_t limit,
+              Done<std::vector<Event>> done) override {
+    with_homes(
+        routing_, {key}, std::move(done),
+        [=, routing = routing_](const HomeList& homes, Done<std::vector<Event>> then) {
+          routing->pools().at(homes.front())->events(key, after_revision, limit, std::move(then));
+        });
+  }
+
+  void dead_letters(std::uint64_t after_number, std::uint32_t limit,
+                    Done<std::vector<DeadLetter>> done) override {
+    page_of_letters(routing_, after_number, limit, std::move(done));
+  }
+
+  // Databases number their letters independently, so a lower number elsewhere may be one that
+  // nobody has seen. Only a number beyond those of all databases applies to all.
+  void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override {
+    const std::uint64_t named = to_number / kDeadLetterStride;
+    const bool all = named >= kDatabasesMax;
+    HomeList databases;
+    for (std::uint32_t number = 0; number < pools().size(); ++number) {
+      if (all || number == named) databases.push_back(number);
+    }
+    const auto ask = [routing = routing_, to = all ? to_number : to_number % kDeadLetterStride](
+                         std::uint32_t database, Done<std::uint64_t> part) {
+      routing->pools().at(database)->remove_dead_letters(to, std::move(part));
+    };
+    auto sum = [done = std::move(done)](const Result<std::vector<std::uint64_t>>& parts) mutable {
+      if (!parts) return done(parts.error());
+      std::uint64_t removed = 0;
+      for (const std::uint64_t part : *parts) removed += part;
+      done(removed);
+    };
+    in_turn<std::uint64_t>(std::move(databases), ask, std::move(sum));
+  }
+
+  void summarize(Done<std::vector<TypeSummary>> done) override {
+    summarize_all(routing_, std::move(done));
+  }
+
+  [[nodiscard]] Description describe() const override {
+    Description all = pools().at(0)->describe();
+    for (std::uint32_t number = 1; number < pools().size(); ++number) {
+      const Description one = pools().at(number)->describe();
+      for (const std::string& type : one.types) {
+        if (std::ranges::count(all.types, type) == 0) all.types.push_back(type);
+      }
+      for (const Partition& partition : one.partitions) {
+        const auto known = std::ranges::find_if(all.partitions, [&](const Partition& other) {
+          return other.type == partition.type && other.layout == partition.layout;
+        });
+        if (known == all.partitions.end()) {
+          all.partitions.push_back(partition);
+        } else if (known->version < partition.version) {
+          *known = partition;
+        }
+      }
+    }
+    return all;
+  }
+
+  [[nodiscard]] Health health() const override {
+    Health all = pools().at(0)->health();
+    for (std::uint32_t number = 1; number < pools().size(); ++number) {
+      const Health one = pools().at(number)->health();
+      if (all.available && (!one.available || all.last_error.empty()))
+        all.last_error = one.last_error;
+      all.available = all.available && one.available;
+      all.connections += one.connections;
+      all.queued += one.queued;
+    }
+    return all;
+  }
+
+  std::shared_ptr<RememberStore> remember_store() override {
+    return routed_remember_store(routing_);
+  }
+
+  void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override {
+    constexpr int kAttempts = 8;
+    store_partition(routing_, next, shards, std::move(done), kAttempts);
+  }
+
+  [[nodiscard]] std::uint32_t home(const std::string& type, std::uint32_t shard) const override {
+    return routing_->home({type, {}, shard});
+  }
+  [[nodiscard]] bool lists(const std::string& type) const override { return routing_->lists(type); }
+  [[nodiscard]] std::shared_ptr<Store> database(std::uint32_t number) const override {
+    return pools().at(number);
+  }
+  void follow(std::uint32_t database, std::vector<Fence> fences,
+              Done<std::vector<Relocation>> done) override {
+    routing_->follow(database, std::move(fences), std::move(done));
+  }
+  void announce(std::uint64_t owner) override { routing_->announce(owner); }
+
+ private:
+  [[nodiscard]] Pools& pools() const { return routing_->pools(); }
+
+  SharedRouting routing_;
+  std::promise<void> closing_;
+  std::thread watcher_;
+};
+
+}  // namespace
+
+std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log) {
+  std::shared_ptr<Store> first = open_postgresql(options, log);
+  if (first->describe().schema < 2) return first;  // opened read-only; it has no directory
+  auto pools = std::make_shared<Pools>(std::move(first), options, log);
+  auto store = std::make_shared<RoutedStore>(std::make_shared<Routing>(std::move(pools), options));
+  store->start(options);
+  return store;
+}
+
+}  // namespace shardbus::store::databases
