@@ -64,7 +64,12 @@ void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const
   if (remember_) gauges.add("remember_queue", remember_->unwritten(), config.remember.queue);
   if (!durable_) return;
   const DurableTable& table = durable_->table();
-  const Backlog& backlog = entities_.table.durable_backlog();
+  Backlog backlog = entities_.table.durable_backlog();
+  for (std::uint32_t database = 1; database < table.databases(); ++database) {
+    const Backlog& other = entities_.table.durable_backlog(database);
+    backlog.messages = std::max(backlog.messages, other.messages);
+    backlog.bytes = std::max(backlog.bytes, other.bytes);
+  }
   counters["leases"] = durable_->leases().held();
   gauges.add("durable_waiting", backlog.messages, backlog.message_limit, most.messages);
   gauges.add("durable_waiting_bytes", backlog.bytes, backlog.byte_limit, most.bytes);
