@@ -135,6 +135,28 @@ def test_a_backup_under_load_loses_no_money_in_transit(start, database, tmp_path
     assert sum(balances.values()) == len(balances) * OPENING_BALANCE
 
 
+def test_a_backup_takes_each_shard_from_the_database_that_serves_it(server, database, tmp_path,
+                                                                    monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", server.password)
+    second = server.new_database().replace(f":{server.password}@", "@")
+    adds = {f"c{number}": {"amount": 1} for number in range(200)}
+    with broker(database.url) as client:
+        ask_all(client, "counter", "add", adds, operation="before")
+        ctl_json("store", "add", "second", second, "--store", database.url)
+        ctl_json("store", "move", "counter", "--to", "second", "--shards", "128-255",
+                 "--store", database.url)
+        ask_all(client, "counter", "add", adds, operation="after")  # The old copies stay at 1.
+        taken = store("backup", tmp_path / "archive", database.url)
+    assert len(taken["databases"]) == 2 and total(taken, "entities") == len(adds)
+    assert ctl("store", "backup", tmp_path / "part", "--store", second).returncode != 0
+    url = f"sqlite:{tmp_path}/store.db"
+    store("restore", tmp_path / "archive", url)
+    with broker(url) as client:
+        assert ask_all(client, "counter", "add", adds, operation="before") == dict.fromkeys(adds, 1)
+        assert ask_all(client, "counter", "add", adds, operation="after") == dict.fromkeys(adds, 2)
+        assert ask_all(client, "counter", "get", dict.fromkeys(adds)) == dict.fromkeys(adds, 2)
+
+
 @contextlib.contextmanager
 def stalled(database, table, *arguments):
     """Gives a shardbusctl that has come as far as this table."""

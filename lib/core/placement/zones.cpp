@@ -138,6 +138,7 @@ class ZonePlan {
     part.nodes = zones_[zone].nodes;
     part.resting = in.resting;
     part.load = in.load;
+    part.roots = in.roots;
     part.move_limit = in.owners.size();
     part.rebalance = in.rebalance;
     for (std::uint32_t shard = 0; shard < in.owners.size(); ++shard) {

@@ -1,5 +1,6 @@
 #include "store/backup/backup.hpp"
 
+#include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
 
@@ -41,8 +42,14 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
   });
 }
 
-Whereabouts locate_databases(const std::string& url, const std::string& /*cluster*/) {
-  return {{url}};
+Whereabouts locate_databases(const std::string& url, const std::string& cluster) {
+  const Directory directory = read_directory(url, cluster).value();
+  Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
+  for (const Database& database : directory.databases) {
+    whereabouts.urls.push_back(database.url);
+    whereabouts.identities.push_back(database.identity);
+  }
+  return whereabouts;
 }
 
 }  // namespace
