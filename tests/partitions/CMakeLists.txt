@@ -1,7 +1,8 @@
 # Shards are split, merged and isolated while they serve. The simulator's part is `sim.splits`.
 
 shardbus_test(partitions map SOURCES map_test.cpp repartitioner_test.cpp SLOTS 1)
-target_compile_definitions(partitions_map PRIVATE SHARDBUS_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/fixtures")
+target_compile_definitions(partitions_map PRIVATE
+                           SHARDBUS_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/fixtures")
 
 add_executable(partitions_load load_test.cpp)
 shardbus_test_settings(partitions_load)
