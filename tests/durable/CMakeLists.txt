@@ -2,7 +2,7 @@
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(durable refusals SCRIPT refusals_test.py SLOTS 1 COST 15)
-foreach(suite IN ITEMS bank outage ownership restart)
+foreach(suite IN ITEMS bank databases outage ownership restart)
   shardbus_python_test(durable ${suite} SCRIPT ${suite}_test.py ARGS -m "not full" TIMEOUT 300
                        SLOTS 1 COST 25)
   shardbus_python_test(durable ${suite}_full SCRIPT ${suite}_test.py ARGS -m full TIMEOUT 1200
