@@ -146,6 +146,8 @@ void Leases::on_followed(DurableShard& shard, store::Relocation to) {
     if (shard.bounced != nullptr) context_.count(Count::stale_commits);
     return lose(shard, Errc::stale_owner, kLeaseEnded);
   }
+  // Idle shards have probably moved too, and should stop depending on the source.
+  calling_[shard.database].next_renewal = context_.now;
   --calling_[shard.database].held;
   assign(shard, to.database);
   ++calling_[shard.database].held;
