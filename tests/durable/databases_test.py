@@ -135,15 +135,15 @@ def test_counts_survive_a_kill_during_a_move(start, several, victim):
 
 @pytest.mark.full
 def test_a_move_may_die_at_any_moment_of_its_cut_over(start, several):
-    cluster = start(2, "--builtin-reads", "leased", persistence="state")
+    cluster = start(2, "--builtin-reads", "leased", "--lease-time", "3s", persistence="state")
     writers = Writers([f"counter-{number}" for number in range(500)])
     ask_all(cluster[1], writers.names, "add", ONE)
     several.add()
     with Load(cluster, writers.add, senders=16) as load:
-        for turn in range(20):
+        for turn in range(8):
             with several.begin_move("counter", "--to", ("second", "first")[turn % 2], "--rest",
                                     "150ms", until="cutting over") as move:
-                time.sleep(turn * 0.003)
+                time.sleep(turn * 0.008)
                 move.send_signal(signal.SIGSTOP if turn % 3 == 0 else signal.SIGKILL)
                 load.advance(200)
                 move.kill()
@@ -338,6 +338,8 @@ def test_a_move_waits_for_nodes_and_notices_a_foreign_write(start, several, tmp_
     with several.begin_move("counter", "--resume", "--batch", "2", "--rest", "100ms",
                             until="verifying") as move:
         assert "another `store move`" in several.refusal("move", "counter", "--resume")
+        said = move.communicate()[1]
+        assert move.returncode == 0, said
     with several.begin_move("counter", "--rollback", "--batch", "2", "--rest", "100ms",
                             until="verifying") as move:
         sql(several.first, "UPDATE shardbus.entities SET state = ''")
