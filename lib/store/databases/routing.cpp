@@ -70,6 +70,11 @@ void Routing::check_first(const Description& first) const {
 }
 
 void Routing::maintain() {
+  {
+    // An idle tool with one database makes no calls, which would open its breaker in an outage.
+    const std::lock_guard lock(mutex_);
+    if (read_only_ && directory_.version == 0 && places_.empty()) return;
+  }
   if (!refreshing_.exchange(true))
     refresh([self = shared_from_this()](const Result<bool>&) { self->refreshing_ = false; });
   std::unique_lock lock(mutex_);
