@@ -141,6 +141,8 @@ void Ledger::ended(Time now, const Ticket& ticket, const ReplyView& reply) {
   } else if (reply.error == Errc::call_cycle) {
     count("call_cycles");
     if (!config_.cycles) fail(text(ticket) + " is in no cycle: " + std::string(reply.text));
+  } else if (reply.error == Errc::unknown_outcome && !fate.must && now < excused_until_) {
+    count("answers_after_leave");
   } else if ((fate.must || config_.lossless) && !is_full(reply.error)) {
     fail(text(ticket) + " ended in " + name + " without a fault: " + std::string(reply.text));
   }

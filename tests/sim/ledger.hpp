@@ -81,6 +81,8 @@ class Ledger {
   // The client session that carried it is over: later messages may overtake it.
   void session_ended(const Ticket& ticket) { find(ticket)->unordered = true; }
   // Its process ended: nothing of it comes to an end any more.
+  // A node that has left could not wait for all answers. Their messages must still be handled.
+  void gave_up_answers(Time now) { excused_until_ = now + std::chrono::milliseconds(100); }
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
   void clock_went_back() { config_.lossless = false; }
@@ -182,6 +184,7 @@ class Ledger {
   std::set<NodeKey> gone_;
   std::map<NodeKey, Time> awake_;
   Activity activity_;
+  Time excused_until_{};
   std::uint64_t sent_ = 0;
   std::uint64_t handled_ = 0;
   std::uint64_t answered_ = 0;

@@ -82,6 +82,7 @@ class Scenario {
   WorldConfig make_config() {
     WorldConfig config;
     config.seed = options_.seed;
+    config.long_queues = options_.splits;
     config.breaks = breaks_named(options_.break_name);
     config.durable =
         options_.durable || config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
@@ -178,12 +179,10 @@ class Scenario {
     config.workload.pace = config.workload.pace * (config.machines + clients_) / config.machines;
   }
 
-  void draw_floods(WorldConfig& config) {
+  void draw_floods(WorldConfig& config) const {
     Random random(options_.seed ^ kFloodSalt);
     if (!random.chance(config.lossless ? 0.4 : 0.1)) return;
     config.workload.floods = config.workload.threaded = true;
-    // A node that has left waits only two seconds for answers, and these queues are longer.
-    if (options_.splits && config.lossless) std::erase(mix_.kinds, Fault::leave);
     config.data.buffered_messages = static_cast<std::uint32_t>(random.between(20, 100));
     config.data.peer_credit = static_cast<std::uint32_t>(random.between(64, 128));
     // The simulated workers do not count their credit.

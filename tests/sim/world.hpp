@@ -28,6 +28,7 @@ struct WorldConfig {
   bool resets_only = false;     // nothing but planned moves and connection resets
   bool false_refusals = false;  // a firewall may make both sides of a split go on
   bool durable = false;         // the data planes have a store
+  bool long_queues = false;     // an ask may outlast the node that it came through, and that leaves
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;
