@@ -300,6 +300,26 @@ def test_the_map_and_all_data_survive_a_crash_of_the_cluster(store, postgres, tm
         assert boxes.all("add") == [2] * len(IDS)
 
 
+def test_split_shards_follow_their_root_to_another_database(postgres, tmp_path):
+    store = ["--store", postgres.new_database()]
+    with Boxes(2, tmp_path, [*store, "--lease-time", "2s"], persistence="state") as boxes:
+        boxes.all("add")
+        boxes.run("split", "box:0")
+        ctl_json("store", "add", "second", postgres.new_database(), *store)
+        ctl_json("store", "move", "box", "--to", "second", "--shards", "0", *store)
+        assert boxes.all("add") == [2] * len(IDS)
+        boxes.run("split", "box:2")
+        boxes.run("split", "box:1")
+        assert boxes.all("add") == [3] * len(IDS)
+        cuts = boxes.cuts()
+        boxes.restart()
+        assert boxes.all("add", retry=RETRY) == [4] * len(IDS)
+        assert boxes.cuts() == cuts
+        ctl_json("store", "move", "box", "--rollback", *store)
+        boxes.run("merge", "box:3")
+        assert boxes.all("add") == [5] * len(IDS)
+
+
 def test_remembered_entities_restart_under_the_stored_map(tmp_path):
     with Boxes(1, tmp_path, ["--store", f"sqlite:{tmp_path}/ids.db", "--remember-mode", "strict"],
                remember=True) as boxes:

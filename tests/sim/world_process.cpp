@@ -335,6 +335,7 @@ void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
   node.data().begin(here(node));
   node.data().abandon(Errc::stopped, "the node stops");
   ledger_.closed(key);
+  if (config_.long_queues && !shutdown.problem().empty()) ledger_.gave_up_answers(now());
   stop(node, "left");
   events_.after(kRestartAfterLeave, [this, machine = node.machine, starts = node.starts] {
     if (this->node(machine).starts == starts) start(machine, false);
