@@ -415,7 +415,8 @@ void add_plan(CLI::App& app, const Globals& globals) {
     add_cost(session, plan);
     if (plan.contains("hot") && !plan.at("hot").empty()) {
       const auto traffic = session.control().traffic({.keys = 100, .shards = 8192});
-      advise_on_hot_shards(plan, traffic ? &*traffic : nullptr);
+      const Json maps = ask_coordinator(session, "partitions", {{"type", nullptr}}).at("types");
+      advise_on_hot_shards(plan, traffic ? &*traffic : nullptr, maps);
     }
     print(globals, plan, &render_plan);
   });

@@ -18,7 +18,18 @@ std::string hundredths(double value) {
   return text.data();
 }
 
-void advise_on(Json& hot, const shardbus::ClusterTraffic* traffic) {
+// Null unless the shard is that of an isolated key.
+Json isolated_key(const Json& maps, const std::string& type, std::uint32_t shard) {
+  for (const Json& map : maps) {
+    if (map.at("type") != type) continue;
+    for (const Json& cut : map.at("shards")) {
+      if (cut.at("shard") == shard) return cut.at("key");
+    }
+  }
+  return nullptr;
+}
+
+void advise_on(Json& hot, const shardbus::ClusterTraffic* traffic, const Json& maps) {
   const auto type = hot.at("type").get<std::string>();
   const auto number = hot.at("shard").get<std::uint32_t>();
   const std::string split = "`shardbusctl split " + shell_word(type) + ":" + cell(number) + "`";
@@ -26,7 +37,12 @@ void advise_on(Json& hot, const shardbus::ClusterTraffic* traffic) {
     hot["remedy"] = remedy;
     hot["advice"] = advice;
   };
-  hot["key"] = nullptr;
+  hot["key"] = isolated_key(maps, type, number);
+  if (!hot.at("key").is_null()) {
+    return advise("isolated",
+                  "Its key is isolated already, so no split helps. `shardbusctl hot` gives the "
+                  "remedies for one key.");
+  }
   if (traffic == nullptr) {
     return advise("unknown", "`shardbusctl hot` shows whether one key causes it. If none does, " +
                                  split + " halves the shard.");
@@ -63,8 +79,8 @@ std::string against_the_mean(const Json& loads, const char* when) {
 
 }  // namespace
 
-void advise_on_hot_shards(Json& plan, const shardbus::ClusterTraffic* traffic) {
-  for (Json& hot : plan.at("hot")) advise_on(hot, traffic);
+void advise_on_hot_shards(Json& plan, const shardbus::ClusterTraffic* traffic, const Json& maps) {
+  for (Json& hot : plan.at("hot")) advise_on(hot, traffic, maps);
 }
 
 std::string render_plan_load(const Json& plan) {

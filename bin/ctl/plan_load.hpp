@@ -9,8 +9,8 @@
 namespace shardbusctl {
 
 // Gives each hot shard of a plan its `key`, `remedy` and `advice`. `traffic` is null if it could
-// not be read.
-void advise_on_hot_shards(Json& plan, const shardbus::ClusterTraffic* traffic);
+// not be read. `maps` are the `types` of the `partitions` request.
+void advise_on_hot_shards(Json& plan, const shardbus::ClusterTraffic* traffic, const Json& maps);
 // Empty if no type is load-aware, or the coordinator is too old to say.
 std::string render_plan_load(const Json& plan);
 

@@ -349,6 +349,62 @@ def test_a_move_waits_for_nodes_and_notices_a_foreign_write(start, several, tmp_
     assert set(stored_states(several.first).values()) == {1}
 
 
+def test_moved_shards_outlive_a_source_that_dies_after_the_cut_over(start, several):
+    node = start(1, "--lease-time", "4s")[1]
+    names = ids(20, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("move", "counter", "--to", "second")
+    several.store("move", "counter", "--drop-source")
+    several.store("move", "counter", "--to", "first")
+    several.second.server.kill()
+    try:
+        asks = [node.client.entity("counter", name).ask_future("add", ONE, PATIENCE, retry=RETRY)
+                for name in names]
+        assert {ask.result() for ask in asks} == {2}
+    finally:
+        several.second.server.start()
+
+
+def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
+    node = start(1, *SHORT_LEASE)[1]
+    names = ids(50, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("backup", str(tmp_path / "backup"))
+    assert "use the first one" in ctl("store", "restore", str(tmp_path / "backup"), "--store",
+                                      several.second.url).stderr
+    several.kill_move("counter", "--to", "second", "--rest", "200ms", at="copying")
+    several.second.server.kill()
+    try:
+        several.store("move", "counter", "--rollback")
+        assert set(ask_all(node, names, "add", ONE).values()) == {2}
+    finally:
+        several.second.server.start()
+    several.store("move", "counter", "--drop-source")
+
+
+def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
+    node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
+    names = ids(20, low=True) + ids(20, low=False)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    ctl_json("split", "counter:3", node=node.address)
+    assert node.leave() == 0
+    several.second.server.stop()
+    try:
+        node.start()
+        assert node.ask("counter", names[-1], "get") == 1
+        assert "may have a newer map" in ctl("split", "counter:200", node=node.address).stderr
+    finally:
+        several.second.server.start()
+    assert set(ask_all(node, names, "get").values()) == {1}
+    wait_until(lambda: ctl("split", "counter:200", node=node.address).returncode == 0, "it splits")
+    [counter] = ctl_json("partitions", "--type", "counter", node=node.address)["types"]
+    assert [cut["parent"] for cut in counter["shards"]] == [3, 200]
+
+
 def test_a_directory_of_format_1_is_read(start, several):
     start(1).close()
     content = (pathlib.Path(__file__).parent / "fixtures/directory-v1.hex").read_text()

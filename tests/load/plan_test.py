@@ -39,6 +39,20 @@ def test_the_plan_forecasts_load_and_advises_on_a_hot_key():
         assert sum(row["after"] - row["before"] for row in loads.values()) == pytest.approx(0)
 
 
+def test_the_load_of_an_isolated_key_leaves_its_old_shard_at_once():
+    with Cluster() as cluster:
+        cluster.start(smoothing=60)
+        cluster.ctl("rebalance", "--suspend")
+        cluster.naps = {"hot": 30}
+        cluster.send(rate=20)
+        eventually(lambda: cluster.ctl("plan")["hot"])
+        shard = cluster.ctl("isolate", "nap", "hot")["to"]
+        hot = eventually(lambda: [one for one in cluster.ctl("plan")["hot"]
+                                  if one["shard"] == shard])
+        assert cluster.ctl("plan")["hot"][0]["shard"] == shard
+        assert [(one["key"], one["remedy"]) for one in hot] == [("hot", "isolated")]
+
+
 def test_the_daemon_takes_the_strategy_and_refuses_a_node_with_other_settings():
     flags = ["--builtin-placement", "load-aware", "--builtin-load-threshold-percent"]
     with Daemon("--name", "a", *flags, "40") as a:

@@ -300,12 +300,17 @@ def test_the_map_and_all_data_survive_a_crash_of_the_cluster(store, postgres, tm
         assert boxes.all("add") == [2] * len(IDS)
 
 
-def test_split_shards_follow_their_root_to_another_database(postgres, tmp_path):
+def test_split_shards_follow_their_root_to_another_database(postgres, tmp_path, monkeypatch):
+    passwords = tmp_path / "pgpass"
+    passwords.touch(0o600)
+    passwords.write_text(f"*:{postgres.port}:*:*:{postgres.password}\n")
+    monkeypatch.setenv("PGPASSFILE", str(passwords))
+    second = postgres.new_database().replace(f":{postgres.password}@", "@")
     store = ["--store", postgres.new_database()]
     with Boxes(2, tmp_path, [*store, "--lease-time", "2s"], persistence="state") as boxes:
         boxes.all("add")
         boxes.run("split", "box:0")
-        ctl_json("store", "add", "second", postgres.new_database(), *store)
+        ctl_json("store", "add", "second", second, *store)
         ctl_json("store", "move", "box", "--to", "second", "--shards", "0", *store)
         assert boxes.all("add") == [2] * len(IDS)
         boxes.run("split", "box:2")

@@ -18,6 +18,7 @@ class LoadBalancer {
   void note(Time now, const Busy& input, const std::vector<Peer>& peers, const Holdings& holdings) {
     book_.note(now, input, peers, holdings);
   }
+  void forget(const std::string& type, ShardId shard) { book_.forget(type, shard.value); }
   // Adds the loads to a snapshot.
   void describe(Time now, const Holdings& holdings, PlacementSnapshot& view) const;
   // Cuts a plan off at the first move for load that may not be made now.

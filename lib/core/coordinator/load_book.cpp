@@ -102,6 +102,11 @@ void LoadBook::note(Time now, const Busy& input, const std::vector<Peer>& peers,
   }
 }
 
+void LoadBook::forget(const std::string& type, std::size_t shard) {
+  const auto found = shards_.find(type);
+  if (found != shards_.end() && shard < found->second.size()) found->second[shard] = {};
+}
+
 double LoadBook::of_shard(const std::string& type, std::size_t shard) const {
   const auto found = shards_.find(type);
   return found != shards_.end() && shard < found->second.size() ? found->second[shard].value : 0;

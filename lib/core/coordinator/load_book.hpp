@@ -24,6 +24,8 @@ using Holdings = std::map<std::string, std::vector<Holder>>;  // by type and sha
 class LoadBook {
  public:
   void note(Time now, const Busy& input, const std::vector<Peer>& peers, const Holdings& holdings);
+  // The shard's keys have changed, so what was measured no longer holds.
+  void forget(const std::string& type, std::size_t shard);
   // Fills in `load` and the nodes' `busy`. `load.significant` comes in as it was last time.
   void describe(Time now, const Holdings& holdings, PlacementSnapshot& view) const;
   // Why the loads in a described `view` are not used; empty: they are.

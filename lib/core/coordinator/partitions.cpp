@@ -101,6 +101,9 @@ void Coordinator::repartition(Time now, const std::string& name, Type& type,
   if (current.map.version > 0 && !published) {
     set_map(table_, current);
     changed_maps_.push_back(current);
+    for (ShardId id{0}; id.value < type.shards.size(); ++id.value) {
+      if (type.map.ties(id)) balancer_.forget(name, id);
+    }
   }
   // A member that has not reported may have a newer map, in which these shards are in use.
   if (somebody_is_missing()) return;

@@ -18,6 +18,11 @@ std::string describe_lease(const DurableShard& shard) {
   return "type=" + shard.type() + " shard=" + std::to_string(shard.entities.id.value);
 }
 
+bool has_moved(const DatabaseSet* databases, const DurableShard& shard) {
+  return databases != nullptr &&
+         databases->home(shard.type(), shard.fence().shard) != shard.database;
+}
+
 }  // namespace
 
 Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table,
@@ -307,6 +312,12 @@ void Leases::renew(std::uint32_t database) {
     calling_[database].renewing = false;
     if (!result) {
       calling_[database].next_renewal = context_.now + StoreLink::kRetryDelay;
+      for (const auto& [shard, epoch] : asked) {
+        if (shard->epoch != epoch || shard->database != database || shard->releasing) continue;
+        // A source that failed after a cut-over cannot say so, but the directory does.
+        if (has_moved(link_.databases(), *shard))
+          lose(*shard, Errc::store_unavailable, "the shard has left a database that is down");
+      }
       return;
     }
     link_.observe_clock(database, sent, result->now_ms);

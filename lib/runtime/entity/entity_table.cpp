@@ -74,7 +74,9 @@ void EntityTable::bind(EntityShard& shard) {
   const LocalType* const type = shard.kind.local.get();
   shard.mode = EntityShard::Mode::serving;
   shard.backend = type != nullptr ? local_ : remote_;
-  shard.backlog = &backlog_of(shard.kind);
+  // A durable shard keeps the backlog of its database.
+  if (shard.backlog == nullptr || shard.kind.durable == nullptr)
+    shard.backlog = &backlog_of(shard.kind);
   shard.direct = type != nullptr && !pooled_ && shard.kind.durable == nullptr;
   shard.strict = type != nullptr && shard.kind.info->placement.strict;
   shard.untracked = false;

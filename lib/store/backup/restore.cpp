@@ -1,3 +1,4 @@
+#include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
 
@@ -18,6 +19,10 @@ void look_before_writing(const StoreOptions& options, const std::string& cluster
   if (!target && target.error().code() == Errc::store_unavailable) return;  // perhaps it is new
   target.value()->begin_read();
   require_empty(**target, cluster);
+  // Nodes refuse a database that was added to a cluster, even while it is empty.
+  const auto directory = read_directory(options.url, cluster);
+  if (!directory && directory.error().code() == Errc::config_mismatch)
+    throw ResultError(directory.error());
 }
 
 // The cluster may have gone on granting leases after the backup, but less often than once a

@@ -100,6 +100,16 @@ std::set<std::uint32_t> databases_of(const Move& move) {
   return databases;
 }
 
+// A database without shards of the type has no changes to note, so it may be down.
+void stop_logging(Fleet& fleet, std::uint32_t database, const std::string& type) {
+  try {
+    ChangeLog::stop(fleet.at(database), survey(fleet.at(database), fleet.cluster(), type).type);
+  } catch (const ResultError& error) {
+    const bool has_shards = std::ranges::count(fleet.directory().types.at(type), database) > 0;
+    if (has_shards || error.status().code() != Errc::store_unavailable) throw;
+  }
+}
+
 // Waits until no node can be reading the copies under a lease that it got from this database.
 void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pacer) {
   std::int64_t quiet_ms = 0;
@@ -188,6 +198,11 @@ class Admin final : public DatabaseAdmin {
     Move& move = move_on_record(fleet->directory(), type);
     fleet->trace(type);
     move.phase = MovePhase::rolling_back;
+    // A rollback that cannot begin must not be on record, or the move could never be dropped.
+    for (const Leg& leg : remaining_legs(fleet->directory(), type)) {
+      fleet->at(leg.from);
+      fleet->at(leg.to);
+    }
     carry_out(std::move(fleet), type, options, progress);
   }
 
@@ -242,8 +257,7 @@ void Admin::carry_out(std::unique_ptr<Fleet> fleet, const std::string& type,
   }
   if (options.dry_run) return;
   Move& move = fleet->directory().moves.at(type);
-  for (const std::uint32_t database : databases_of(move))
-    ChangeLog::stop(fleet->at(database), survey(fleet->at(database), fleet->cluster(), type).type);
+  for (const std::uint32_t database : databases_of(move)) stop_logging(*fleet, database, type);
   move.phase = move.phase == MovePhase::moving ? MovePhase::moved : MovePhase::rolled_back;
   fleet->save();
 }

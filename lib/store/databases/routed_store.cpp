@@ -102,6 +102,13 @@ void store_partition(const SharedRouting& routing, const Partition& next,
   with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
 }
 
+bool has_newer_map(const Description& database, const Partition& next) {
+  return std::ranges::any_of(database.partitions, [&](const Partition& stored) {
+    return stored.type == next.type && stored.layout == next.layout &&
+           stored.version >= next.version && stored.map != next.map;
+  });
+}
+
 class RoutedStore final : public Store, public DatabaseSet {
  public:
   explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
@@ -269,6 +276,18 @@ class RoutedStore final : public Store, public DatabaseSet {
 
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override {
     constexpr int kAttempts = 8;
+    // A map is stored beside the shard that it changed, so the newest may be in any database.
+    const std::uint32_t target = home(next.type, next.root);
+    for (std::uint32_t number = 0; lists(next.type) && number < pools().size(); ++number) {
+      if (number == target) continue;
+      const Description other = pools().at(number)->describe();
+      if (other.kind.empty()) {
+        return done(Status(Errc::store_unavailable,
+                           "a database that may have a newer map has not been opened (" +
+                               pools().at(number)->health().last_error + ")"));
+      }
+      if (has_newer_map(other, next)) return done(Outcome::conflict);
+    }
     store_partition(routing_, next, shards, std::move(done), kAttempts);
   }
 
