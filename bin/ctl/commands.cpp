@@ -292,7 +292,8 @@ std::string what_is_missing(Session& session, const WaitArguments& wanted, std::
   for (const Json& type : types) {
     // Of a type that lost its last host nobody owns anything: that holds up nobody else.
     const Json& shards = type.at("shards");
-    if (std::ranges::any_of(shards, unowned) && !std::ranges::all_of(shards, unowned))
+    const auto lacking = [&](const Json& one) { return unowned(one) && one.back() != "unused"; };
+    if (std::ranges::any_of(shards, lacking) && !std::ranges::all_of(shards, unowned))
       return "shards of " + cell(type["type"]) + " have no owner";
   }
   return "";

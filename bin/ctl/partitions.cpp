@@ -42,12 +42,11 @@ std::string render_map_change(const Json& change) {
   if (!planned) return text;
   if (change.at("source") != change.at("node"))
     text += from + " would first move there from " + cell(change.at("source")) + "\n";
-  if (change.contains("entities"))
-    text += cell(change.at("entities")) + " active entities would pause and restart\n";
-  return text;
+  return text + (change.contains("entities") ? cell(change.at("entities")) : "the") +
+         " active entities would pause and restart\n";
 }
 
-// Left out if an owner does not answer.
+// Left out if an owner does not answer. So is zero, as nodes do not count workers' entities.
 void count_paused_entities(Session& session, Json& change) {
   const auto payload = json_to_msgpack(Json{{"type", change.at("type")}}.dump());
   std::uint64_t entities = 0;
@@ -60,7 +59,7 @@ void count_paused_entities(Session& session, Json& change) {
       if (row.at(1) == change.at(shard)) entities += row.at(2).get<std::uint64_t>();
     }
   }
-  change["entities"] = entities;
+  if (entities > 0) change["entities"] = entities;
 }
 
 // A new coordinator knows nothing of the change, but has the map if it was made.
@@ -152,10 +151,9 @@ std::string render_partitions(const Json& partitions) {
   for (const Json& type : partitions.at("types")) {
     const std::string prefix = cell(type.at("type")) + ":";
     for (const Json& cut : type.at("shards")) {
+      const std::string part = cut.at("key").is_null() ? "half" : "key " + cell(cut.at("key"));
       rows.push_back({prefix + cell(cut.at("shard")), cell(cut.at("owner")),
-                      cell(type.at("version")),
-                      cut.at("key").is_null() ? "half of " + prefix + cell(cut.at("parent"))
-                                              : "key " + cell(cut.at("key"))});
+                      cell(type.at("version")), part + " of " + prefix + cell(cut.at("parent"))});
     }
   }
   std::string text = rows.size() == 1 ? "no shard is split\n" : table(rows);

@@ -374,3 +374,11 @@ def test_a_leave_during_a_slow_write_of_the_map_loses_no_tell(postgres, tmp_path
             assert [client.entity("box", name).ask("get", retry=RETRY) for name in IDS] == [
                 2] * len(IDS)
         assert ctl_json("partitions", node=stays.address)["types"][0]["shards"][0]["shard"] == 2
+
+
+def test_a_freed_shard_number_does_not_hold_up_wait(boxes):
+    boxes.run("split", "box:0")
+    boxes.run("split", "box:1")
+    boxes.run("merge", "box:0")
+    assert boxes.run("shards", "--type", "box")[0]["shards"][2][-1] == "unused"
+    assert ctl("wait", "--type", "box", node=boxes.address).returncode == 0

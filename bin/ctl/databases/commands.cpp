@@ -41,7 +41,7 @@ void with_admin(const Globals& globals, const DatabaseArguments& given, Work wor
     const shardbus::Status& status = error.status();
     if (started && started()) {
       throw Failure{Exit::unknown_outcome, status.message(), status,
-                    std::string("the shards are still served; ") +
+                    std::string("nothing is lost; once all databases answer, ") +
                         (given.drop ? "repeat --drop-source" : "use --resume or --rollback")};
     }
     const bool usage = status.code() == shardbus::Errc::invalid_argument;
@@ -53,7 +53,8 @@ std::string render_move(const DatabaseArguments& given, const Json& transfers) {
   const std::string rows = transfers.empty() ? "" : render_records(transfers);
   if (given.options.dry_run) return rows + "dry run: nothing was changed\n";
   if (given.drop) return rows + "dropped\n";
-  return rows + "done; the old copy is kept until --drop-source\n";
+  return rows + (given.rollback ? "rolled back" : "done") +
+         "; the old copy is kept until --drop-source\n";
 }
 
 void run_database_move(const Globals& globals, const DatabaseArguments& given) {
@@ -122,8 +123,9 @@ void add_database_commands(CLI::App& store, const Globals& globals) {
   add.callback([&globals, given] {
     with_admin(globals, *given,
                [&](shardbus::DatabaseAdmin& admin) { admin.add(given->name, given->url); });
-    print(globals, {{"added", given->name}},
-          [&](const Json&) { return "added " + given->name + "\n"; });
+    print(globals, {{"added", given->name}}, [&](const Json&) {
+      return given->name + " is a database of cluster '" + printable(given->cluster) + "'\n";
+    });
   });
 
   add_database_move(store, globals, given);

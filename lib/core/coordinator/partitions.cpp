@@ -146,8 +146,7 @@ Ordered Coordinator::check_map_change(const std::string& name, const Type& type)
 Ordered Coordinator::order_map(Time now, const Order& order) {
   const std::string& name = order.shard.type;
   const auto found = types_.find(name);
-  if (found == types_.end())
-    return {Errc::no_such_type, name + "; `shardbusctl shards` lists the types"};
+  if (found == types_.end()) return {Errc::no_such_type, name};
   Type& type = found->second;
   if (Ordered refusal = check_map_change(name, type); refusal.code != Errc::ok) return refusal;
   Result<NextMap> next = next_map(type.map.type(), order);

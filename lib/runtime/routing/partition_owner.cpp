@@ -202,8 +202,11 @@ void PartitionOwner::restore(Type& type, StoppedShard stopped) {
 void PartitionOwner::refuse(Type& type, std::string why) {
   const Raised queue_only(context_.in_user_code);
   const Change change = take(type);
-  if (change.uncertain || change.write_at == kNever)
-    why += "; a durable type completes the change by itself if the store has taken its map";
+  if (change.uncertain || (change.write_at == kNever && change.failure.empty())) {
+    why +=
+        "; the store may have the map, and a durable type then completes the change by itself: "
+        "see `shardbusctl partitions`";
+  }
   for (EntityShard* const shard : change.shards) {
     // If a handoff has begun meanwhile, it takes over the drain.
     if (shard->mode == EntityShard::Mode::moving && !type.shards[shard->id.value].region.stopping())

@@ -59,7 +59,7 @@ std::vector<std::uint32_t> homes_of_type(Fleet& fleet, const std::string& type) 
   const Survey found = survey(fleet.at(0), fleet.cluster(), type);
   if (found.layout.empty() || type.starts_with('$')) {
     refuse_command("cluster '" + fleet.cluster() + "' has no durable type '" + type +
-                   "'; `store status` lists the types");
+                   "'; only types with persistence can move, once a node has leased them");
   }
   if (found.shard_count == 0) {
     refuse_command("type " + type + " has " + found.layout +
@@ -71,7 +71,7 @@ std::vector<std::uint32_t> homes_of_type(Fleet& fleet, const std::string& type) 
 Move& move_on_record(Directory& directory, const std::string& type) {
   const auto found = directory.moves.find(type);
   if (found == directory.moves.end())
-    refuse_command("no move of '" + type + "' is on record; `store databases` lists them");
+    refuse_command("no move of '" + type + "' is on record; start one with --to");
   return found->second;
 }
 
@@ -151,7 +151,8 @@ class Admin final : public DatabaseAdmin {
     } else if (known->identity == database.identity) {
       *known = database;
     } else {
-      refuse_command("'" + name + "' already names " + known->url + "; choose another name");
+      refuse_command("'" + name + "' already names another database, added as " + known->url +
+                     "; choose another name, or restore a backup of the cluster if it is lost");
     }
     fleet.save();
   }

@@ -47,7 +47,8 @@ void require_identity(const Database& database, const std::string& identity) {
   if (identity == database.identity) return;
   fail(Errc::config_mismatch, redact_store_url(database.url) +
                                   " is not the database that was added as '" + database.name +
-                                  "'; restore that one, or give its URL to `store add`");
+                                  "'; give that one's URL to `store add`, or if it is lost, "
+                                  "restore a backup of the cluster into a new first database");
 }
 
 Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
