@@ -107,7 +107,15 @@ void check_fields(const ControlMessage& message) {
 // A later release may add elements, keys and features.
 template <class T>
 void check_extensions(const std::string& bytes, const T& value) {
-  std::string longer = bytes + "\x91\x01";
+  std::string longer = bytes;
+  if constexpr (std::is_same_v<T, ControlMessage>) {
+    const auto* const join = std::get_if<JoinRequest>(&value);
+    if (join != nullptr && join->maps.empty()) {  // its last element was left out
+      longer += '\x90';
+      ++longer[0];
+    }
+  }
+  longer += "\x91\x01";
   ++longer[0];
   require(decodes_to(longer, value), "a further element is ignored");
   if constexpr (!std::is_same_v<T, ControlMessage>) {

@@ -256,8 +256,8 @@ void add_rest(Refused& to) {
     add_shard(out, 65536);
     out.raw(std::string_view("\xc0\xc0\xa0\x00", 4));
   });
-  to.add_body("stream_start: shard 9 of 9", Kind::stream_start, 5, [](Writer& out) {
-    add_shard(out, 9);
+  to.add_body("stream_start: shard 521 of 9", Kind::stream_start, 5, [](Writer& out) {
+    add_shard(out, 521);  // splits add at most 512
     out.raw("\xc0\x09\x90");
   });
   to.add_body("answer: kind 0", Kind::answer, 5, [](Writer& out) {

@@ -74,6 +74,8 @@ class Kind(enum.IntEnum):
     DOWN = 61
     DIGEST = 62
     TABLE_DELTA = 63
+    PARTITION = 64
+    PARTITIONED = 65
     RESTORE = 70
     RELEASE = 71
     RELEASED = 72
