@@ -151,9 +151,10 @@ std::string render_partitions(const Json& partitions) {
   for (const Json& type : partitions.at("types")) {
     const std::string prefix = cell(type.at("type")) + ":";
     for (const Json& cut : type.at("shards")) {
-      const std::string part = cut.at("key").is_null() ? "half" : "key " + cell(cut.at("key"));
-      rows.push_back({prefix + cell(cut.at("shard")), cell(cut.at("owner")),
-                      cell(type.at("version")), part + " of " + prefix + cell(cut.at("parent"))});
+      std::string part = cut.at("key").is_null() ? "half" : "key " + cell(cut.at("key"));
+      part.append(" of ").append(prefix).append(cell(cut.at("parent")));
+      rows.push_back(
+          {prefix + cell(cut.at("shard")), cell(cut.at("owner")), cell(type.at("version")), part});
     }
   }
   std::string text = rows.size() == 1 ? "no shard is split\n" : table(rows);

@@ -65,11 +65,11 @@ class SHARDBUS_EXPORT Store {
 
   // Remembered ids in the same database; null if it cannot keep any.
   virtual std::shared_ptr<RememberStore> remember_store() { return nullptr; }
-
   // Stores a family's next partition map. `shards` are those that lose ids: if one has a valid
   // lease the outcome is `stale`; otherwise all their commits are visible or refused afterwards.
   // It is `conflict` if the family has a newer map, or another of that version. Repeating a
   // stored one is `committed`. The default fails with invalid_argument.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
   virtual void repartition(store::Partition next, std::vector<std::uint32_t> shards,
                            Done<store::Outcome> done) {
     (void)next, (void)shards;

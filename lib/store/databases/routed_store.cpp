@@ -14,6 +14,7 @@ using FoundOperations = std::vector<std::optional<Operation>>;
 
 // Calls `use(homes, done)` once the keys are found.
 template <class T, class Use>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): `keys` is moved, in a dependent call
 void with_homes(const SharedRouting& routing, std::vector<EntityKey> keys, Store::Done<T> done,
                 Use use) {
   routing->locate(std::move(keys), [done = std::move(done),

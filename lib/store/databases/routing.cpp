@@ -158,7 +158,7 @@ void Routing::locate(std::vector<EntityKey> keys, Store::Done<std::vector<std::u
   search(std::make_shared<Search>(Search{std::move(keys), std::move(done)}));
 }
 
-void Routing::search(std::shared_ptr<Search> state) {
+void Routing::search(const std::shared_ptr<Search>& state) {
   while (state->homes.size() < state->keys.size()) {
     const EntityKey& key = state->keys[state->homes.size()];
     const std::uint32_t database = home(key);

@@ -44,7 +44,7 @@ class Routing : public std::enable_shared_from_this<Routing> {
   };
 
   void adopt(Directory directory);
-  void search(std::shared_ptr<Search> state);
+  void search(const std::shared_ptr<Search>& state);
 
   const std::shared_ptr<Pools> pools_;
   const std::string cluster_;
