@@ -87,7 +87,14 @@ TEST_F(Burst, AClientThatEndsHasSentWhatItTold) {
       auto client = shardbus::Client::connect({.nodes = {second_.listen_address()}}).value();
       for (std::uint64_t n = 0; n < kTells; ++n) client.entity("counter", id).tell("add", Add{1});
     }
-    EXPECT_EQ(first_.entity("counter", id).ask<std::uint64_t>("get", Get{}, 60s).value(), kTells);
+    const auto total = [&] {
+      return first_.entity("counter", id).ask<std::uint64_t>("get", Get{}, 60s).value();
+    };
+    // The client waits for its node only, and an ask of another sender can overtake the tells.
+    const auto deadline = std::chrono::steady_clock::now() + 20s;
+    while (total() < kTells && std::chrono::steady_clock::now() < deadline) {
+    }
+    EXPECT_EQ(total(), kTells);
   }
 }
 
