@@ -67,7 +67,11 @@ void Repartitioner::start(PartitionMap next) {
 
 void Repartitioner::on_answer(const PartitionAnswer& answer) {
   if (!answer.ticket.known()) return on_stored(answer.type.map);
-  if (answer.ticket == adoption_.ticket) insert(adoption_.confirmed, answer.node);
+  if (answer.ticket == adoption_.ticket) {
+    insert(adoption_.confirmed, answer.node);
+    // A node never goes back to an older map, and may come from the other side of a split brain.
+    return learn(answer.type.map);
+  }
   if (!change_ || answer.ticket != step_.ticket || change_->phase == Phase::publishing) return;
   if (!answer.refusal.empty()) return end(Phase::failed, answer.refusal);
   insert(step_.confirmed, answer.node);

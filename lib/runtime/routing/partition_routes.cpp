@@ -17,9 +17,11 @@ void PartitionRoutes::release(Type& type, const std::vector<ShardId>& changed) {
 }
 
 void PartitionRoutes::answer(const Type& type, Generation ticket, std::string refusal) {
-  context_.listener->on_control(
-      context_.self(),
-      PartitionAnswer{ticket, context_.self(), {type.name, type.shard_count}, std::move(refusal)});
+  context_.listener->on_control(context_.self(),
+                                PartitionAnswer{ticket,
+                                                context_.self(),
+                                                {type.name, type.shard_count, type.info->map()},
+                                                std::move(refusal)});
 }
 
 void PartitionRoutes::on_command(Type& type, const PartitionCommand& command) {
