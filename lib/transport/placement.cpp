@@ -17,12 +17,15 @@ Follower::~Follower() = default;
 
 void Follower::follow() {
   if (!active_) return;
-  const int core = sched_getcpu();
-  if (core < 0 || core == core_) return;
+  const int current = sched_getcpu();
+  if (current < 0) return;
+  const int core = policy_.after_turn(current);
+  if (core == core_) return;
   cpu_set_t mask;
   CPU_ZERO(&mask);
-  CPU_SET(static_cast<unsigned>(core), &mask);
-  if (sched_setaffinity(thread_, sizeof mask, &mask) == 0) {
+  if (core != FollowPolicy::kAnyCore) CPU_SET(static_cast<unsigned>(core), &mask);
+  if ((core != FollowPolicy::kAnyCore || sched_getaffinity(0, sizeof mask, &mask) == 0) &&
+      sched_setaffinity(thread_, sizeof mask, &mask) == 0) {
     core_ = core;
     return;
   }

@@ -1,12 +1,14 @@
 // Lets one thread run on the core of another.
 //
 // A wake-up across cores costs more than the rest of a message's path, so the ZeroMQ I/O thread
-// follows its poller. Only that thread is confined; the mask it had at first bounds where it may
-// go.
+// follows its poller while FollowPolicy allows it. Only that thread is confined. When it is
+// released, it gets the poller's mask, which reflects a later `taskset` of the process.
 #pragma once
 
 #include <atomic>
 #include <string>
+
+#include "transport/follow_policy.hpp"
 
 namespace shardbus::transport {
 
@@ -18,14 +20,15 @@ class Follower {
   Follower(const Follower&) = delete;
   Follower& operator=(const Follower&) = delete;
 
-  // Moves the thread to the caller's core if that has changed. Cheap when it has not.
+  // Call after each turn of the poller. Makes a system call only if the thread has to move.
   void follow();
   // Why following went off; empty while it works. Safe from any thread.
   [[nodiscard]] std::string trouble() const { return failed_.load() ? trouble_ : std::string(); }
 
  private:
   int thread_;
-  int core_ = -1;
+  FollowPolicy policy_;
+  int core_ = FollowPolicy::kAnyCore;
   bool active_ = false;
   std::string trouble_;  // written once, before failed_
   std::atomic<bool> failed_{false};
