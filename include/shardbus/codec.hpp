@@ -59,6 +59,11 @@ class SHARDBUS_EXPORT OwnPackBuffer {
   OwnPackBuffer& operator=(const OwnPackBuffer&) = delete;
 };
 
+// The first value of `payload`. It points into `zone`, and with `in_place` also into `payload`.
+// `saved` lifts the limits above. Throws msgpack::unpack_error.
+SHARDBUS_EXPORT msgpack::object payload_tree(msgpack::zone& zone, std::string_view payload,
+                                             bool in_place, bool saved);
+
 // Turns the floats that have whole values into integers. False: there are none.
 SHARDBUS_EXPORT bool round_whole_floats(msgpack::object& object);
 
@@ -117,13 +122,8 @@ Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view paylo
   T value{};
   if (payload.empty() || payload == pack_nothing()) return value;
   try {
-    const std::size_t size = payload.size();
-    const msgpack::unpack_limit limit =
-        Saved ? msgpack::unpack_limit(size, size, size, size, size, size)
-              : msgpack::unpack_limit(65536, 65536, UINT32_MAX, UINT32_MAX, 1024, 32);
     zone.emplace(kUnpackZone);
-    msgpack::object object =
-        msgpack::unpack(*zone, payload.data(), payload.size(), in_place, nullptr, limit);
+    msgpack::object object = payload_tree(*zone, payload, in_place != nullptr, Saved);
     if constexpr (detail::FieldlessMessage<T>) {
       if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     } else {

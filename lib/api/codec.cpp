@@ -1,7 +1,7 @@
 #include "shardbus/codec.hpp"
 
 #include <cmath>
-#include <deque>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +10,7 @@ namespace shardbus::detail {
 namespace {
 
 // One for each piece of user code on the thread's stack.
-using Buffers = std::deque<msgpack::sbuffer>;
+using Buffers = std::vector<std::unique_ptr<msgpack::sbuffer>>;
 
 // Neither has a destructor: static objects, such as a node, end after what has one.
 [[gnu::tls_model("initial-exec")]] thread_local Buffers* buffers = nullptr;
@@ -58,8 +58,8 @@ std::string kind_of(const msgpack::object& value) {
 
 msgpack::sbuffer& pack_buffer() {
   if (buffers == nullptr) make_buffers();
-  while (buffers->size() <= level) buffers->emplace_back();
-  return (*buffers)[level];
+  while (buffers->size() <= level) buffers->push_back(std::make_unique<msgpack::sbuffer>());
+  return *(*buffers)[level];
 }
 
 bool round_whole_floats(msgpack::object& object) {
