@@ -90,5 +90,5 @@ shardbus_compile_quickly(shardbus_config shardbusd shardbusctl shardbus-quicksta
 set_target_properties(shardbusd shardbusctl PROPERTIES INSTALL_RPATH "${program_rpath}")
 install(TARGETS shardbusd shardbusctl)
 
-# Several databases: `store databases`, `store add` and `store move`.
+# Several databases: `store databases`, `store add`, `store remove` and `store move`.
 target_sources(shardbusctl PRIVATE ctl/databases/commands.cpp ctl/databases/report.cpp)

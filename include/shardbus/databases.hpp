@@ -15,6 +15,8 @@ struct Database {
   std::string url{};       // has no password, except the first in the result of read_directory
   std::string identity{};  // see Description
 
+  // A removed database keeps its position, with empty fields.
+  [[nodiscard]] bool removed() const { return name.empty(); }
   bool operator==(const Database&) const = default;
 };
 
@@ -132,6 +134,9 @@ class SHARDBUS_EXPORT DatabaseAdmin {
   // Removes the copies that a finished move or rollback left behind.
   virtual void drop(const std::string& type, const store::MoveOptions& options,
                     const Progress& progress) = 0;
+  // Takes a database that has no shards, kept copies or dead letters out of the directory, and
+  // deletes nothing in it. `lost`: it is not contacted, and its copies and letters are given up.
+  virtual void remove(const std::string& name, bool lost);
 };
 
 // `options.url` is the first database; its first call connects. Errors: invalid_argument.

@@ -24,7 +24,8 @@ enum class LogLevel : std::uint8_t { debug, info, warn, error };
 // Called from threads of the library; must not call back into it.
 using LogSink = std::function<void(LogLevel, std::string_view event, std::string_view text)>;
 
-// Where the ZeroMQ I/O thread runs: with the thread that polls, or wherever the system puts it.
+// Where the ZeroMQ I/O thread runs: with the thread that polls, unless that one keeps changing
+// core, or wherever the system puts it.
 enum class ThreadPlacement : std::uint8_t { follow, none };
 
 // Which side of a cluster goes on when its nodes cannot hear each other; bin/docs/failures.md tells

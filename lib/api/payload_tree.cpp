@@ -48,8 +48,8 @@ class SmallTreeReader {
  private:
   // Bytes of the number or size that follows a head of 0xc4 to 0xdf; 0 for extensions.
   static unsigned width_after(unsigned head) {
-    static constexpr std::array<std::uint8_t, 28> kWidths{
-        1, 2, 4, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4};
+    static constexpr std::array<std::uint8_t, 28> kWidths{1, 2, 4, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2,
+                                                          4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4};
     return kWidths[head - 0xc4];
   }
 

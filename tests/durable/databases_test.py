@@ -405,14 +405,81 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     assert [cut["parent"] for cut in counter["shards"]] == [3, 200]
 
 
-def test_a_directory_of_format_1_is_read(start, several):
+def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_path):
+    node = start(1, *SHORT_LEASE)[1]
+    names = ids(20, low=True)
+    ask_all(node, names, "add", ONE)
+    assert "check --cluster" in several.refusal("add", "second", without_password(several.second),
+                                                "--cluster", "shardbsu")
+    several.add()
+    several.store("remove", "second")
+    several.add()
+    several.store("move", "counter", *HALF)
+    assert "holds the directory" in several.refusal("remove", "first")
+    for lost in ((), ("--lost",)):
+        assert "has 128 shards of counter" in several.refusal("remove", "second", *lost)
+    ask_all(node, names, "add", ONE)
+    several.store("backup", str(tmp_path / "backup"))
+    sql(several.second, "INSERT INTO shardbus.dead_letters SELECT type, 'a', 1, 1, '', 1, 1, "
+                        "'echo', 'b', 'm', '', '' FROM shardbus.types")
+    assert summary(node)["entities"] == 20
+    assert [one["number"] for one in ctl_json("dead-letters", "--all", node=node.address)[
+        "dead_letters"]] == [2 * 10**12 + 1]
+    several.store("move", "counter", "--rollback")
+    assert "--drop-source" in several.refusal("remove", "second")
+    several.store("move", "counter", "--drop-source")
+    assert f"--remove-through {3 * 10**12 - 1}" in several.refusal("remove", "second")
+    ctl_json("dead-letters", "--remove-through", str(3 * 10**12 - 1), node=node.address)
+
+    several.store("remove", "second")
+    assert [one["name"] for one in several.store("databases")["databases"]] == ["first"]
+    assert "no database 'second'" in several.refusal("move", "counter", *HALF)
+    others = ("SELECT count(*) FROM pg_stat_activity "
+              "WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()")
+    wait_until(lambda: sql(several.second, others) == [["0"]], "the node disconnects")
+    assert set(ask_all(node, names, "add", ONE).values()) == {3}
+    restored = tmp_path / "restored.db"
+    ctl_json("store", "restore", str(tmp_path / "backup"), "--store", f"sqlite:{restored}")
+    assert ctl_json("state", "counter", names[0], "--store", f"sqlite:{restored}")["revision"] == 2
+
+
+def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
+    node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
+    names = ids(20, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    several.store("move", "counter", "--rollback")
+    several.second.server.kill()
+    try:
+        assert several.try_store("backup", str(tmp_path / "backup")).returncode != 0
+        assert "--lost" in several.refusal("remove", "second")
+        several.store("remove", "second", "--lost")
+        assert several.store("databases")["moves"] == []
+        several.store("backup", str(tmp_path / "backup"))
+        for restart in (False, True):
+            if restart:
+                assert node.leave() == 0
+                node.start()
+            wait_until(lambda: ctl("store", "status", node=node.address).returncode == 0,
+                       "the store is available")
+            assert summary(node)["entities"] == 20
+            assert ctl_json("dead-letters", "--all", node=node.address)["dead_letters"] == []
+            assert set(ask_all(node, names, "get").values()) == {1}
+    finally:
+        several.second.server.start()
+
+
+@pytest.mark.parametrize("version, numbers", [(1, [0, 1]), (2, [0, 2])])
+def test_a_directory_of_each_format_is_read(start, several, version, numbers):
     start(1).close()
-    content = (pathlib.Path(__file__).parent / "fixtures/directory-v1.hex").read_text()
+    content = (pathlib.Path(__file__).parent / f"fixtures/directory-v{version}.hex").read_text()
     sql(several.first, f"UPDATE shardbus.meta SET identity = '{'0' * 32}';"
                        f"INSERT INTO shardbus.directory VALUES ('shardbus', 7, "
                        f"decode('{content}', 'hex'))")
+    assert [one["number"] for one in several.store("databases")["databases"]] == numbers
     assert several.placement("odd") == {"first": "2-3", "second": "0-1"}
     assert several.store("databases")["moves"] == [
         {"type": "odd", "to": "second", "shards": "0-1", "phase": "moved"}]
-    sql(several.first, r"UPDATE shardbus.directory SET content = '\x81a6666f726d617402'")
-    assert "format 2" in several.refusal("databases")
+    sql(several.first, r"UPDATE shardbus.directory SET content = '\x81a6666f726d617403'")
+    assert "format 3" in several.refusal("databases")

@@ -17,7 +17,7 @@ struct DatabaseArguments {
   std::string name, url;
   std::string type, to;
   std::optional<std::string> shards;
-  bool resume = false, rollback = false, drop = false;
+  bool resume = false, rollback = false, drop = false, lost = false;
   shardbus::store::MoveOptions options;
 };
 
@@ -104,6 +104,23 @@ void add_database_move(CLI::App& store, const Globals& globals,
   move.callback([&globals, given] { run_database_move(globals, *given); });
 }
 
+void add_database_removal(CLI::App& store, const Globals& globals,
+                          const std::shared_ptr<DatabaseArguments>& given) {
+  CLI::App& remove = add_command(store, "remove", "Stop using a database that has no shards.");
+  add_first_database(remove, *given);
+  remove.add_option("NAME", given->name, "Its name in the directory.")->required();
+  remove.add_flag("--lost", given->lost)
+      ->description("Do not contact it, and give up its dead letters and old copies.");
+  remove.callback([&globals, given] {
+    with_admin(globals, *given,
+               [&](shardbus::DatabaseAdmin& admin) { admin.remove(given->name, given->lost); });
+    print(globals, {{"removed", given->name}}, [&](const Json&) {
+      return given->name + " is no longer a database of cluster '" + printable(given->cluster) +
+             "'; nothing in it was deleted\n";
+    });
+  });
+}
+
 }  // namespace
 
 void add_database_commands(CLI::App& store, const Globals& globals) {
@@ -128,6 +145,7 @@ void add_database_commands(CLI::App& store, const Globals& globals) {
     });
   });
 
+  add_database_removal(store, globals, given);
   add_database_move(store, globals, given);
 }
 

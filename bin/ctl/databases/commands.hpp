@@ -1,4 +1,4 @@
-// The commands for several databases: store databases, store add and store move.
+// The commands for several databases: store databases, add, remove and move.
 #pragma once
 
 #include "ctl/cli_fwd.hpp"

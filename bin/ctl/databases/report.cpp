@@ -56,9 +56,10 @@ Json directory_json(const shardbus::store::Directory& directory) {
               {"databases", Json::array()},
               {"placement", Json::array()},
               {"moves", Json::array()}};
-  for (const auto& one : directory.databases) {
-    Json& databases = all["databases"];
-    databases.push_back({{"number", databases.size()}, {"name", one.name}, {"url", one.url}});
+  for (std::size_t number = 0; number < directory.databases.size(); ++number) {
+    const shardbus::store::Database& one = directory.databases[number];
+    if (one.removed()) continue;
+    all["databases"].push_back({{"number", number}, {"name", one.name}, {"url", one.url}});
   }
   for (const auto& [type, homes] : directory.types) {
     std::map<std::uint32_t, std::vector<std::uint32_t>> shards;
@@ -97,10 +98,14 @@ void MoveReport::note(const MoveProgress& progress) {
   const auto now = std::chrono::steady_clock::now();
   if (!shows_progress(globals_) || (same && now < shown_ + std::chrono::seconds(1))) return;
   shown_ = now;
+  const bool drops = progress.stage == MoveProgress::Stage::dropping;
+  if (drops && progress.total == 0)
+    return print_progress(progress.from + ": waiting until no node can read the old copy");
   print_progress(progress.from + (progress.to.empty() ? "" : " -> " + progress.to) + ": " +
                  kStages.at(static_cast<std::size_t>(progress.stage)) + ", " +
                  std::to_string(progress.scanned) + " of " + std::to_string(progress.total) +
-                 " rows read, " + std::to_string(progress.written) + " written");
+                 " rows read, " + std::to_string(progress.written) +
+                 (drops ? " removed" : " written"));
 }
 
 Json MoveReport::transfers() const {

@@ -45,9 +45,15 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
 Whereabouts locate_databases(const std::string& url, const std::string& cluster) {
   const Directory directory = read_directory(url, cluster).value();
   Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
+  std::vector<std::uint32_t> positions;  // in the snapshot, by number
   for (const Database& database : directory.databases) {
+    positions.push_back(static_cast<std::uint32_t>(whereabouts.urls.size()));
+    if (database.removed()) continue;
     whereabouts.urls.push_back(database.url);
     whereabouts.identities.push_back(database.identity);
+  }
+  for (auto& [type, homes] : whereabouts.homes) {
+    for (std::uint32_t& home : homes) home = positions[home];
   }
   return whereabouts;
 }

@@ -2,6 +2,6 @@ shardbus_module(store_directory SOURCES directory.cpp)
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_module(store_databases DEPS ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES admin.cpp away.cpp change_log.cpp cut_over.cpp directory_table.cpp fleet.cpp pools.cpp
-            routed_remember.cpp routed_store.cpp routing.cpp row_table.cpp summaries.cpp
-            transfer.cpp)
+            removal.cpp routed_remember.cpp routed_store.cpp routing.cpp row_table.cpp
+            summaries.cpp transfer.cpp)
 endif()

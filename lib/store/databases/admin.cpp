@@ -1,6 +1,7 @@
 // The commands that change the directory. Each records its intent there before it touches a shard.
 #include <thread>
 
+#include "store/databases/removal.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/transfer.hpp"
 #include "store/url.hpp"
@@ -17,6 +18,7 @@ using Progress = DatabaseAdmin::Progress;
 std::uint32_t database_named(const Directory& directory, const std::string& name) {
   std::string names;
   for (std::uint32_t number = 0; number < directory.databases.size(); ++number) {
+    if (directory.databases[number].removed()) continue;
     if (directory.databases[number].name == name) return number;
     names += (number == 0 ? "" : ", ") + directory.databases[number].name;
   }
@@ -35,6 +37,17 @@ void check_new_database(const std::string& name, const std::string& url) {
                    "' has a password, which the directory must not store; put it into the password "
                    "file (~/.pgpass or PGPASSFILE) of every node and of this command");
   }
+}
+
+// A directory under a mistyped name would be used by no node.
+void require_known_cluster(Connection& db, const std::string& cluster) {
+  Rows other = db.query(
+      "SELECT cluster FROM shardbus.types "
+      "WHERE NOT EXISTS (SELECT FROM shardbus.types WHERE cluster = $1) LIMIT 1",
+      {cluster});
+  if (!other.next()) return;
+  refuse_command("the first database has data of cluster '" + other.bytes(0) + "' but none of '" +
+                 cluster + "'; check --cluster, or start a node with a durable type first");
 }
 
 void require_unused(Connection& db, const Directory& directory, const Database& database,
@@ -136,12 +149,14 @@ class Admin final : public DatabaseAdmin {
   void add(const std::string& name, const std::string& url) override {
     check_new_database(name, url);
     Fleet fleet(options_);
+    if (fleet.directory().version == 0) require_known_cluster(fleet.at(0), fleet.cluster());
     std::vector<Database>& databases = fleet.directory().databases;
     const auto known = std::ranges::find(databases, name, &Database::name);
     if (known == databases.begin())
       refuse_command("'" + name + "' is the database of --store; choose another name");
     if (known == databases.end() && databases.size() == kDatabasesMax)
-      refuse_command("the directory is full: a cluster has at most 64 databases");
+      refuse_command(
+          "the directory is full: a cluster has at most 64 databases, counting removed ones");
     Database database{name, redact_store_url(url)};
     Connection& db = fleet.examine(database);
     if (known == databases.end()) {
@@ -197,6 +212,7 @@ class Admin final : public DatabaseAdmin {
                  const Progress& progress) override {
     auto fleet = begin(options);
     Move& move = move_on_record(fleet->directory(), type);
+    if (move.phase == MovePhase::rolled_back) return;
     fleet->trace(type);
     move.phase = MovePhase::rolling_back;
     // A rollback that cannot begin must not be on record, or the move could never be dropped.
@@ -208,6 +224,11 @@ class Admin final : public DatabaseAdmin {
   }
 
   void drop(const std::string& type, const MoveOptions& options, const Progress& progress) override;
+
+  void remove(const std::string& name, bool lost) override {
+    Fleet fleet(options_);
+    remove_database(fleet, database_named(fleet.directory(), name), lost);
+  }
 
  private:
   [[nodiscard]] DriverOptions options_with(bool read_only) const {
@@ -315,11 +336,7 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
     pacer.enter(MoveProgress::Stage::done);
   }
   if (options.dry_run) return;
-  directory.moves.erase(type);
-  if (std::ranges::count(homes, 0U) == std::ssize(homes)) {
-    unpin_layout(fleet->at(0), survey(fleet->at(0), fleet->cluster(), type).type);
-    directory.types.erase(type);
-  }
+  forget_move(*fleet, type);
   fleet->save();
 }
 

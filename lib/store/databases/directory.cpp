@@ -16,3 +16,8 @@ std::uint32_t Directory::home_of(std::string_view type, std::string_view id) con
 }
 
 }  // namespace shardbus::store
+
+void shardbus::DatabaseAdmin::remove(const std::string& name, bool /*lost*/) {
+  throw ResultError(
+      Status(Errc::invalid_argument, "this DatabaseAdmin cannot remove '" + name + "'"));
+}

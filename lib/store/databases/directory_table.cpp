@@ -5,7 +5,9 @@
 namespace shardbus::store::databases {
 namespace {
 
-constexpr std::uint32_t kDirectoryFormat = 1;
+// Format 2 may list removed databases. It is written only then, so that other directories stay
+// readable for releases that know format 1.
+constexpr std::uint32_t kDirectoryFormat = 2;
 
 struct DirectoryHeader {
   std::uint32_t format = 0;
@@ -25,7 +27,7 @@ struct StoredMove {
 };
 
 struct StoredDirectory {
-  std::uint32_t format = kDirectoryFormat;
+  std::uint32_t format = 1;
   std::vector<StoredDatabase> databases;
   std::map<std::string, std::vector<std::uint32_t>> types;
   std::map<std::string, StoredMove> moves;
@@ -34,6 +36,7 @@ struct StoredDirectory {
 
 std::string encode_directory(const Directory& directory) {
   StoredDirectory stored;
+  if (std::ranges::any_of(directory.databases, &Database::removed)) stored.format = 2;
   for (const Database& one : directory.databases)
     stored.databases.push_back({one.name, one.url, one.identity});
   stored.types.insert(directory.types.begin(), directory.types.end());
@@ -43,16 +46,18 @@ std::string encode_directory(const Directory& directory) {
 }
 
 bool is_consistent(const StoredDirectory& stored) {
-  const std::size_t count = stored.databases.size();
-  bool valid = count > 0 && count <= kDatabasesMax;
+  const auto exists = [&](std::uint32_t number) {
+    return number < stored.databases.size() && !stored.databases[number].name.empty();
+  };
+  bool valid = exists(0) && stored.databases.size() <= kDatabasesMax;
   for (const auto& [type, homes] : stored.types)
-    valid = valid && !homes.empty() && *std::max_element(homes.begin(), homes.end()) < count;
+    valid = valid && !homes.empty() && std::ranges::all_of(homes, exists);
   for (const auto& [type, move] : stored.moves) {
     const auto homes = stored.types.find(type);
-    valid = valid && homes != stored.types.end() && move.to < count &&
+    valid = valid && homes != stored.types.end() && exists(move.to) &&
             move.phase <= static_cast<std::uint8_t>(MovePhase::rolled_back);
     for (const auto& [root, from] : move.from)
-      valid = valid && root < homes->second.size() && from < count;
+      valid = valid && root < homes->second.size() && exists(from);
   }
   return valid;
 }

@@ -57,7 +57,7 @@ void Fleet::lock_out_others(Link& link) {
     link.db->script("COMMIT");
   } catch (const ResultError&) {
     if (!roll_back_if_locked(*link.db)) throw;
-    fail(Errc::config_mismatch, "another `store move` or `store add` is working on " +
+    fail(Errc::config_mismatch, "another `store move`, `add` or `remove` is working on " +
                                     link.options.location + "; wait for it, or stop it");
   }
   link.db->set_grace(std::chrono::minutes(1));  // a batch may have very large states
@@ -65,7 +65,7 @@ void Fleet::lock_out_others(Link& link) {
 
 Connection& Fleet::at(std::uint32_t number) {
   if (const auto found = links_.find(number); found != links_.end()) return *found->second->db;
-  if (number >= directory_.databases.size())
+  if (number >= directory_.databases.size() || directory_.databases[number].removed())
     fail(Errc::store_corrupt, "the directory lacks database " + std::to_string(number));
   const Database& database = directory_.databases[number];
   auto link = connect(options_for(database, options_), false);

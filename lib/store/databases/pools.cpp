@@ -62,11 +62,12 @@ void Pools::connect(const std::vector<Database>& databases) {
   slots_.resize(std::max(slots_.size(), databases.size()));
   for (std::uint32_t number = 1; number < databases.size(); ++number) {
     Slot& slot = slots_[number];
+    slot.removed = databases[number].removed();
     if (slot.opening || slot.url == databases[number].url) continue;
     try {
       transport::start_thread("sb-store-open", [self = shared_from_this(), number,
                                                 database = databases[number]] {
-        self->open(number, database);
+        database.removed() ? self->retire(number) : self->open(number, database);
       }).detach();
       slot.opening = true;
     } catch (const std::system_error& error) {
@@ -113,6 +114,18 @@ void Pools::open(std::uint32_t number, const Database& database) {
   destroy_pool(std::move(pool));
 }
 
+void Pools::retire(std::uint32_t number) {
+  Slot before;
+  {
+    const std::lock_guard lock(mutex_);
+    if (closed_) return;
+    before = std::exchange(slots_[number], {.removed = true});
+    changed_.notify_all();
+  }
+  destroy_pool(std::move(before.store));
+  log(LogLevel::info, "store.closed", "store=" + before.url);
+}
+
 void Pools::log(LogLevel level, std::string_view event, std::string_view text) {
   const std::lock_guard lock(log_mutex_);
   if (log_) log_(level, event, text);
@@ -135,16 +148,22 @@ void Pools::close() {
   log_ = {};
 }
 
-std::uint32_t Pools::size() const {
+std::vector<std::uint32_t> Pools::numbers() const {
   const std::lock_guard lock(mutex_);
-  return static_cast<std::uint32_t>(slots_.size());
+  std::vector<std::uint32_t> numbers{0};
+  for (std::uint32_t number = 1; number < slots_.size(); ++number) {
+    if (!slots_[number].removed) numbers.push_back(number);
+  }
+  return numbers;
 }
 
 std::shared_ptr<SessionStore> Pools::at(std::uint32_t number) const {
   const std::lock_guard lock(mutex_);
   if (number < slots_.size()) {
     const Slot& slot = slots_[number];
-    return slot.store ? slot.store : std::make_shared<UnopenedStore>(slot.error);
+    if (slot.store) return slot.store;
+    return std::make_shared<UnopenedStore>(
+        slot.removed ? "database " + std::to_string(number) + " was removed" : slot.error);
   }
   return std::make_shared<UnopenedStore>(closed_ ? "the store is closed"
                                                  : "database " + std::to_string(number) +

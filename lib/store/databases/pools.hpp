@@ -15,14 +15,15 @@ class Pools : public std::enable_shared_from_this<Pools> {
  public:
   Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log);
 
-  // Starts opening those that are not open at their URL, and not being opened.
+  // Starts opening those that are not open at their URL, and closing those that were removed.
   void connect(const std::vector<Database>& databases);
   // Until each of those attempts has ended, or the limit.
   void await(milliseconds limit);
   // Ends the open calls. Not from one of their callbacks.
   void close();
 
-  [[nodiscard]] std::uint32_t size() const;
+  // Ascending, without removed databases. The first is always among them.
+  [[nodiscard]] std::vector<std::uint32_t> numbers() const;
   // One that is not open fails every call. Keep it only for the length of a call.
   [[nodiscard]] std::shared_ptr<SessionStore> at(std::uint32_t number) const;
 
@@ -56,9 +57,11 @@ class Pools : public std::enable_shared_from_this<Pools> {
     std::string url{};  // of `store`
     std::string error = "connecting";
     bool opening = false;
+    bool removed = false;
   };
 
   void open(std::uint32_t number, const Database& database);
+  void retire(std::uint32_t number);
   void log(LogLevel level, std::string_view event, std::string_view text);
 
   const DriverOptions options_;

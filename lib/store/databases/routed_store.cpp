@@ -73,8 +73,11 @@ Store::Done<std::vector<std::vector<T>>> interleave(HomeList homes,
 
 void page_of_letters(const SharedRouting& routing, std::uint64_t after, std::uint32_t limit,
                      Store::Done<std::vector<DeadLetter>> done) {
-  const std::uint64_t database = after / kDeadLetterStride;
-  if (database > 0 && database >= routing->pools().size()) return done(std::vector<DeadLetter>());
+  const HomeList numbers = routing->pools().numbers();
+  const auto next = std::ranges::lower_bound(numbers, after / kDeadLetterStride);
+  if (next == numbers.end()) return done(std::vector<DeadLetter>());
+  const std::uint64_t database = *next;
+  after = std::max(after, database * kDeadLetterStride);
   auto on_page = [=, done = std::move(done)](Result<std::vector<DeadLetter>> page) mutable {
     if (!page) return done(page.error());
     if (page->empty())
@@ -217,7 +220,7 @@ class RoutedStore final : public Store, public DatabaseSet {
     const std::uint64_t named = to_number / kDeadLetterStride;
     const bool all = named >= kDatabasesMax;
     HomeList databases;
-    for (std::uint32_t number = 0; number < pools().size(); ++number) {
+    for (const std::uint32_t number : pools().numbers()) {
       if (all || number == named) databases.push_back(number);
     }
     const auto ask = [routing = routing_, to = all ? to_number : to_number % kDeadLetterStride](
@@ -239,7 +242,8 @@ class RoutedStore final : public Store, public DatabaseSet {
 
   [[nodiscard]] Description describe() const override {
     Description all = pools().at(0)->describe();
-    for (std::uint32_t number = 1; number < pools().size(); ++number) {
+    for (const std::uint32_t number : pools().numbers()) {
+      if (number == 0) continue;
       const Description one = pools().at(number)->describe();
       for (const std::string& type : one.types) {
         if (std::ranges::count(all.types, type) == 0) all.types.push_back(type);
@@ -260,7 +264,8 @@ class RoutedStore final : public Store, public DatabaseSet {
 
   [[nodiscard]] Health health() const override {
     Health all = pools().at(0)->health();
-    for (std::uint32_t number = 1; number < pools().size(); ++number) {
+    for (const std::uint32_t number : pools().numbers()) {
+      if (number == 0) continue;
       const Health one = pools().at(number)->health();
       if (all.available && (!one.available || all.last_error.empty()))
         all.last_error = one.last_error;
@@ -279,7 +284,7 @@ class RoutedStore final : public Store, public DatabaseSet {
     constexpr int kAttempts = 8;
     // A map is stored beside the shard that it changed, so the newest may be in any database.
     const std::uint32_t target = home(next.type, next.root);
-    for (std::uint32_t number = 0; lists(next.type) && number < pools().size(); ++number) {
+    for (const std::uint32_t number : lists(next.type) ? pools().numbers() : HomeList()) {
       if (number == target) continue;
       const Description other = pools().at(number)->describe();
       if (other.kind.empty()) {

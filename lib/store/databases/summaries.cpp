@@ -73,23 +73,25 @@ struct Tally {
 
   std::shared_ptr<Routing> routing;
   Store::Done<Summaries> done;
+  std::vector<std::uint32_t> databases = routing->pools().numbers();
   std::map<std::string, TypeSummary> types{};
 };
 
-void tally_from(std::uint32_t database, const std::shared_ptr<Tally>& tally) {
+void tally_from(std::size_t index, const std::shared_ptr<Tally>& tally) {
   Pools& pools = tally->routing->pools();
-  if (database > 0 && database >= pools.size()) {
+  if (index == tally->databases.size()) {
     Summaries all;
     for (auto& [name, summary] : tally->types) all.push_back(std::move(summary));
     return tally->done(std::move(all));
   }
+  const std::uint32_t database = tally->databases[index];
   const auto add = [=](const Result<Summaries>& part) {
     if (!part) return tally->done(part.error());
     for (const TypeSummary& one : *part) tally->add(one);
-    tally_from(database + 1, tally);
+    tally_from(index + 1, tally);
   };
   pools.at(database)->summarize([=, &pools](const Result<Summaries>& stored) {
-    if (!stored || pools.size() == 1) return add(stored);
+    if (!stored || tally->databases.size() == 1) return add(stored);
     const auto count = [cluster = tally->routing->cluster(), all = *stored](Connection& db) {
       return without_copies(db, cluster, all);
     };

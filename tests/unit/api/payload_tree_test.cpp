@@ -51,8 +51,8 @@ bool expect_same_tree(const std::string& bytes, bool in_place) {
 
 // Any head may come, so values also have forms that are longer than necessary.
 void append_value(std::string& out, Random& random, unsigned depth) {  // NOLINT(misc-no-recursion)
-  const auto head = static_cast<unsigned>(random.chance(0.6) ? random.between(0xc0, 0xdf)
-                                                             : random.below(256));
+  const auto head =
+      static_cast<unsigned>(random.chance(0.6) ? random.between(0xc0, 0xdf) : random.below(256));
   const auto append_size = [&](unsigned width) {
     const std::uint64_t size = random.below(4);
     out.append(width - 1, '\0').push_back(static_cast<char>(size));

@@ -1,0 +1,79 @@
+#include "store/databases/removal.hpp"
+
+#include "store/databases/cut_over.hpp"
+
+namespace shardbus::store::databases {
+namespace {
+
+constexpr const char* kAnyEntitySql =
+    "SELECT FROM shardbus.entities JOIN shardbus.types USING (type) WHERE cluster = $1 LIMIT 1";
+constexpr const char* kAnyDeadLetterSql =
+    "SELECT FROM shardbus.dead_letters JOIN shardbus.types USING (type) WHERE cluster = $1 LIMIT 1";
+
+bool involves(const Move& move, std::uint32_t database) {
+  return move.to == database ||
+         std::ranges::any_of(move.from, [=](const auto& from) { return from.second == database; });
+}
+
+// Says what keeps the database in the directory; empty if nothing does.
+std::string obstacle_in(const Directory& directory, std::uint32_t number, bool lost) {
+  for (const auto& [type, move] : directory.moves) {
+    if (involves(move, number) && !move.finished())
+      return "a move of " + type + " is unfinished; use --resume or --rollback";
+  }
+  for (const auto& [type, homes] : directory.types) {
+    if (const auto shards = std::ranges::count(homes, number); shards > 0) {
+      return "it has " + std::to_string(shards) + " shards of " + type +
+             (lost ? "; bring it back, or restore a backup of the cluster" : "; move them first");
+    }
+  }
+  for (const auto& [type, move] : directory.moves) {
+    if (involves(move, number) && !lost)
+      return "it keeps a copy of " + type + "; use --drop-source first, or --lost if it is gone";
+  }
+  return {};
+}
+
+std::string obstacle_at(Fleet& fleet, std::uint32_t number) {
+  try {
+    Connection& db = fleet.at(number);
+    if (db.query(kAnyEntitySql, {fleet.cluster()}).next())
+      return "it has entities that the directory places elsewhere; was `first` restored alone?";
+    if (!db.query(kAnyDeadLetterSql, {fleet.cluster()}).next()) return {};
+    return "it has dead letters; redeliver them, and use `dead-letters --remove-through " +
+           std::to_string((number + 1) * kDeadLetterStride - 1) + "`";
+  } catch (const ResultError& error) {
+    fail(error.status().code(), error.status().text() + "; if it is gone for good, add --lost");
+  }
+}
+
+}  // namespace
+
+void forget_move(Fleet& fleet, const std::string& type) {
+  Directory& directory = fleet.directory();
+  directory.moves.erase(type);
+  const std::vector<std::uint32_t>& homes = directory.types.at(type);
+  if (std::ranges::count(homes, 0U) != std::ssize(homes)) return;
+  unpin_layout(fleet.at(0), survey(fleet.at(0), fleet.cluster(), type).type);
+  directory.types.erase(type);
+}
+
+void remove_database(Fleet& fleet, std::uint32_t number, bool lost) {
+  Directory& directory = fleet.directory();
+  Database& database = directory.databases.at(number);
+  std::string obstacle =
+      number == 0 ? "it holds the directory" : obstacle_in(directory, number, lost);
+  if (obstacle.empty() && !lost) obstacle = obstacle_at(fleet, number);
+  if (!obstacle.empty())
+    fail(Errc::invalid_argument, "database '" + database.name + "' must stay: " + obstacle);
+  std::vector<std::string> without_copies;
+  for (auto& [type, move] : directory.moves) {
+    std::erase_if(move.from, [=](const auto& from) { return from.second == number; });
+    if (move.from.empty() || move.to == number) without_copies.push_back(type);
+  }
+  for (const std::string& type : without_copies) forget_move(fleet, type);
+  database = {};
+  fleet.save();
+}
+
+}  // namespace shardbus::store::databases
