@@ -135,7 +135,7 @@ class SHARDBUS_EXPORT DatabaseAdmin {
   virtual void drop(const std::string& type, const store::MoveOptions& options,
                     const Progress& progress) = 0;
   // Takes a database that has no shards, kept copies or dead letters out of the directory, and
-  // deletes nothing in it. `lost`: it is not contacted, and its copies and letters are given up.
+  // deletes nothing in it. `lost`: it need not answer, and its copies and letters are given up.
   virtual void remove(const std::string& name, bool lost);
 };
 

@@ -8,9 +8,8 @@
 namespace shardbus::transport {
 
 Follower::Follower(int thread) : thread_(thread) {
-  cpu_set_t mask;
-  if (thread == 0 || sched_getaffinity(thread, sizeof mask, &mask) != 0) return;
-  active_ = CPU_COUNT(&mask) > 1;
+  if (thread == 0 || sched_getaffinity(thread, sizeof first_mask_, &first_mask_) != 0) return;
+  active_ = CPU_COUNT(&first_mask_) > 1;
 }
 
 Follower::~Follower() = default;
@@ -23,9 +22,12 @@ void Follower::follow() {
   if (core == core_) return;
   cpu_set_t mask;
   CPU_ZERO(&mask);
-  if (core != FollowPolicy::kAnyCore) CPU_SET(static_cast<unsigned>(core), &mask);
-  if ((core != FollowPolicy::kAnyCore || sched_getaffinity(0, sizeof mask, &mask) == 0) &&
-      sched_setaffinity(thread_, sizeof mask, &mask) == 0) {
+  if (core != FollowPolicy::kAnyCore) {
+    CPU_SET(static_cast<unsigned>(core), &mask);
+  } else if (sched_getaffinity(getpid(), sizeof mask, &mask) != 0 || CPU_COUNT(&mask) < 2) {
+    mask = first_mask_;
+  }
+  if (sched_setaffinity(thread_, sizeof mask, &mask) == 0) {
     core_ = core;
     return;
   }

@@ -2,9 +2,11 @@
 //
 // A wake-up across cores costs more than the rest of a message's path, so the ZeroMQ I/O thread
 // follows its poller while FollowPolicy allows it. Only that thread is confined. When it is
-// released, it gets the poller's mask, which reflects a later `taskset` of the process.
+// released, it gets the main thread's mask, which reflects a later `taskset`; or its own first
+// mask if the main thread is pinned.
 #pragma once
 
+#include <sched.h>
 #include <atomic>
 #include <string>
 
@@ -27,6 +29,7 @@ class Follower {
 
  private:
   int thread_;
+  cpu_set_t first_mask_{};
   FollowPolicy policy_;
   int core_ = FollowPolicy::kAnyCore;
   bool active_ = false;

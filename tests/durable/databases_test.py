@@ -461,11 +461,64 @@ def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
             if restart:
                 assert node.leave() == 0
                 node.start()
-            wait_until(lambda: ctl("store", "status", node=node.address).returncode == 0,
+            wait_until(lambda: ctl_json("store", "status", node=node.address)["available"],
                        "the store is available")
             assert summary(node)["entities"] == 20
             assert ctl_json("dead-letters", "--all", node=node.address)["dead_letters"] == []
             assert set(ask_all(node, names, "get").values()) == {1}
+    finally:
+        several.second.server.start()
+
+
+@pytest.mark.parametrize("rolled_back", [False, True])
+def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, rolled_back):
+    node = start(1, *SHORT_LEASE)[1]
+    names = ids(50, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.kill_move("counter", "--to", "second", "--rest", "200ms", at="copying")
+    sql(several.second, f"UPDATE shardbus.meta SET identity = '{'1' * 32}'")
+    assert "unfinished" in several.refusal("remove", "second")
+    if rolled_back:
+        several.store("move", "counter", "--rollback")
+    several.store("remove", "second", "--lost")
+    sql(several.second, "DROP SCHEMA shardbus CASCADE")
+    several.add()
+    several.store("move", "counter", *HALF)
+    assert set(ask_all(node, names, "add", ONE).values()) == {2}
+    assert several.second.count("entities") == 50
+
+
+def test_a_database_is_not_given_up_after_a_cut_over_that_the_directory_lacks(start, several):
+    ask_all(start(1, *SHORT_LEASE)[1], ids(50, low=True), "add", ONE)
+    several.add()
+    several.kill_move("counter", *HALF, "--rest", "200ms", at="copying")
+    [[unfinished]] = sql(several.first, "SELECT content FROM shardbus.directory")
+    several.store("move", "counter", "--resume")
+    sql(several.first, f"UPDATE shardbus.directory SET content = '{unfinished}'")
+    assert "has 128 shards" in several.refusal("remove", "second", "--lost")
+    several.second.server.kill()
+    try:
+        assert "may have shards" in several.refusal("remove", "second", "--lost")
+    finally:
+        several.second.server.start()
+
+
+def test_a_database_that_is_lost_during_a_rollback_to_it_is_removed(start, several, tmp_path):
+    node = start(1, *SHORT_LEASE)[1]
+    names = ids(50, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    several.store("move", "counter", "--drop-source")
+    several.store("move", "counter", "--to", "first")
+    several.kill_move("counter", "--rollback", "--rest", "200ms", at="copying")
+    several.second.server.kill()
+    try:
+        several.store("remove", "second", "--lost")
+        assert several.store("databases")["moves"] == []
+        assert set(ask_all(node, names, "get").values()) == {1}
+        several.store("backup", str(tmp_path / "backup"))
     finally:
         several.second.server.start()
 

@@ -110,13 +110,14 @@ void add_database_removal(CLI::App& store, const Globals& globals,
   add_first_database(remove, *given);
   remove.add_option("NAME", given->name, "Its name in the directory.")->required();
   remove.add_flag("--lost", given->lost)
-      ->description("Do not contact it, and give up its dead letters and old copies.");
+      ->description("It is gone for good: give up its dead letters and old copies.");
   remove.callback([&globals, given] {
     with_admin(globals, *given,
                [&](shardbus::DatabaseAdmin& admin) { admin.remove(given->name, given->lost); });
     print(globals, {{"removed", given->name}}, [&](const Json&) {
       return given->name + " is no longer a database of cluster '" + printable(given->cluster) +
-             "'; nothing in it was deleted\n";
+             (given->lost ? "'; any dead letters and old copies in it were given up\n"
+                          : "'; nothing in it was deleted\n");
     });
   });
 }

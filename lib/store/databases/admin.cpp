@@ -23,7 +23,7 @@ std::uint32_t database_named(const Directory& directory, const std::string& name
     names += (number == 0 ? "" : ", ") + directory.databases[number].name;
   }
   refuse_command("there is no database '" + redact_store_url(name) + "'; use one of " + names +
-                 ", or add it with `store add`");
+                 ", or check --cluster and `store databases`");
 }
 
 void check_new_database(const std::string& name, const std::string& url) {
@@ -61,7 +61,7 @@ void require_unused(Connection& db, const Directory& directory, const Database& 
       own.version != 0 && own.databases[0].identity != directory.databases[0].identity;
   if (foreign || db.query("SELECT FROM shardbus.types WHERE cluster = $1", {cluster}).next())
     refuse_command(database.url + " already has data of cluster '" + cluster +
-                   "'; use an empty one");
+                   "'; use an empty one, or drop its schema if no cluster needs it");
 }
 
 // The databases of the type's shards, for a type that the directory may not list yet.
@@ -113,13 +113,12 @@ std::set<std::uint32_t> databases_of(const Move& move) {
   return databases;
 }
 
-// A database without shards of the type has no changes to note, so it may be down.
+// A database without shards of the type has no changes to note, so it may be down or replaced.
 void stop_logging(Fleet& fleet, std::uint32_t database, const std::string& type) {
   try {
     ChangeLog::stop(fleet.at(database), survey(fleet.at(database), fleet.cluster(), type).type);
-  } catch (const ResultError& error) {
-    const bool has_shards = std::ranges::count(fleet.directory().types.at(type), database) > 0;
-    if (has_shards || error.status().code() != Errc::store_unavailable) throw;
+  } catch (const ResultError&) {
+    if (std::ranges::count(fleet.directory().types.at(type), database) > 0) throw;
   }
 }
 
@@ -167,7 +166,7 @@ class Admin final : public DatabaseAdmin {
       *known = database;
     } else {
       refuse_command("'" + name + "' already names another database, added as " + known->url +
-                     "; choose another name, or restore a backup of the cluster if it is lost");
+                     "; choose another name, or if it is lost, use `store remove --lost`");
     }
     fleet.save();
   }

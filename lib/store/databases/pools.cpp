@@ -48,7 +48,7 @@ void require_identity(const Database& database, const std::string& identity) {
   fail(Errc::config_mismatch, redact_store_url(database.url) +
                                   " is not the database that was added as '" + database.name +
                                   "'; give that one's URL to `store add`, or if it is lost, "
-                                  "restore a backup of the cluster into a new first database");
+                                  "use `store remove --lost` or restore a backup of the cluster");
 }
 
 Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
@@ -93,6 +93,7 @@ void Pools::open(std::uint32_t number, const Database& database) {
     error = "database '" + database.name + "': " + failure.what();
   }
   bool is_news = false;
+  bool replaces = false;
   {
     const std::lock_guard lock(mutex_);
     if (!closed_) {
@@ -102,6 +103,8 @@ void Pools::open(std::uint32_t number, const Database& database) {
       if (error.empty()) {
         std::swap(slot.store, pool);
         slot.url = database.url;
+        replaces = pool != nullptr;
+        if (replaces) ++retiring_;
       }
     }
     changed_.notify_all();
@@ -111,7 +114,14 @@ void Pools::open(std::uint32_t number, const Database& database) {
   } else if (is_news) {
     log(LogLevel::warn, "store.disconnected", "error=" + error);
   }
+  replaces ? end_retired(std::move(pool)) : destroy_pool(std::move(pool));
+}
+
+void Pools::end_retired(std::shared_ptr<SessionStore> pool) {
   destroy_pool(std::move(pool));
+  const std::lock_guard lock(mutex_);
+  --retiring_;
+  changed_.notify_all();
 }
 
 void Pools::retire(std::uint32_t number) {
@@ -120,9 +130,9 @@ void Pools::retire(std::uint32_t number) {
     const std::lock_guard lock(mutex_);
     if (closed_) return;
     before = std::exchange(slots_[number], {.removed = true});
-    changed_.notify_all();
+    ++retiring_;
   }
-  destroy_pool(std::move(before.store));
+  end_retired(std::move(before.store));
   log(LogLevel::info, "store.closed", "store=" + before.url);
 }
 
@@ -144,6 +154,10 @@ void Pools::close() {
     slots.swap(slots_);
   }
   for (Slot& slot : slots) destroy_pool(std::move(slot.store));
+  {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return retiring_ == 0; });
+  }
   const std::lock_guard lock(log_mutex_);
   log_ = {};
 }

@@ -62,6 +62,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
 
   void open(std::uint32_t number, const Database& database);
   void retire(std::uint32_t number);
+  void end_retired(std::shared_ptr<SessionStore> pool);
   void log(LogLevel level, std::string_view event, std::string_view text);
 
   const DriverOptions options_;
@@ -70,6 +71,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<Slot> slots_;
+  std::uint32_t retiring_ = 0;  // pools that have left their slots, and may still have open calls
   bool closed_ = false;
 };
 

@@ -1,5 +1,8 @@
 #include "store/databases/removal.hpp"
 
+#include <set>
+
+#include "store/databases/change_log.hpp"
 #include "store/databases/cut_over.hpp"
 
 namespace shardbus::store::databases {
@@ -18,8 +21,8 @@ bool involves(const Move& move, std::uint32_t database) {
 // Says what keeps the database in the directory; empty if nothing does.
 std::string obstacle_in(const Directory& directory, std::uint32_t number, bool lost) {
   for (const auto& [type, move] : directory.moves) {
-    if (involves(move, number) && !move.finished())
-      return "a move of " + type + " is unfinished; use --resume or --rollback";
+    if (involves(move, number) && !move.finished() && !lost)
+      return "a move of " + type + " is unfinished; use --resume or --rollback, or --lost";
   }
   for (const auto& [type, homes] : directory.types) {
     if (const auto shards = std::ranges::count(homes, number); shards > 0) {
@@ -43,8 +46,35 @@ std::string obstacle_at(Fleet& fleet, std::uint32_t number) {
     return "it has dead letters; redeliver them, and use `dead-letters --remove-through " +
            std::to_string((number + 1) * kDeadLetterStride - 1) + "`";
   } catch (const ResultError& error) {
-    fail(error.status().code(), error.status().text() + "; if it is gone for good, add --lost");
+    if (error.status().code() != Errc::store_unavailable) throw;
+    fail(Errc::store_unavailable, error.status().text() + "; if it is gone for good, add --lost");
   }
+}
+
+// The directory may lag behind an interrupted cut-over. Tracing contacts only databases that have
+// or had the shards, so it fails if the lost one may be their home.
+void trace_moves(Fleet& fleet, std::uint32_t lost) {
+  for (const auto& [type, move] : fleet.directory().moves) {
+    try {
+      if (involves(move, lost)) fleet.trace(type);
+    } catch (const ResultError& error) {
+      fail(error.status().code(), "a database that may have shards of " + type +
+                                      " is needed to finish its move: " + error.status().text());
+    }
+  }
+}
+
+// Shards that came from the database, or were on their way to it, stay where they are.
+void leave_move(Fleet& fleet, const std::string& type, std::uint32_t number) {
+  Move& move = fleet.directory().moves.at(type);
+  std::set<std::uint32_t> homes;
+  for (const auto& [root, from] : move.from) homes.insert(fleet.directory().home(type, root));
+  std::erase_if(move.from, [=](const auto& from) { return from.second == number; });
+  if (!move.from.empty() && move.to != number) return;
+  if (move.finished()) homes.clear();
+  for (const std::uint32_t home : homes)
+    ChangeLog::stop(fleet.at(home), survey(fleet.at(home), fleet.cluster(), type).type);
+  forget_move(fleet, type);
 }
 
 }  // namespace
@@ -61,17 +91,15 @@ void forget_move(Fleet& fleet, const std::string& type) {
 void remove_database(Fleet& fleet, std::uint32_t number, bool lost) {
   Directory& directory = fleet.directory();
   Database& database = directory.databases.at(number);
+  if (lost) trace_moves(fleet, number);
   std::string obstacle =
       number == 0 ? "it holds the directory" : obstacle_in(directory, number, lost);
   if (obstacle.empty() && !lost) obstacle = obstacle_at(fleet, number);
   if (!obstacle.empty())
     fail(Errc::invalid_argument, "database '" + database.name + "' must stay: " + obstacle);
-  std::vector<std::string> without_copies;
-  for (auto& [type, move] : directory.moves) {
-    std::erase_if(move.from, [=](const auto& from) { return from.second == number; });
-    if (move.from.empty() || move.to == number) without_copies.push_back(type);
+  for (const auto& [type, move] : std::map(directory.moves)) {
+    if (involves(move, number)) leave_move(fleet, type, number);
   }
-  for (const std::string& type : without_copies) forget_move(fleet, type);
   database = {};
   fleet.save();
 }
