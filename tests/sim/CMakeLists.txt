@@ -48,6 +48,9 @@ shardbus_command_test(sim seeds_3000 COMMAND shardbus-sim --seeds 3000 --jobs 2 
 shardbus_command_test(sim splits COMMAND shardbus-sim --splits --seeds 20 --jobs 1)
 # In this seed a node is admitted by both sides of a split brain, and brings the newer map along.
 shardbus_command_test(sim splits_two_sides COMMAND shardbus-sim --splits --seed 1130 --seeds 1)
+# In this one a node learns an owner from the other side, under a higher term than its own side's.
+shardbus_command_test(sim splits_foreign_route
+                      COMMAND shardbus-sim --splits --durable --seed 2987 --seeds 1)
 shardbus_command_test(sim durable_splits
                       COMMAND shardbus-sim --splits --durable --seeds 30 --jobs 1)
 shardbus_command_test(sim splits_3000 COMMAND shardbus-sim --splits --seeds 3000 --jobs 2

@@ -371,6 +371,12 @@ void Router::tick() {
   if (held_.size() > 0) held_.expire_held();
   regions_.sweep_regions();
   trails_.sweep();
+  // If the route was right after all, its fence or the listed owner says so again.
+  for (const auto& [type, id, listed] : foreign_.overdue()) {
+    core::Route& route = type->shards[id.value].route;
+    route.forget_owner();
+    act(*type, id, route.on_entry(listed));
+  }
 }
 
 }  // namespace shardbus::runtime

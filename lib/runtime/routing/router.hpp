@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/routing/ask_trails.hpp"
+#include "runtime/routing/foreign_routes.hpp"
 #include "runtime/routing/held_queues.hpp"
 #include "runtime/routing/pressure_gauge.hpp"
 #include "runtime/routing/regions.hpp"
@@ -33,7 +34,8 @@ class Router final : public LocalSender {
         shards_(parts.shards),
         held_(parts.held),
         regions_(parts.regions),
-        trails_(parts.asks) {}
+        trails_(parts.asks),
+        foreign_(context, parts.shards, parts.links) {}
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -94,6 +96,7 @@ class Router final : public LocalSender {
   HeldQueues& held_;
   Regions& regions_;
   AskTrails trails_;
+  ForeignRoutes foreign_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

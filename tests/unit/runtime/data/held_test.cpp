@@ -66,6 +66,28 @@ TEST_F(HeldTest, WhatIsHeldForAnOwnerExpires) {
   EXPECT_EQ(a_.plane->status().counters["tells_dropped"], 1U);
 }
 
+// The other side of a split brain has a higher term, and an owner that this side never knew.
+TEST_F(HeldTest, ARouteFromAnotherCoordinatorReturnsToTheTable) {
+  connect();
+  b_owns();
+  const TableEntry foreign{key_of(7), {Term{5}, key_of(7), 1}};
+  const wire::Moved moved{{"echo", shard_of("id", kShards)}, foreign, {}, 0};
+  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().send(key_of(1), moved)); });
+  exchange();
+  Outcome outcome;
+  ask_a(outcome, "say", 10'000ms);
+  exchange();
+  EXPECT_EQ(outcome.times, 0);
+  for (int i = 0; i < 2; ++i) {
+    later(1000ms);
+    pass(a_);
+    pass(b_);
+    exchange();
+  }
+  EXPECT_EQ(outcome.times, 1);
+  EXPECT_EQ(outcome.error, Errc::ok);
+}
+
 TEST_F(HeldTest, HeldMessagesAreBoundedInBytes) {
   const std::string big(1000 * 1000, 'x');
   pass(a_, [&] {
