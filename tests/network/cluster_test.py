@@ -121,10 +121,12 @@ def test_ipv6_and_ipv4_nodes_form_one_cluster(cluster):
     first = cluster.start(listen="tcp://[::1]:0")
     assert first.address.startswith("tcp://[::1]:")
     second = cluster.start()
-    cluster.start(listen="[::1]:0")
+    third = cluster.start(listen="[::1]:0")
     assert add_to_counters(second.address, IDS) == [1] * len(IDS)
     first.send(signal.SIGKILL)
-    second.wait_for_log("connection refused")
+    # The survivor that is refused first tells the other, which then stops probing.
+    wait_until(lambda: any("connection refused" in one.log() for one in (second, third)),
+               "a survivor is refused")
     cluster.wait(2, second.address)
 
 
