@@ -5,6 +5,7 @@
 
 #include "ctl/commands.hpp"
 #include "ctl/databases/report.hpp"
+#include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
 
