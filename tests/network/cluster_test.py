@@ -125,7 +125,7 @@ def test_ipv6_and_ipv4_nodes_form_one_cluster(cluster):
     assert add_to_counters(second.address, IDS) == [1] * len(IDS)
     first.send(signal.SIGKILL)
     # The survivor that is refused first tells the other, which then stops probing.
-    wait_until(lambda: any("connection refused" in one.log() for one in (second, third)),
+    wait_until(lambda: any("connection refused" in line for line in second.lines() + third.lines()),
                "a survivor is refused")
     cluster.wait(2, second.address)
 
