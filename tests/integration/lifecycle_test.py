@@ -319,8 +319,9 @@ def test_a_state_that_does_not_load_is_never_served(two):  # B10
 def test_a_long_mailbox_loses_no_tell(one):  # B14
     entity = one.new()
     entity.tell("run", {"sleep_ms": 300})
-    for _ in range(5000):
-        entity.tell("add", {"amount": 1})
+    for _ in range(5000):  # more than the client's own queue holds
+        entity.tell_wait("add", {"amount": 1}, timeout=PATIENCE)
+    one.client.flush(PATIENCE)
     eventually(lambda: not send(entity).exception())  # the pool refuses asks meanwhile
     assert ask(entity) == 5000
 
