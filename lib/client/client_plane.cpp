@@ -2,13 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <exception>
 #include <utility>
 
 #include "base/delay.hpp"
 #include "base/short_text.hpp"
 #include "core/delivery/refusals.hpp"
-#include "shardbus/codec.hpp"
 #include "wire/big_endian.hpp"
 #include "wire/limits.hpp"
 #include "wire/outgoing.hpp"
@@ -16,7 +14,6 @@
 namespace shardbus::client {
 namespace {
 
-constexpr std::uint32_t kCallbackDepthMax = 4;
 constexpr std::size_t kHeldMax = 65536;
 constexpr std::size_t kHeldBytesMax = std::size_t{64} << 20;
 // Callbacks that a pass may add to itself: those that ask again at once, whatever they hear, leave
@@ -62,7 +59,8 @@ ClientPlane::ClientPlane(PlaneSettings settings, ClientPort& port)
       port_(port),
       sessions_({settings_.cluster, (random_.next() & kMaxWireInteger) | 1U, settings_.smart}, port,
                 *this),
-      asks_(settings_.pending_asks) {}
+      asks_(settings_.pending_asks),
+      callbacks_(port) {}
 
 void ClientPlane::begin(Time now) {
   now_ = now;
@@ -70,18 +68,18 @@ void ClientPlane::begin(Time now) {
 }
 
 void ClientPlane::end() {
-  run_deferred(kPassBudget);
+  callbacks_.run_deferred(kPassBudget);
   if (now_ >= next_tick_) {
     next_tick_ = now_ + kTick;
     tick();
     sessions_.tick();
-    run_deferred(kPassBudget);
+    callbacks_.run_deferred(kPassBudget);
   }
   sessions_.flush();
 }
 
 Time ClientPlane::next_deadline() {
-  if (!deferred_.empty()) return now_;
+  if (callbacks_.has_deferred()) return now_;
   const Time next =
       std::min({asks_.next_deadline(now_), sessions_.next_deadline(), next_fence_check_});
   return std::min(sessions_.next_flush(), next == kNever ? kNever : std::max(next, next_tick_));
@@ -104,7 +102,7 @@ ClientPlane::Type* ClientPlane::find_type(std::string_view name) {
 
 Errc ClientPlane::tell(const Outgoing& out) {
   if (stopped_) return Errc::stopped;
-  if (callback_depth_ == 0) sessions_.hurry();
+  if (!callbacks_.running()) sessions_.hurry();
   wire::Message message = wire::message_of(out, wire::Kind::tell, wire::kFlagGreeted);
   return submit(message, 0, now_ + kTellPatience);
 }
@@ -156,9 +154,9 @@ std::uint64_t ClientPlane::pending_tells() const {
 }
 
 void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
-  if (stopped_) return call_back(std::move(done), {Errc::stopped, kStopped, {}});
-  if (asks_.full()) return call_back(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
-  if (callback_depth_ == 0) sessions_.hurry();
+  if (stopped_) return callbacks_.run(std::move(done), {Errc::stopped, kStopped, {}});
+  if (asks_.full()) return callbacks_.run(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
+  if (!callbacks_.running()) sessions_.hurry();
   const Time deadline = now_ + timeout;
   const auto [slot, opened] = asks_.open(kNoNode, deadline, deadline + kGrace);
   opened.origin.callback = std::move(done);
@@ -174,7 +172,7 @@ void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&&
 void ClientPlane::refuse(std::uint64_t slot, Errc code, std::string_view type) {
   if (slot == 0) return report_tell(code, type);
   if (auto refused = asks_.close(slot)) {
-    call_back(std::move(refused->origin.callback), {code, reason_of(code, type), {}});
+    callbacks_.run(std::move(refused->origin.callback), {code, reason_of(code, type), {}});
   }
 }
 
@@ -493,8 +491,7 @@ void ClientPlane::on_tells_unconfirmed(std::uint64_t tells) {
   report_tell(Errc::unknown_outcome, "*", tells);
 }
 
-void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
-  (void)node;
+void ClientPlane::on_envelope(NodeKey /*node*/, const wire::Envelope& envelope) {
   switch (envelope.kind) {
     case wire::Kind::reply:
     case wire::Kind::error:
@@ -537,44 +534,15 @@ void ClientPlane::on_reply(const wire::Reply& reply) {
   }
   ReplyCallback callback = std::move(ask->origin.callback);
   asks_.drop(slot);
-  call_back(std::move(callback), {static_cast<Errc>(reply.code), reply.text, reply.payload});
+  callbacks_.run(std::move(callback), {static_cast<Errc>(reply.code), reply.text, reply.payload});
 }
 
 // --- answers ---
 
-void ClientPlane::call_back(ReplyCallback&& callback, const ReplyView& reply) {
-  if (callback_depth_ < kCallbackDepthMax) return call_now(callback, reply);
-  deferred_.push_back(
-      {std::move(callback), reply.error, std::string(reply.text), std::string(reply.payload)});
-}
-
-void ClientPlane::call_now(ReplyCallback& callback, const ReplyView& reply) {
-  ++callback_depth_;
-  std::string thrown;
-  try {
-    const detail::OwnPackBuffer own;
-    callback(reply);
-  } catch (const std::exception& error) {
-    thrown = std::string("error=") + error.what();
-  } catch (...) {
-    thrown = "error=an exception that is not a std::exception";
-  }
-  --callback_depth_;
-  if (!thrown.empty()) port_.log(LogLevel::error, "api.callback_threw", std::move(thrown));
-}
-
-void ClientPlane::run_deferred(std::size_t budget) {
-  for (; !deferred_.empty() && budget > 0; --budget) {
-    Deferred next = std::move(deferred_.front());
-    deferred_.pop_front();
-    call_now(next.callback, {next.error, next.text, next.payload});
-  }
-}
-
 void ClientPlane::fail_target(NodeKey node, Errc code, std::string_view text) {
   asks_.close_if([node](const Asks::Ask& ask) { return ask.target == node; },
                  [&](Asks::Ask&& ask) {
-                   call_back(std::move(ask.origin.callback), {code, text, {}});
+                   callbacks_.run(std::move(ask.origin.callback), {code, text, {}});
                  });
 }
 
@@ -591,16 +559,16 @@ void ClientPlane::stop(std::string_view text) {
   asks_.close_if([](const Asks::Ask&) { return true; },
                  [&](Asks::Ask&& ask) {
                    const bool sent = ask.target != kNoNode;
-                   call_back(std::move(ask.origin.callback),
-                             {sent ? Errc::unknown_outcome : Errc::stopped, text, {}});
+                   callbacks_.run(std::move(ask.origin.callback),
+                                  {sent ? Errc::unknown_outcome : Errc::stopped, text, {}});
                  });
-  run_deferred(SIZE_MAX);
+  callbacks_.run_deferred(SIZE_MAX);
 }
 
 void ClientPlane::tick() {
   asks_.expire(now_, [this](Asks::Ask&& ask) {
     const bool sent = ask.target != kNoNode;
-    call_back(std::move(ask.origin.callback), {sent ? Errc::timeout : Errc::expired, {}, {}});
+    callbacks_.run(std::move(ask.origin.callback), {sent ? Errc::timeout : Errc::expired, {}, {}});
   });
   check_fences();
   if (held_total_ == 0) return;

@@ -17,6 +17,7 @@
 
 #include "base/hash.hpp"
 #include "base/raised.hpp"
+#include "client/callbacks.hpp"
 #include "client/client_sessions.hpp"
 #include "core/delivery/pending_asks.hpp"
 #include "core/delivery/route.hpp"
@@ -98,12 +99,6 @@ class ClientPlane final : private SessionEvents {
     std::string name;
     std::vector<Shard> shards;
   };
-  struct Deferred {
-    ReplyCallback callback;
-    Errc error = Errc::ok;
-    std::string text;
-    std::string payload;
-  };
 
   void on_session_ready(NodeKey node) override;
   void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) override;
@@ -141,10 +136,6 @@ class ClientPlane final : private SessionEvents {
   void check_fences();
   [[nodiscard]] bool knows_ways() const { return has_table_ || !settings_.smart; }
   void send_lobby();
-  // Now, or behind the callbacks that are on the stack where these are many.
-  void call_back(ReplyCallback&& callback, const ReplyView& reply);
-  void call_now(ReplyCallback& callback, const ReplyView& reply);
-  void run_deferred(std::size_t budget);
   void tick();
   void expire(HeldMessages& queue);
   [[nodiscard]] bool holds(std::uint64_t up_to) const;
@@ -171,8 +162,7 @@ class ClientPlane final : private SessionEvents {
   std::uint64_t tells_dropped_ = 0;
   Denials denials_;
   bool stopped_ = false;
-  std::deque<Deferred> deferred_;
-  std::uint32_t callback_depth_ = 0;
+  Callbacks callbacks_;
   Time next_tick_{};
 };
 

@@ -29,7 +29,7 @@ std::vector<Output> Coordinator::step(Time now, const Input& input) {
                         [&](const RegionAnswer& i) { note_answer(now, i); },
                         [&](const Order& i) { out.emplace_back(order(now, i)); },
                         [&](const PartitionAnswer& i) { note_partitioned(i); },
-                        [&](const StoredMaps& i) { note_stored(i.types); },
+                        [&](const StoredMaps& i) { stored_maps_.note(i.types); },
                         [&](const Busy& i) { balancer_.note(now, i, peers_, holdings()); },
                         [&](const Tick&) { tick(now, out); }},
              input);
@@ -120,6 +120,19 @@ void Coordinator::learn_map(Type& type, const PartitionMap& map) {
   type.map.learn(map);
   while (type.shards.size() < slots_of(type.map.type().map, type.count()))
     type.shards.emplace_back().held = true;
+}
+
+void Coordinator::note_partitioned(const PartitionAnswer& answer) {
+  const auto type = types_.find(answer.type.type);
+  // A node with the feature cannot tell that another member lacks it.
+  const bool readable = answer.ticket.known() || why_no_maps(peers_).empty();
+  if (stopped_ || mode_ != Mode::active || type == types_.end() || !readable ||
+      type->second.count() != answer.type.shard_count) {
+    ++ignored_answers_;
+    return;
+  }
+  dirty_ = true;
+  type->second.map.on_answer(answer);
 }
 
 // Its report may have left before the table reached it: then it is asked again.
@@ -338,6 +351,19 @@ std::vector<Handoff> Coordinator::handoffs() const {
     }
   }
   return result;
+}
+
+bool Coordinator::repartitions() const {
+  return !stopped_ &&
+         std::ranges::any_of(types_, [](const auto& type) { return !type.second.map.idle(); });
+}
+
+std::vector<MapChange> Coordinator::map_changes() const {
+  std::vector<MapChange> all;
+  for (const auto& [name, type] : types_) {
+    for (MapChange& change : type.map.changes()) all.push_back(std::move(change));
+  }
+  return all;
 }
 
 }  // namespace shardbus::coordinator

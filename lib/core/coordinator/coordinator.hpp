@@ -20,6 +20,7 @@
 #include "core/coordinator/coordinator_types.hpp"
 #include "core/coordinator/load_balancer.hpp"
 #include "core/coordinator/repartitioner.hpp"
+#include "core/coordinator/stored_map_book.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::coordinator {
@@ -125,7 +126,6 @@ class Coordinator {
     bool strict = false;
   };
   class TypeShards;
-  static constexpr std::size_t kStoredMapsMax = 1024;
 
   // coordinator.cpp
   void decide(const Decide& input);
@@ -133,6 +133,7 @@ class Coordinator {
   void end_rests();
   void note_report(const RegionReport& report);
   static void learn_map(Type& type, const PartitionMap& map);
+  void note_partitioned(const PartitionAnswer& answer);
   void note_former(const RegionReport& report);
   void note_answer(Time now, const RegionAnswer& answer);
   void note_from_old_owner(Time now, Shard& shard, const RegionAnswer& answer);
@@ -165,6 +166,7 @@ class Coordinator {
 
   // schedule.cpp
   void schedule(Time now, std::vector<Output>& out);
+  void repartition(Time now, const std::string& name, Type& type, std::vector<Output>& out);
   void learn_types();
   void note_strict();
   void repair(Time now, const ShardName& name, Shard& shard);
@@ -203,6 +205,7 @@ class Coordinator {
   [[nodiscard]] Ordered order(Time now, const Order& order);
   [[nodiscard]] Ordered order_node(const Order& order);
   [[nodiscard]] Ordered order_shard(const Order& order);
+  [[nodiscard]] Ordered order_map(Time now, const Order& order);
   [[nodiscard]] Ordered order_plan(Time now, const Order& order);
   [[nodiscard]] std::string actor_of(Cause cause, const ShardName& shard,
                                      const PlacementMove& move) const;
@@ -218,15 +221,6 @@ class Coordinator {
   void set_orders(Orders orders);
   std::size_t start_wanted(Time now, std::size_t budget);
   [[nodiscard]] std::string why_frozen() const;
-
-  // partitions.cpp
-  void note_stored(const std::vector<TypeMap>& types);
-  void note_partitioned(const PartitionAnswer& answer);
-  [[nodiscard]] std::string why_no_maps() const;
-  bool restore_map(const std::string& name, Type& type);
-  void repartition(Time now, const std::string& name, Type& type, std::vector<Output>& out);
-  [[nodiscard]] Ordered check_map_change(const std::string& name, const Type& type) const;
-  [[nodiscard]] Ordered order_map(Time now, const Order& order);
 
   Config config_;
   Mode mode_ = Mode::idle;
@@ -246,7 +240,7 @@ class Coordinator {
   Time ask_former_at_{};
   AllocationTable table_;
   std::map<std::string, Type> types_;
-  std::map<std::pair<std::string, std::uint32_t>, PartitionMap> stored_maps_;  // by shard count too
+  StoredMapBook stored_maps_;
   // Who ordered what the planner carries out: of nodes their last order, of shards their pin. Known
   // to the coordinator that took it; a later one names nobody.
   std::map<std::string, std::string> ordered_by_;

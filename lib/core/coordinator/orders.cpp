@@ -5,6 +5,7 @@
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
 #include "core/coordinator/coordinator.hpp"
+#include "core/coordinator/map_order.hpp"
 
 namespace shardbus::coordinator {
 namespace {
@@ -80,6 +81,26 @@ Ordered Coordinator::order(Time now, const Order& order) {
       break;
   }
   return refused(Errc::invalid_argument, "no such order");
+}
+
+Ordered Coordinator::order_map(Time now, const Order& order) {
+  const std::string& name = order.shard.type;
+  const auto found = types_.find(name);
+  if (found == types_.end()) return refused(Errc::no_such_type, name);
+  Type& type = found->second;
+  const auto owner = [&type](ShardId id) { return type.grow(id).entry.owner; };
+  const auto next_owner = [&type](ShardId id) {
+    const Shard& shard = type.grow(id);
+    return shard.op.kind == OpKind::none ? shard.entry.owner : shard.op.to;
+  };
+  const auto hosts = [&](const Peer& peer) { return may_own(peer, name, type.count()); };
+  auto [answer, cuts] =
+      plan_map_change(now, order, {peers_, missing_, table_, type.map, owner, next_owner, hosts});
+  if (answer.change && !order.dry_run) {
+    answer.change->ticket = next_generation();
+    type.map.begin(*answer.change, std::move(cuts));
+  }
+  return answer;
 }
 
 // A node that is gone may still be uncordoned.

@@ -17,10 +17,19 @@ constexpr Duration kPollInterval = std::chrono::milliseconds(250);
 constexpr Duration kPreparePatience = std::chrono::seconds(30);
 constexpr std::size_t kEndedMax = 16;
 
-}  // namespace
-
 bool has_partitions_feature(const Peer& peer) {
   return std::ranges::count(peer.traits.features, kPartitionsFeature) > 0;
+}
+
+}  // namespace
+
+std::string why_no_maps(const std::vector<Peer>& peers) {
+  for (const Peer& peer : peers) {
+    if (peer.dead || has_partitions_feature(peer)) continue;
+    return "node '" + peer.name +
+           (peer.heard ? "' cannot split shards; upgrade it" : "' has not been heard yet");
+  }
+  return {};
 }
 
 void Repartitioner::adopt(const PartitionMap& map, const std::vector<ShardId>& unsettled) {

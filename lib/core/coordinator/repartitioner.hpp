@@ -29,7 +29,8 @@ class ShardControl {
                       const std::string& actor) = 0;
 };
 
-bool has_partitions_feature(const Peer& peer);
+// Empty if every member can read partition maps.
+std::string why_no_maps(const std::vector<Peer>& peers);
 
 class Repartitioner {
  public:

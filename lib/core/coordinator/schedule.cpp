@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/table.hpp"
 #include "core/coordinator/coordinator.hpp"
 
 namespace shardbus::coordinator {
@@ -21,6 +22,35 @@ bool is_durable(const std::vector<Peer>& peers, const std::string& type) {
 }
 
 }  // namespace
+
+class Coordinator::TypeShards final : public ShardControl {
+ public:
+  TypeShards(Coordinator& coordinator, Type& type, Time now)
+      : coordinator_(coordinator), type_(type), now_(now) {}
+
+  [[nodiscard]] TableEntry entry(ShardId shard) const override { return at(shard).entry; }
+  [[nodiscard]] bool busy(ShardId shard) const override {
+    const Shard& one = at(shard);
+    return one.op.kind != OpKind::none || one.held || coordinator_.alive(one.former);
+  }
+  Generation fresh_generation() override { return coordinator_.next_generation(); }
+  void hand_off(ShardId shard, NodeKey to, Cause cause, const std::string& actor) override {
+    const NodeKey from = entry(shard).owner;
+    coordinator_.start(now_, at(shard), OpKind::handoff, from, to, from, cause).actor = actor;
+  }
+  void rehome(ShardId shard, const TableEntry& next, Cause cause,
+              const std::string& actor) override {
+    at(shard).op = {OpKind::rehome, {}, next.owner, {},   next.generation, {},
+                    now_,           {}, cause,      actor};
+  }
+
+ private:
+  [[nodiscard]] Shard& at(ShardId shard) const { return type_.grow(shard); }
+
+  Coordinator& coordinator_;
+  Type& type_;
+  Time now_;
+};
 
 void Coordinator::schedule(Time now, std::vector<Output>& out) {
   learn_types();
@@ -45,6 +75,41 @@ void Coordinator::schedule(Time now, std::vector<Output>& out) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       send_due(now, ShardName{name, ShardId{i}}, type.shards[i], out);
     }
+  }
+}
+
+void Coordinator::repartition(Time now, const std::string& name, Type& type,
+                              std::vector<Output>& out) {
+  const bool placed = std::ranges::any_of(type.shards, [](const Shard& shard) {
+    return shard.entry.generation.known() || shard.op.kind != OpKind::none;
+  });
+  type.awaits_map = !stored_maps_.restore(type.map, peers_, placed, notes_);
+  TypeShards shards(*this, type, now);
+  deadline_ = std::min(deadline_, type.map.step({now, peers_, shards, out}));
+  const TypeMap& current = type.map.type();
+  type.grow(ShardId{slots_of(current.map, type.count()) - 1});
+  const TypeTable* const rows = find_type(table_, name);
+  const bool published =
+      rows != nullptr && rows->map == current.map && rows->unsettled == current.unsettled;
+  if (current.map.version > 0 && !published) {
+    set_map(table_, current);
+    changed_maps_.push_back(current);
+    for (ShardId id{0}; id.value < type.shards.size(); ++id.value) {
+      if (type.map.ties(id)) balancer_.forget(name, id);
+    }
+  }
+  // A member that has not reported may have a newer map, in which these shards are in use.
+  if (somebody_is_missing()) return;
+  for (ShardId id{type.count()}; id.value < type.shards.size(); ++id.value) {
+    Shard& shard = type.shards[id.value];
+    if (shard.entry.owner == kNoNode || type.map.uses(id) || type.map.ties(id) || shards.busy(id))
+      continue;
+    shard.wanted.reset();
+    Orders orders = table_.orders;  // a pin would hold for the next shard with this number
+    std::erase_if(orders.pins, [&](const Pin& pin) { return pin.shard == ShardName{name, id}; });
+    set_orders(std::move(orders));
+    wait_for_former(now, shard, shard.entry.owner);
+    set_entry({name, id}, shard, {kNoNode, next_generation()}, Cause::merged);
   }
 }
 
