@@ -443,6 +443,30 @@ def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_pa
     assert ctl_json("state", "counter", names[0], "--store", f"sqlite:{restored}")["revision"] == 2
 
 
+def test_one_of_three_databases_is_removed_under_writes(start, several, tmp_path):
+    cluster = start(2, persistence="state")
+    writers = Writers([f"counter-{number}" for number in range(200)])
+    ask_all(cluster[1], writers.names, "add", ONE)
+    with Postgres() as server:
+        third = Database(server)
+        third.clear()
+        with (tmp_path / "pgpass").open("a") as passwords:
+            passwords.write(f"*:{server.port}:*:*:{server.password}\n")
+        several.add()
+        several.store("add", "third", without_password(third))
+        with Load(cluster, writers.add, senders=4) as load:
+            for target in (HALF, ("--to", "third", "--shards", "0-191")):
+                several.store("move", "counter", *target)
+                several.store("move", "counter", "--drop-source")
+            several.store("remove", "second")
+            load.advance(200)
+        assert several.placement("counter") == {"first": "192-255", "third": "0-191"}
+        assert stored_states(several.second) == {}
+        assert stored_states(several.first) | stored_states(third) == writers.totals
+        assert [member.counter("leases_lost") for member in cluster.members] == [0, 0]
+        cluster.close()
+
+
 def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     names = ids(20, low=True)
