@@ -6,6 +6,7 @@
 
 #include "base/delay.hpp"
 #include "base/short_text.hpp"
+#include "client/table_rules.hpp"
 #include "core/delivery/refusals.hpp"
 #include "wire/big_endian.hpp"
 #include "wire/limits.hpp"
@@ -40,15 +41,6 @@ struct SlotText {
 std::uint64_t slot_of(std::string_view opaque) {
   if (opaque.size() != 9 || opaque[0] != '\xcf') return 0;
   return wire::load_big_endian(&opaque[1], 8);
-}
-
-// A re-bootstrapped cluster numbers its tables from the start again. A node that merely lags behind
-// `known` still lists the coordinator who wrote it.
-bool of_new_cluster(const wire::ClientTable& table, const TableVersion& known) {
-  const NodeKey author = table.table.version.claimant;
-  if (author == kNoNode || author == known.claimant) return false;
-  return std::ranges::none_of(table.nodes,
-                              [&](const NodeInfo& node) { return node.key == known.claimant; });
 }
 
 }  // namespace
@@ -361,7 +353,16 @@ void ClientPlane::check_fences() {
   for (const auto& [type, index] : std::exchange(fenced_, {})) {
     Shard& shard = type->shards[index];
     shard.fenced = false;
-    if (shard.route.fence_id() != 0) send_fence(*type, index);
+    core::Route& route = shard.route;
+    if (route.fence_id() == 0) continue;
+    // A new coordinator's table has had time to arrive once the fence was repeated in vain.
+    const bool overdue = std::exchange(shard.repeated_fence, route.fence_id()) == route.fence_id();
+    const auto listed = overdue && !sessions_.ready(route.owner())
+                            ? replacement_of_foreign(table_, {type->name, ShardId{index}},
+                                                     {route.owner(), route.generation()})
+                            : std::nullopt;
+    if (listed) route.forget_owner();
+    act(*type, index, listed ? route.on_entry(*listed) : core::Route::Step{.send_fence = true});
   }
 }
 
@@ -377,9 +378,7 @@ void ClientPlane::learn(Type& type, std::uint32_t index, const TableEntry& entry
   const bool other_side = known.term == rebuilt && known.claimant != table.table.version.claimant;
   if (entry.generation < known && (known.term < rebuilt || other_side)) {
     const bool carries = route.via() == owner && sessions_.ready(owner);  // its end tells enough
-    const bool member = std::any_of(table.nodes.begin(), table.nodes.end(),
-                                    [owner](const NodeInfo& node) { return node.key == owner; });
-    if (!member && !carries) {
+    if (!lists_node(table, owner) && !carries) {
       act(type, index, route.on_dead(owner));
       if (other_side) route.forget_owner();
     }
@@ -404,11 +403,11 @@ void ClientPlane::count_anew(Type& type, std::uint32_t shard_count) {
 }
 
 void ClientPlane::on_table(const wire::ClientTable& table) {
-  const bool older = has_table_ && table.table.version < version_;
-  if (older && !anew_ && !of_new_cluster(table, version_)) return;
+  const bool older = has_table_ && table.table.version < table_.table.version;
+  if (older && !anew_ && !of_new_cluster(table, table_.table.version)) return;
   if (older) forget_owners();
   anew_ = false;
-  version_ = table.table.version;
+  table_ = table;
   const bool first = !std::exchange(has_table_, true);
   std::vector<std::string> wanted = settings_.addresses;
   for (const NodeInfo& node : table.nodes) {

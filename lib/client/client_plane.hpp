@@ -94,6 +94,7 @@ class ClientPlane final : private SessionEvents {
     core::Route route;
     bool fenced = false;  // noted in fenced_
     Time fenced_until{};  // the last time that a live session carried its fence
+    std::uint64_t repeated_fence = 0;
   };
   struct Type {
     std::string name;
@@ -152,7 +153,7 @@ class ClientPlane final : private SessionEvents {
   std::uint64_t held_serial_ = 0, put_backs_ = 0;
   std::deque<Type> types_;
   Type* last_type_ = nullptr;
-  TableVersion version_;
+  wire::ClientTable table_;
   bool has_table_ = false;
   bool anew_ = false;   // no session has lasted since the last table: the next one may be older
   HeldMessages lobby_;  // until any session is ready

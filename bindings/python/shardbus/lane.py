@@ -25,13 +25,14 @@ class Step(enum.Enum):
 
 
 class Fence:
-    __slots__ = ("number", "entry", "due", "behind")
+    __slots__ = ("number", "entry", "due", "behind", "repeated")
 
     def __init__(self, number: int, entry: Entry):
         self.number = number
         self.entry = entry
         self.due = 0.0  # when it is sent again
         self.behind = 0  # how much the session has to send before it
+        self.repeated = False
 
 
 class Lane:

@@ -113,9 +113,9 @@ class Owners(WayEvents):
         changed, self._changed = self._changed, {}
         for lane in changed:
             self._settle(lane, now)
-        for lane in self._open_fences:
+        for lane in list(self._open_fences):
             if lane.fence.due <= now:
-                self._send_fence(lane, now)
+                self._repeat_fence(lane, now)
 
     def next_deadline(self) -> Optional[float]:
         if self._changed:  # since the last tick, for example by an address that has no records
@@ -201,6 +201,18 @@ class Owners(WayEvents):
                                           self.settings.sender, fence.entry), now)
         fence.behind = session.flushed + session.waiting
         self.counters["fences_sent"] += 1
+
+    def _repeat_fence(self, lane: Lane, now: float) -> None:
+        entries = self._types.get(lane.type)
+        # A new coordinator's table has had time to arrive once the fence was repeated in vain.
+        overdue = lane.fence.repeated and self._ways.open_to(lane.entry.owner) is None
+        if (overdue and entries and lane.number is not None and self._table is not None
+                and lane.entry.is_foreign(entries[lane.number], self._table)):
+            lane.entry = entries[lane.number]
+            self._settle(lane, now)
+            return
+        lane.fence.repeated = True
+        self._send_fence(lane, now)
 
     def _wake_all(self) -> None:
         """Something changed that may matter to every lane that waits."""

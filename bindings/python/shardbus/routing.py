@@ -33,6 +33,15 @@ class Entry(NamedTuple):
         superseded = term < table.term or (term == table.term and claimant != table.claimant)
         return died and new.owner is not None and superseded
 
+    def is_foreign(self, listed: Entry, table: Table) -> bool:
+        """Whether this looks like an entry from the other side of a split brain.
+
+        Its term may be higher than any that the table's side will reach.
+        """
+        return (self.generation is not None and listed.is_older(self.generation)
+                and self.generation[:2] != (table.term, table.claimant)
+                and self.owner not in table.fronts and listed.owner in table.fronts)
+
 
 class TableNews:
     """A TABLE of which no more is read than whether the rest is worth reading.

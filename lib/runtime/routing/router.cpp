@@ -374,6 +374,8 @@ void Router::tick() {
   // If the route was right after all, its fence or the listed owner says so again.
   for (const auto& [type, id, listed] : foreign_.overdue()) {
     core::Route& route = type->shards[id.value].route;
+    context_.listener->log(LogLevel::warn, "route.reset",
+                           "type=" + type->name + " shard=" + std::to_string(id.value));
     route.forget_owner();
     act(*type, id, route.on_entry(listed));
   }

@@ -441,6 +441,26 @@ def test_a_route_from_the_lost_side_of_a_split_is_forgotten():
     assert world.a.methods()[-1] == "held"
 
 
+@pytest.mark.parametrize("term, members, target",
+                         [(5, "ab", "b"), (5, "abc", "c"), (1, "ab", "c")])
+def test_a_fence_to_the_other_side_of_a_split_returns_to_the_table(term, members, target):
+    world = used(World())
+    world.b.send(world.make_table(members))
+    world.run()
+    world.b.moved(0, world.c, (term, world.a.key, 7))
+    world.tell("held")
+    assert world.b.fences()[-1][5] == world.c.key
+    world.kill(world.c)
+    world.run(1.0)
+    assert world.b.fences()[-1][5] == world.c.key
+    world.run(1.0)
+    assert world.b.fences()[-1][5] == world.nodes[target].key
+    if target == "b":
+        world.b.answer_fence()
+        world.run()
+    assert ("held" in world.b.methods()) == (target == "b")
+
+
 # --- bounds ---
 
 

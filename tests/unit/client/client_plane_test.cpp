@@ -270,6 +270,33 @@ TEST_F(SmartClient, AnOwnerThatDiedBeforeItOwnedIsForgottenByANewCoordinatorsTab
   EXPECT_THAT(sent("a"), ElementsAre("second"));
 }
 
+// The node that named the owner has returned to the table, and drops fences for that owner.
+TEST_F(SmartClient, AFenceToTheOtherSideOfASplitBrainReturnsToTheTable) {
+  const NodeKey stranger = node_key("node-c", 1);
+  ask("first");
+  receive("a", wire::Moved{{"cart", ShardId{0}}, {stranger, {Term{5}, stranger, 1}}, "c", 0});
+  ask("second");
+  advance(1500ms);
+  EXPECT_THAT(sent("a"), ElementsAre("first", "fence 1", "fence 1"));
+  advance(1s);
+  EXPECT_THAT(sent("a"), ElementsAre("fence 2"));
+  receive("a", wire::FenceOk{{"cart", ShardId{0}}, 2, 1, {Term{1}, a_.key, 1}, a_.key, false});
+  EXPECT_THAT(sent("a"), ElementsAre("second"));
+}
+
+TEST_F(SmartClient, AFenceToAMemberOrOfThisCoordinatorKeepsWaiting) {
+  ask("first");
+  sent("a");
+  const TableEntry joiner{node_key("node-c", 1), {Term{1}, a_.key, 2}};
+  receive("a", wire::Moved{{"cart", ShardId{0}}, joiner, "c", 0});
+  advance(3500ms);
+  EXPECT_THAT(sent("a"), testing::AllOf(testing::SizeIs(4), testing::Each("fence 1")));
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("b")); });
+  receive("a", wire::Moved{{"cart", ShardId{0}}, {b_.key, {Term{5}, b_.key, 1}}, "b", 0});
+  advance(3s);
+  EXPECT_THAT(sent("a"), testing::AllOf(testing::SizeIs(4), testing::Each("fence 2")));
+}
+
 // All its nodes had ended. Term and versions of the cluster that they made anew begin again, and
 // two thirds of the messages went to an owner through another node for as long as the client lived.
 TEST_F(SmartClient, TheTableOfAClusterThatWasFoundedAnewCounts) {

@@ -66,26 +66,58 @@ TEST_F(HeldTest, WhatIsHeldForAnOwnerExpires) {
   EXPECT_EQ(a_.plane->status().counters["tells_dropped"], 1U);
 }
 
-// The other side of a split brain has a higher term, and an owner that this side never knew.
-TEST_F(HeldTest, ARouteFromAnotherCoordinatorReturnsToTheTable) {
-  connect();
-  b_owns();
-  const TableEntry foreign{key_of(7), {Term{5}, key_of(7), 1}};
-  const wire::Moved moved{{"echo", shard_of("id", kShards)}, foreign, {}, 0};
-  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().send(key_of(1), moved)); });
-  exchange();
-  Outcome outcome;
-  ask_a(outcome, "say", 10'000ms);
-  exchange();
-  EXPECT_EQ(outcome.times, 0);
-  for (int i = 0; i < 2; ++i) {
-    later(1000ms);
-    pass(a_);
-    pass(b_);
+// Node b owns the shard, and tells a of another owner.
+class ForeignRouteTest : public TwoPlanesTest {
+ protected:
+  void SetUp() override {
+    TwoPlanesTest::SetUp();
+    connect();
+    b_owns();
+  }
+  void announce(const TableEntry& entry) {
+    const wire::Moved moved{{"echo", shard_of("id", kShards)}, entry, {}, 0};
+    pass(b_, [&] { EXPECT_TRUE(b_.plane->links().send(key_of(1), moved)); });
     exchange();
   }
-  EXPECT_EQ(outcome.times, 1);
-  EXPECT_EQ(outcome.error, Errc::ok);
+  void wait(int tenths_of_seconds) {
+    for (int i = 0; i < tenths_of_seconds; ++i) {
+      later(100ms);
+      pass(a_);
+      pass(b_);
+      exchange();
+    }
+  }
+  // The other side of a split brain has a higher term, and an owner that this side never knew.
+  void expect_a_return_to_the_table() {
+    announce({key_of(7), {Term{5}, key_of(7), 1}});
+    ask_a(outcome_, "say", 10'000ms);
+    wait(9);
+    EXPECT_EQ(outcome_.times, 0) << "a new coordinator's table gets a second to arrive";
+    wait(13);
+    EXPECT_EQ(outcome_.times, 1);
+    EXPECT_EQ(outcome_.error, Errc::ok);
+  }
+
+  Outcome outcome_;
+};
+
+TEST_F(ForeignRouteTest, AnUnusedOneReturnsToTheTable) {
+  expect_a_return_to_the_table();
+}
+
+TEST_F(ForeignRouteTest, OneWithAnOpenFenceReturnsToTheTable) {
+  Outcome first;
+  ask_a(first);
+  exchange();
+  ASSERT_EQ(first.times, 1);
+  expect_a_return_to_the_table();
+}
+
+TEST_F(ForeignRouteTest, AnOwnerThatThisCoordinatorChoseIsWaitedFor) {
+  announce({key_of(7), {Term{1}, NodeKey{9}, 9}});
+  ask_a(outcome_, "say", 10'000ms);
+  wait(40);
+  EXPECT_EQ(outcome_.times, 0);
 }
 
 TEST_F(HeldTest, HeldMessagesAreBoundedInBytes) {
