@@ -75,6 +75,13 @@ class SHARDBUS_EXPORT Store {
     (void)next, (void)shards;
     done(Status(Errc::invalid_argument, "this store cannot keep a partition map"));
   }
+  // The map with the highest version among all families of a type; version 0 if there is none,
+  // which is also the default.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
+  virtual void newest_partition(std::string type, std::string layout, Done<store::Partition> done) {
+    (void)type, (void)layout;
+    done(store::Partition{});
+  }
 };
 
 enum class StoreAccess : std::uint8_t {

@@ -75,6 +75,13 @@ Outcome MemoryDatabase::repartition(const Partition& next,
   return Outcome::committed;
 }
 
+Partition MemoryDatabase::newest_partition(const std::string& name, const std::string& layout) {
+  for (Partition& newest : partitions()) {
+    if (newest.type == name && newest.layout == layout) return std::move(newest);
+  }
+  return {};
+}
+
 std::vector<Partition> MemoryDatabase::partitions() const {
   std::vector<Partition> all;
   for (const auto& [name, type] : types_) {

@@ -69,6 +69,7 @@ class MemoryDatabase : public Session {
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override;
   std::vector<Outcome> commit(const Commit& commit) override;
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
+  Partition newest_partition(const std::string& name, const std::string& layout) override;
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override;
   std::vector<std::optional<Operation>> find_operations(
       const std::vector<OperationKey>& keys) override;

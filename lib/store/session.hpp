@@ -29,6 +29,7 @@ class Session {
   virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
   virtual Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) = 0;
+  virtual Partition newest_partition(const std::string& name, const std::string& layout) = 0;
 
   virtual std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) = 0;
   virtual std::vector<std::optional<Operation>> find_operations(

@@ -163,6 +163,13 @@ void SessionStore::repartition(Partition next, std::vector<std::uint32_t> shards
                    }));
 }
 
+void SessionStore::newest_partition(std::string type, std::string layout, Done<Partition> done) {
+  submit(make_call(CallKind::load, kRequestRowBytes, std::move(done),
+                   [name = std::move(type), of = std::move(layout)](Session& session) {
+                     return session.newest_partition(name, of);
+                   }));
+}
+
 void SessionStore::load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) {
   const std::size_t bytes = keys.size() * kRequestRowBytes;
   submit(make_call(CallKind::load, bytes, std::move(done),

@@ -66,6 +66,7 @@ class SessionStore : public Store {
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;
   void summarize(Done<std::vector<TypeSummary>> done) override;
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
+  void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
 
   virtual void submit(std::shared_ptr<Call> call) = 0;
 };

@@ -99,6 +99,10 @@ struct Caller {
     return start_repartition(std::move(map), std::move(shards)).get();
   }
 
+  Partition newest_partition(std::string name, std::string layout) const {
+    return call<Partition>(&Store::newest_partition, std::move(name), std::move(layout)).get();
+  }
+
   std::shared_ptr<const Commit> next(std::vector<ShardCommit> shards) {
     return std::make_shared<const Commit>(Commit{key, ++number, std::move(shards)});
   }

@@ -153,6 +153,9 @@ TEST_P(Conformance, TheNewestMapsAreDescribedAndChangeNoLayout) {
   a.repartition({"cart", "8", 3, 1, "oldest"});
   EXPECT_EQ(a.repartition({"bag", "4", 0, 1, "never leased"}), committed);
   EXPECT_EQ(b.acquire({"cart", 1, "16", 0, false, 1}).layout, "8");
+  EXPECT_EQ(b.newest_partition("cart", "8").map, "newest");
+  EXPECT_EQ(b.newest_partition("cart", "4").version, 0U);
+  EXPECT_EQ(b.newest_partition("unknown", "8").version, 0U);
   reopen();
   Ids maps;
   for (const Partition& one : a.store->describe().partitions) {

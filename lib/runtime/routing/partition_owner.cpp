@@ -13,6 +13,8 @@ namespace {
 constexpr Duration kWriteRetry = milliseconds(100);
 // A new coordinator places no shard until it has every report.
 constexpr Duration kReportDelayMax = std::chrono::seconds(1);
+constexpr const char* kShardsChanged = "the owner's shards have changed meanwhile; try again";
+constexpr const char* kNewerMap = "the store has a newer map; try again";
 
 }  // namespace
 
@@ -21,21 +23,52 @@ void PartitionOwner::on_command(Type& type, const PartitionCommand& command,
   const auto& [last, refusal] = ended_[type.index];
   if (command.ticket == last) return routes_.answer(type, last, refusal);
   if (command.ticket < last || changes_.contains(type.index)) return;
+  Change& change = changes_[type.index] = {command};
+  if (!objection.empty()) return refuse(type, std::move(objection));
+  if (!fits(type, command)) return refuse(type, kShardsChanged);
+  if (regions_.entities_of(type, command.shards.front()).kind.durable == nullptr)
+    return stop_shards(type, change);
+  context_.config.store.custom->newest_partition(
+      type.name, type.info->layout(),
+      completions_->into_pass([this, index = type.index,
+                               ticket = command.ticket](const Result<store::Partition>& newest) {
+        on_checked(index, ticket, newest);
+      }));
+}
+
+bool PartitionOwner::fits(const Type& type, const PartitionCommand& command) {
   const auto ready = [&](ShardId id) {
     if (id.value >= type.slots()) return false;
     const core::Region& region = type.shards[id.value].region;
     return region.serves() && region.generation() == command.entry.generation;
   };
-  Change& change = changes_[type.index] = {command};
-  if (!objection.empty()) return refuse(type, std::move(objection));
-  type.info->splitting = true;
   std::vector<ShardId> both = command.shards;
   std::ranges::sort(both);
-  if (command.type.map <= type.info->map() || !std::ranges::all_of(both, ready) ||
-      changed_shards(type.info->map(), command.type.map) != both) {
-    return refuse(type, "the owner's shards have changed meanwhile; try again");
+  return type.info->map() < command.type.map && std::ranges::all_of(both, ready) &&
+         changed_shards(type.info->map(), command.type.map) == both;
+}
+
+// An owner that was cut off may have left a map in another family. That family's lease is refused
+// until the change is completed, but a map with a higher version would hide it.
+void PartitionOwner::on_checked(std::uint32_t index, Generation ticket,
+                                const Result<store::Partition>& newest) {
+  const auto found = changes_.find(index);
+  if (found == changes_.end() || found->second.command.ticket != ticket) return;
+  Change& change = found->second;
+  Type& type = shards_.types()[index];
+  if (!newest) return refuse(type, "the store may have a newer map: " + newest.error().message());
+  if (newest->version > type.info->map().version &&
+      newest->map != wire::encode_stored_map(change.command.type)) {
+    return refuse(type, kNewerMap);
   }
-  for (const ShardId id : command.shards) {
+  if (!fits(type, change.command)) return refuse(type, kShardsChanged);
+  stop_shards(type, change);
+}
+
+void PartitionOwner::stop_shards(Type& type, Change& change) {
+  change.phase = Change::Phase::stopping;
+  type.info->splitting = true;
+  for (const ShardId id : change.command.shards) {
     type.shards[id.value].repartitions = true;
     change.shards.push_back(&regions_.entities_of(type, id));
   }
@@ -56,6 +89,7 @@ void PartitionOwner::step() {
 
 void PartitionOwner::advance(Type& type, Change& change) {
   if (std::string why = objection(type, change); !why.empty()) return refuse(type, std::move(why));
+  if (change.phase == Change::Phase::checking) return;
   if (change.phase == Change::Phase::stopping) {
     const auto stopped = [](const EntityShard* shard) { return ShardMoves::has_stopped(*shard); };
     if (!std::ranges::all_of(change.shards, stopped)) return;
@@ -135,8 +169,7 @@ void PartitionOwner::on_written(std::uint32_t type, Generation ticket,
   if (result) {
     change.stored = *result == store::Outcome::committed;
     if (*result == store::Outcome::stale) change.failure = "the shard is still leased; try again";
-    if (*result == store::Outcome::conflict)
-      change.failure = "the store has a newer map; try again";
+    if (*result == store::Outcome::conflict) change.failure = kNewerMap;
     return;
   }
   const Errc code = result.error().code();
@@ -230,7 +263,11 @@ void PartitionOwner::adopt(Type& type, const PartitionMap& map) {
     if (id.value >= type.slots()) continue;
     const Shard& shard = type.shards[id.value];
     if (!shard.region.owns() || shard.region.stopping() || shard.entities == nullptr) continue;
-    if (shard.entities->backend != nullptr) entities_.moves.drop(*shard.entities, true);
+    if (shard.entities->backend == nullptr) continue;
+    context_.listener->log(LogLevel::warn, "partition.adopted",
+                           "type=" + type.name + " shard=" + std::to_string(id.value) +
+                               " map=" + std::to_string(map.version));
+    entities_.moves.drop(*shard.entities, true);
   }
   routes_.release(type, routes_.install(type, map));
 }

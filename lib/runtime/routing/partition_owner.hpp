@@ -43,10 +43,10 @@ class PartitionOwner {
 
  private:
   struct Change {
-    enum class Phase : std::uint8_t { stopping, releasing, storing };
+    enum class Phase : std::uint8_t { checking, stopping, releasing, storing };
     PartitionCommand command;
     std::vector<EntityShard*> shards{};
-    Phase phase = Phase::stopping;
+    Phase phase = Phase::checking;
     Time since{};     // in that phase
     Time write_at{};  // kNever: a call is open
     bool stored = false;
@@ -55,6 +55,9 @@ class PartitionOwner {
     Time report_wanted = kNever;
   };
 
+  [[nodiscard]] static bool fits(const Type& type, const PartitionCommand& command);
+  void on_checked(std::uint32_t index, Generation ticket, const Result<store::Partition>& newest);
+  void stop_shards(Type& type, Change& change);
   void advance(Type& type, Change& change);
   [[nodiscard]] std::string objection(const Type& type, const Change& change) const;
   [[nodiscard]] static std::string unsaved(const Change& change);

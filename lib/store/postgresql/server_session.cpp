@@ -70,6 +70,15 @@ class ServerSession final : public Session {
     return static_cast<Outcome>(result.i64(0));
   }
 
+  Partition newest_partition(const std::string& name, const std::string& layout) override {
+    Rows row = db_->query(
+        "SELECT root, version, map FROM shardbus.partitions WHERE type = $1::bigint AND layout = "
+        "$2 "
+        "ORDER BY version DESC LIMIT 1",
+        {type(name), layout});
+    return row.next() ? Partition{name, layout, row.u32(0), row.u64(1), row.bytes(2)} : Partition{};
+  }
+
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override {
     RowArray rows(row_types_, "fence");
     std::size_t part = 0;

@@ -108,6 +108,15 @@ class FileSession final : public Session {
     return outcome;
   }
 
+  Partition newest_partition(const std::string& name, const std::string& layout) override {
+    Tables tables = reading(reader_);
+    Rows row = reader_.query(
+        "SELECT root, version, map FROM partitions WHERE (type, layout) = (?, ?) "
+        "ORDER BY version DESC LIMIT 1",
+        {tables.type(name).number, layout});
+    return row.next() ? Partition{name, layout, row.u32(0), row.u64(1), row.bytes(2)} : Partition{};
+  }
+
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
     Tables tables = reading(reader_);
     std::vector<StoredEntity> entities;
