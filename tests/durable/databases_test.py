@@ -201,7 +201,8 @@ def test_every_row_moves_and_bad_commands_change_nothing(start, several):
     assert "--drop-source" in several.refusal("move", "odd", "--to", "first")
     several.store("move", "odd", "--drop-source")
     assert contents(several.second) == before
-    assert [several.first.count(table) for table in TABLES] == [0] * len(TABLES)
+    assert [table for table in TABLES if several.first.count(table)] == ["partitions"]
+    assert sql(several.first, "SELECT root FROM shardbus.partitions") == [["65535"]]
     [[stored]] = sql(several.first, "SELECT encode(content, 'escape') FROM shardbus.directory")
     assert several.first.server.password not in stored
 
@@ -405,6 +406,37 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     assert [cut["parent"] for cut in counter["shards"]] == [3, 200]
 
 
+@pytest.mark.parametrize("split_first", [False, True])
+def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, split_first):
+    node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
+    names = ids(20, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+
+    def split():
+        for name in names[:3]:
+            ctl_json("isolate", "counter", name, node=node.address)
+
+    def move():
+        several.store("move", "counter", "--to", "second")
+        several.store("move", "counter", "--drop-source")
+
+    for step in (split, move) if split_first else (move, split):
+        step()
+    assert node.leave() == 0
+    several.second.server.stop()
+    try:
+        node.start()
+        for name in names:
+            node.client.entity("counter", name).tell("add", ONE)
+        node.client.flush(PATIENCE)
+        [counter] = ctl_json("partitions", "--type", "counter", node=node.address)["types"]
+        assert [cut["key"] for cut in counter["shards"]] == names[:3]
+    finally:
+        several.second.server.start()
+    assert set(ask_all(node, names, "get").values()) == {2}
+
+
 def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_path):
     node = start(1, *SHORT_LEASE)[1]
     names = ids(20, low=True)
@@ -524,6 +556,31 @@ def test_a_database_is_not_given_up_after_a_cut_over_that_the_directory_lacks(st
     several.second.server.kill()
     try:
         assert "may have shards" in several.refusal("remove", "second", "--lost")
+    finally:
+        several.second.server.start()
+
+
+@pytest.mark.parametrize("cut_over", [True, False])
+def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_over):
+    node = start(1, *SHORT_LEASE)[1]
+    names = ids(50, low=True)
+    ask_all(node, names, "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    several.store("move", "counter", "--drop-source")
+    several.kill_move("counter", "--to", "first", "--rest", "200ms", at="copying")
+    if cut_over:
+        [[unfinished]] = sql(several.first, "SELECT content FROM shardbus.directory")
+        several.store("move", "counter", "--resume")
+        sql(several.first, f"UPDATE shardbus.directory SET content = '{unfinished}'")
+    assert node.leave() == 0
+    several.second.server.kill()
+    try:
+        if cut_over:
+            several.store("remove", "second", "--lost")
+            assert set(ask_all(node.start(), names, "add", ONE).values()) == {2}
+        else:
+            assert "may have shards" in several.refusal("remove", "second", "--lost")
     finally:
         several.second.server.start()
 

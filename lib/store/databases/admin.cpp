@@ -88,25 +88,6 @@ Move& move_on_record(Directory& directory, const std::string& type) {
   return found->second;
 }
 
-// What is left of the move, in the direction of its phase.
-std::vector<Leg> remaining_legs(const Directory& directory, const std::string& type) {
-  const Move& move = directory.moves.at(type);
-  const std::vector<std::uint32_t>& homes = directory.types.at(type);
-  const bool forward = move.phase == MovePhase::moving || move.phase == MovePhase::moved;
-  std::vector<Leg> legs;
-  for (const auto& [root, origin] : move.from) {
-    const std::uint32_t from = homes[root];
-    const std::uint32_t to = forward ? move.to : origin;
-    if (from == to) continue;
-    auto leg =
-        std::ranges::find_if(legs, [&](const Leg& l) { return l.from == from && l.to == to; });
-    if (leg == legs.end())
-      leg = legs.insert(leg, {type, static_cast<std::uint32_t>(homes.size()), from, to});
-    leg->roots.insert(root);
-  }
-  return legs;
-}
-
 std::set<std::uint32_t> databases_of(const Move& move) {
   std::set<std::uint32_t> databases{move.to};
   for (const auto& [root, from] : move.from) databases.insert(from);
@@ -123,6 +104,15 @@ void stop_logging(Fleet& fleet, std::uint32_t database, const std::string& type)
 }
 
 // Waits until no node can be reading the copies under a lease that it got from this database.
+void keep_newest_map(Connection& first, const Survey& found) {
+  first.query(
+      "INSERT INTO shardbus.partitions AS p SELECT type, layout, $3::bigint, version, map "
+      "FROM shardbus.partitions WHERE type = $1::bigint AND layout = $2 "
+      "ORDER BY version DESC LIMIT 1 ON CONFLICT (type, layout, root) DO UPDATE "
+      "SET version = excluded.version, map = excluded.map WHERE p.version < excluded.version",
+      {found.type, found.layout, kMapCopyRoot});
+}
+
 void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pacer) {
   std::int64_t quiet_ms = 0;
   for (const std::uint32_t root : leg.roots)
@@ -130,6 +120,7 @@ void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pac
   pacer.enter(MoveProgress::Stage::dropping);
   while (db.query("SELECT WHERE shardbus.now_ms() < $1::bigint", {quiet_ms}).next())
     std::this_thread::sleep_for(milliseconds(100));
+  if (leg.from == 0 && leg.shard_count <= kMapCopyRoot) keep_newest_map(db, found);
   Side side(db, found.type);
   sweep(side, leg, pacer, true);
   db.query("UPDATE shardbus.away SET kept = false WHERE type = $1::bigint", {found.type});

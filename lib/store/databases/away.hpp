@@ -10,6 +10,10 @@
 
 namespace shardbus::store::databases {
 
+// The first database keeps a copy of each type's newest partition map under this root, which no
+// type that can split has. A cluster that starts while another database is down needs it.
+inline constexpr std::uint32_t kMapCopyRoot = kFamilyStride - 1;
+
 struct Away {
   std::uint32_t database = 0;  // has the shard, or had it more recently
   std::uint64_t ticket = 0;

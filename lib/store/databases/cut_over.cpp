@@ -1,5 +1,6 @@
 #include "store/databases/cut_over.hpp"
 
+#include <algorithm>
 #include <random>
 #include <thread>
 
@@ -93,6 +94,24 @@ std::int64_t pinned_type(Fleet& fleet, const Leg& leg, std::uint32_t database) {
 }
 
 }  // namespace
+
+std::vector<Leg> remaining_legs(const Directory& directory, const std::string& type) {
+  const Move& move = directory.moves.at(type);
+  const std::vector<std::uint32_t>& homes = directory.types.at(type);
+  const bool forward = move.phase == MovePhase::moving || move.phase == MovePhase::moved;
+  std::vector<Leg> legs;
+  for (const auto& [root, origin] : move.from) {
+    const std::uint32_t from = homes[root];
+    const std::uint32_t to = forward ? move.to : origin;
+    if (from == to) continue;
+    auto leg =
+        std::ranges::find_if(legs, [&](const Leg& l) { return l.from == from && l.to == to; });
+    if (leg == legs.end())
+      leg = legs.insert(leg, {type, static_cast<std::uint32_t>(homes.size()), from, to});
+    leg->roots.insert(root);
+  }
+  return legs;
+}
 
 void unpin_layout(Connection& db, std::int64_t type) {
   db.query("DELETE FROM shardbus.away WHERE type = $1::bigint AND root = -1", {type});

@@ -18,6 +18,9 @@ struct Leg {
   std::set<std::uint32_t> roots{};
 };
 
+// What is left of the move, in the direction of its phase.
+std::vector<Leg> remaining_legs(const Directory& directory, const std::string& type);
+
 class CutOver {
  public:
   // Fixes the type's layout in both databases, and keeps the target from serving the shards.

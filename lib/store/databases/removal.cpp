@@ -1,5 +1,6 @@
 #include "store/databases/removal.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "store/databases/change_log.hpp"
@@ -51,12 +52,29 @@ std::string obstacle_at(Fleet& fleet, std::uint32_t number) {
   }
 }
 
+// A target that has the leases of a leg and no `away` row for it was admitted after the source's
+// commit. Without the source, nothing else proves the cut-over.
+bool has_arrived(Fleet& fleet, const Leg& leg) {
+  const auto [target, carried] = survey_with_leases(fleet.at(leg.to), fleet.cluster(), leg.type);
+  const auto in_leg = [&](const auto& row) { return leg.roots.contains(root_of(row.first)); };
+  return std::ranges::none_of(target.away, in_leg) && std::ranges::any_of(carried, in_leg);
+}
+
+void note_arrivals(Fleet& fleet, const std::string& type, std::uint32_t source) {
+  for (const Leg& leg : remaining_legs(fleet.directory(), type)) {
+    if (leg.from != source || !has_arrived(fleet, leg)) continue;
+    for (const std::uint32_t root : leg.roots) fleet.directory().types.at(type)[root] = leg.to;
+  }
+}
+
 // The directory may lag behind an interrupted cut-over. Tracing contacts only databases that have
 // or had the shards, so it fails if the lost one may be their home.
 void trace_moves(Fleet& fleet, std::uint32_t lost) {
   for (const auto& [type, move] : fleet.directory().moves) {
     try {
-      if (involves(move, lost)) fleet.trace(type);
+      if (!involves(move, lost)) continue;
+      note_arrivals(fleet, type, lost);
+      fleet.trace(type);
     } catch (const ResultError& error) {
       fail(error.status().code(), "a database that may have shards of " + type +
                                       " is needed to finish its move: " + error.status().text());

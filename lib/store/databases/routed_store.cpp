@@ -1,6 +1,7 @@
 // The Store of a PostgreSQL cluster, over all databases of its directory.
 #include <future>
 
+#include "store/databases/away.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/routing.hpp"
 #include "transport/threads.hpp"
@@ -90,27 +91,30 @@ void page_of_letters(const SharedRouting& routing, std::uint64_t after, std::uin
       ->dead_letters(after % kDeadLetterStride, limit, std::move(on_page));
 }
 
+// The change stands even if this fails. A cluster that lacks one change completes it later.
+void copy_to_first(const SharedRouting& routing, Partition map, Store::Done<Outcome> done) {
+  map.root = kMapCopyRoot;
+  routing->pools().at(0)->repartition(
+      std::move(map), {},
+      [then = std::move(done)](const Result<Outcome>&) mutable { then(Outcome::committed); });
+}
+
 // A shard's database can refuse it for a moment after its source has let it go.
 void store_partition(const SharedRouting& routing, const Partition& next,
                      const std::vector<std::uint32_t>& shards, Store::Done<Outcome> done,
                      int attempts) {
   const auto send = [=](const HomeList& homes, Store::Done<Outcome> then) {
-    routing->pools()
-        .at(homes.front())
-        ->repartition(next, shards, [=, then = std::move(then)](Result<Outcome> outcome) mutable {
+    const std::uint32_t home = homes.front();
+    routing->pools().at(home)->repartition(
+        next, shards, [=, then = std::move(then)](Result<Outcome> outcome) mutable {
+          if (outcome && *outcome == Outcome::committed && home != 0)
+            return copy_to_first(routing, next, std::move(then));
           if (outcome || !is_moved_error(outcome.error()) || attempts == 1)
             return then(std::move(outcome));
           store_partition(routing, next, shards, std::move(then), attempts - 1);
         });
   };
   with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
-}
-
-bool has_newer_map(const Description& database, const Partition& next) {
-  return std::ranges::any_of(database.partitions, [&](const Partition& stored) {
-    return stored.type == next.type && stored.layout == next.layout &&
-           stored.version >= next.version && stored.map != next.map;
-  });
 }
 
 class RoutedStore final : public Store, public DatabaseSet {
@@ -282,19 +286,19 @@ class RoutedStore final : public Store, public DatabaseSet {
 
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override {
     constexpr int kAttempts = 8;
-    // A map is stored beside the shard that it changed, so the newest may be in any database.
-    const std::uint32_t target = home(next.type, next.root);
-    for (const std::uint32_t number : lists(next.type) ? pools().numbers() : HomeList()) {
-      if (number == target) continue;
-      const Description other = pools().at(number)->describe();
-      if (other.kind.empty()) {
-        return done(Status(Errc::store_unavailable,
-                           "a database that may have a newer map has not been opened (" +
-                               pools().at(number)->health().last_error + ")"));
-      }
-      if (has_newer_map(other, next)) return done(Outcome::conflict);
-    }
     store_partition(routing_, next, shards, std::move(done), kAttempts);
+  }
+
+  // A map is stored beside the shard that it changed, so the newest may be in any database.
+  void newest_partition(std::string type, std::string layout, Done<Partition> done) override {
+    const auto ask = [=, routing = routing_](std::uint32_t database, Done<Partition> part) {
+      routing->pools().at(database)->newest_partition(type, layout, std::move(part));
+    };
+    auto newest = [done = std::move(done)](const Result<std::vector<Partition>>& parts) mutable {
+      if (!parts) return done(parts.error());
+      done(*std::ranges::max_element(*parts, {}, &Partition::version));
+    };
+    in_turn<Partition>(lists(type) ? pools().numbers() : HomeList{0}, ask, std::move(newest));
   }
 
   [[nodiscard]] std::uint32_t home(const std::string& type, std::uint32_t shard) const override {

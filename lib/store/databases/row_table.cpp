@@ -1,6 +1,7 @@
 #include "store/databases/row_table.hpp"
 
 #include "base/hash.hpp"
+#include "store/databases/away.hpp"
 #include "store/postgresql/schema.hpp"
 
 namespace shardbus::store::databases {
@@ -73,6 +74,7 @@ RowTable::RowTable(Columns columns) : columns_(std::move(columns)) {
 // An id that was remembered before a restart with more shards may be under a higher number.
 std::uint32_t RowTable::root(const RowKey& key, std::uint32_t shard_count) const {
   if (columns_.shard.empty()) return shard_of(key.id, shard_count).value;
+  if (columns_.id.empty() && key.shard == kMapCopyRoot) return kMapCopyRoot;
   return root_of(static_cast<std::uint32_t>(key.shard)) % shard_count;
 }
 
