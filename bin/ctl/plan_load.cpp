@@ -40,7 +40,8 @@ void advise_on(Json& hot, const shardbus::ClusterTraffic* traffic, const Json& m
   hot["key"] = isolated_key(maps, type, number);
   if (!hot.at("key").is_null()) {
     return advise("isolated",
-                  "Its key is isolated already, so no split helps. `shardbusctl hot` gives the "
+                  "Its key is isolated already, so splitting the shard cannot help. `shardbusctl "
+                  "hot` gives the "
                   "remedies for one key.");
   }
   if (traffic == nullptr) {

@@ -51,9 +51,17 @@ void with_admin(const Globals& globals, const DatabaseArguments& given, Work wor
 }
 
 std::string render_move(const DatabaseArguments& given, const Json& transfers) {
-  const std::string rows = transfers.empty() ? "" : render_records(transfers);
+  Json shown = transfers;
+  for (Json& row : shown) {
+    if (!given.drop) continue;
+    row["removed"] = row.at("written");
+    for (const char* field : {"to", "written", "pause_ms"}) row.erase(field);
+  }
+  const std::string rows = shown.empty() ? "" : render_records(shown);
   if (given.options.dry_run) return rows + "dry run: nothing was changed\n";
   if (given.drop) return rows + "dropped\n";
+  if (given.resume && transfers.empty())
+    return "nothing was left to copy; `store databases` shows where the shards are\n";
   return rows + (given.rollback ? "rolled back" : "done") +
          "; the old copy is kept until --drop-source\n";
 }

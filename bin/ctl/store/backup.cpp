@@ -153,6 +153,7 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
     show_backup(globals, *in,
                 shardbus::restore_store(in->file, backup_options(globals, *in), in->cluster,
                                         watch_backup(globals)));
+    if (!globals.json) print_progress("restored; start the nodes with this --store");
   });
 }
 

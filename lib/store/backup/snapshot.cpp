@@ -21,8 +21,9 @@ Snapshot connect_parts(StoreOptions options, const std::string& cluster, Whereab
     const std::size_t index = snapshot.parts.size();
     if (index < identities.size() && !identities[index].empty() &&
         identities[index] != found.identity) {
-      fail(Errc::config_mismatch,
-           found.location + " is not the database that the directory names; correct its URL");
+      fail(Errc::config_mismatch, found.location +
+                                      " is not the database that the directory names; correct its "
+                                      "URL, or use `store remove --lost` if it was wiped");
     }
     snapshot.parts.push_back({std::move(*opened)});
   }
