@@ -284,6 +284,9 @@ class Owners(WayEvents):
         anew = self._seen is not None and news.version < self._seen.version
         try:
             table = routing.Table(news)
+            # Only another cluster has another number of shards.
+            anew = anew or any(known and table.shard_count(name) not in (None, len(known))
+                               for name, known in self._types.items())
             types = {name: table.entries(name) if anew or known is None
                      else table.entries(name, known, self._table)
                      for name, known in self._types.items()}

@@ -95,6 +95,9 @@ class Table:
     def types(self) -> Sequence[str]:
         return tuple(self._raw)
 
+    def shard_count(self, name: str) -> Optional[int]:
+        return self._counts.get(name)
+
     def forget(self, name: str) -> None:
         """A type whose rows are wrong is one that is not listed."""
         del self._raw[name]

@@ -461,6 +461,18 @@ def test_a_fence_to_the_other_side_of_a_split_returns_to_the_table(term, members
     assert ("held" in world.b.methods()) == (target == "b")
 
 
+def test_a_newer_table_with_fewer_shards_takes_over_what_waits_behind_a_fence():
+    world = World()
+    world.tell("m0", shard=1)
+    world.a.moved(1, world.c, (5, world.a.key, 7))
+    world.tell("held", shard=1)
+    world.kill(world.c)
+    world.a.send(world.table_by(world.b, 2, "ab", world.b, shards=1))
+    for _ in range(4):
+        world.run(1.0)
+    assert world.b.methods() == ["held"]
+
+
 # --- bounds ---
 
 
