@@ -8,6 +8,7 @@ import random
 import signal
 import time
 
+import msgpack
 import pytest
 import shardbus
 from bank import Bank
@@ -375,7 +376,7 @@ def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
     several.store("backup", str(tmp_path / "backup"))
     assert "use the first one" in ctl("store", "restore", str(tmp_path / "backup"), "--store",
                                       several.second.url).stderr
-    several.kill_move("counter", "--to", "second", "--rest", "200ms", at="copying")
+    several.kill_move("counter", "--to", "second", "--rest", "10s", at="copying")
     several.second.server.kill()
     try:
         several.store("move", "counter", "--rollback")
@@ -435,6 +436,29 @@ def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, sp
     finally:
         several.second.server.start()
     assert set(ask_all(node, names, "get").values()) == {2}
+
+
+def test_a_stored_split_is_completed_while_another_database_is_down(start, several):
+    node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
+    [name] = ids(1, low=False)
+    root = shardbus.shard_of(name.encode(), BUILTIN_SHARDS)
+    ask_all(node, [name], "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    stored = msgpack.packb([1, ["counter", 256, [1, [[256, root, root, 1, b""]]], []]])
+    several.second.server.stop()
+    try:
+        # What an owner leaves that dies right after storing a map.
+        sql(several.first, f"INSERT INTO shardbus.partitions SELECT type, layout, {root}, 1, "
+                           f"decode('{stored.hex()}', 'hex') FROM shardbus.types "
+                           "WHERE name = 'counter'; "
+                           f"UPDATE shardbus.leases SET owner = 0, expires_ms = 0, "
+                           f"epoch = epoch + 1 WHERE shard = {root}")
+        wait_until(lambda: ctl_json("partitions", "--type", "counter", node=node.address)[
+            "types"][0]["shards"], "the split is completed")
+        assert ask_all(node, [name], "get") == {name: 1}
+    finally:
+        several.second.server.start()
 
 
 def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_path):
@@ -532,7 +556,7 @@ def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, r
     names = ids(50, low=True)
     ask_all(node, names, "add", ONE)
     several.add()
-    several.kill_move("counter", "--to", "second", "--rest", "200ms", at="copying")
+    several.kill_move("counter", "--to", "second", "--rest", "10s", at="copying")
     sql(several.second, f"UPDATE shardbus.meta SET identity = '{'1' * 32}'")
     assert "unfinished" in several.refusal("remove", "second")
     if rolled_back:
@@ -548,7 +572,7 @@ def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, r
 def test_a_database_is_not_given_up_after_a_cut_over_that_the_directory_lacks(start, several):
     ask_all(start(1, *SHORT_LEASE)[1], ids(50, low=True), "add", ONE)
     several.add()
-    several.kill_move("counter", *HALF, "--rest", "200ms", at="copying")
+    several.kill_move("counter", *HALF, "--rest", "10s", at="copying")
     [[unfinished]] = sql(several.first, "SELECT content FROM shardbus.directory")
     several.store("move", "counter", "--resume")
     sql(several.first, f"UPDATE shardbus.directory SET content = '{unfinished}'")
@@ -568,7 +592,7 @@ def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_o
     several.add()
     several.store("move", "counter", *HALF)
     several.store("move", "counter", "--drop-source")
-    several.kill_move("counter", "--to", "first", "--rest", "200ms", at="copying")
+    several.kill_move("counter", "--to", "first", "--rest", "10s", at="copying")
     if cut_over:
         [[unfinished]] = sql(several.first, "SELECT content FROM shardbus.directory")
         several.store("move", "counter", "--resume")
@@ -585,6 +609,23 @@ def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_o
         several.second.server.start()
 
 
+def test_a_lost_source_is_not_given_up_for_a_target_that_has_nothing(start, several):
+    cluster = start(1, *SHORT_LEASE)
+    ask_all(cluster[1], ids(50, low=True), "add", ONE)
+    several.add()
+    several.store("move", "counter", *HALF)
+    several.store("move", "counter", "--drop-source")
+    cluster.close()
+    several.kill_move("counter", "--to", "first", "--rest", "10s", at="copying")
+    # An added database looks like this if the command dies right after recording the move.
+    sql(several.first, "DELETE FROM shardbus.away WHERE root >= 0; DELETE FROM shardbus.carried")
+    several.second.server.kill()
+    try:
+        assert "may have shards" in several.refusal("remove", "second", "--lost")
+    finally:
+        several.second.server.start()
+
+
 def test_a_database_that_is_lost_during_a_rollback_to_it_is_removed(start, several, tmp_path):
     node = start(1, *SHORT_LEASE)[1]
     names = ids(50, low=True)
@@ -593,7 +634,7 @@ def test_a_database_that_is_lost_during_a_rollback_to_it_is_removed(start, sever
     several.store("move", "counter", *HALF)
     several.store("move", "counter", "--drop-source")
     several.store("move", "counter", "--to", "first")
-    several.kill_move("counter", "--rollback", "--rest", "200ms", at="copying")
+    several.kill_move("counter", "--rollback", "--rest", "10s", at="copying")
     several.second.server.kill()
     try:
         several.store("remove", "second", "--lost")

@@ -353,8 +353,8 @@ def test_a_store_that_is_down_refuses_the_split(tmp_path):
 def test_no_change_hides_a_map_that_only_the_store_has(postgres, tmp_path):
     url = postgres.new_database()
     with Boxes(1, tmp_path, ["--store", url, "--lease-time", "10m"], persistence="state") as boxes:
-        boxes.all("add")
         boxes.run("split", "box:0")
+        boxes.all("add")
         # As if an owner that was cut off had stored it. The long lease keeps it from being noticed.
         postgres.sql("UPDATE shardbus.partitions SET version = 2", url)
         assert "the store has a newer map" in boxes.refusal("split", "box:1")[1]

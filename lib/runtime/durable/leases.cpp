@@ -282,7 +282,9 @@ void Leases::report_stored_map(DurableShard& shard, const store::Partition& stor
   shard.refusal = "the store has partition map " + std::to_string(stored.version) +
                   (readable ? ", which this node has not adopted yet; all nodes must support splits"
                             : ", which this node cannot read; upgrade it");
-  if (readable) context_.listener->on_control(context_.self(), std::move(found));
+  if (!readable) return;
+  shard.entities.kind.stored_map = found.type.map;
+  context_.listener->on_control(context_.self(), std::move(found));
 }
 
 // A tenth of the lease allows for clocks that run at different rates.

@@ -107,7 +107,8 @@ struct EntityKind {
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
-  QueueSize queued;  // its part of the backlog, without the excess
+  QueueSize queued;         // its part of the backlog, without the excess
+  PartitionMap stored_map;  // the last one for which the store refused a lease
 };
 
 struct DrainProgress {

@@ -26,7 +26,9 @@ void PartitionOwner::on_command(Type& type, const PartitionCommand& command,
   Change& change = changes_[type.index] = {command};
   if (!objection.empty()) return refuse(type, std::move(objection));
   if (!fits(type, command)) return refuse(type, kShardsChanged);
-  if (regions_.entities_of(type, command.shards.front()).kind.durable == nullptr)
+  // A family serves nothing until its stored change is completed, so that needs no other database.
+  const EntityKind& kind = regions_.entities_of(type, command.shards.front()).kind;
+  if (kind.durable == nullptr || kind.stored_map == command.type.map)
     return stop_shards(type, change);
   context_.config.store.custom->newest_partition(
       type.name, type.info->layout(),

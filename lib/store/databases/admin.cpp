@@ -103,7 +103,6 @@ void stop_logging(Fleet& fleet, std::uint32_t database, const std::string& type)
   }
 }
 
-// Waits until no node can be reading the copies under a lease that it got from this database.
 void keep_newest_map(Connection& first, const Survey& found) {
   first.query(
       "INSERT INTO shardbus.partitions AS p SELECT type, layout, $3::bigint, version, map "
@@ -113,6 +112,7 @@ void keep_newest_map(Connection& first, const Survey& found) {
       {found.type, found.layout, kMapCopyRoot});
 }
 
+// Waits until no node can be reading the copies under a lease that it got from this database.
 void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pacer) {
   std::int64_t quiet_ms = 0;
   for (const std::uint32_t root : leg.roots)

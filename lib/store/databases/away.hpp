@@ -10,8 +10,8 @@
 
 namespace shardbus::store::databases {
 
-// The first database keeps a copy of each type's newest partition map under this root, which no
-// type that can split has. A cluster that starts while another database is down needs it.
+// Under this root, which no type that can split has, the first database keeps a copy of the newest
+// partition map in the others. A cluster that starts while one of them is down needs it.
 inline constexpr std::uint32_t kMapCopyRoot = kFamilyStride - 1;
 
 struct Away {
