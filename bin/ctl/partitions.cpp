@@ -9,6 +9,7 @@
 #include "ctl/coordinator.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/move_watch.hpp"
+#include "ctl/operate.hpp"
 #include "ctl/render.hpp"
 #include "ctl/shard_argument.hpp"
 

@@ -42,7 +42,7 @@ class FollowerTest : public testing::Test {
     });
     io_ = started.get();
   }
-  ~FollowerTest() override {
+  void TearDown() override {
     end_.set_value();
     idle_.join();
     confine(getpid(), all_);
