@@ -95,7 +95,7 @@ TEST(PayloadJsonTest, BytesThatAreNoMsgpackAreAnErrorNotACrash) {
   EXPECT_FALSE(msgpack_to_json(bytes({0xc1})));
   EXPECT_FALSE(msgpack_to_json(bytes({0xa5, 'a'})));
   EXPECT_FALSE(msgpack_to_json(bytes({1, 1})));
-  EXPECT_FALSE(msgpack_to_json(std::string(40, '\x91') + "\x01"));
+  EXPECT_FALSE(msgpack_to_json(std::string(40, '\x91').append("\x01")));
   EXPECT_FALSE(msgpack_to_json(bytes({0xdd, 0xff, 0xff, 0xff, 0xff})));
 }
 
