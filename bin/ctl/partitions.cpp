@@ -107,7 +107,7 @@ void repartition(const Globals& globals, const RepartitionArguments& given, Json
                             "); it goes on, see `shardbusctl partitions`");
   }
   if (change.at("state") == "failed")
-    fail(Exit::not_met, "the change was given up: " + printable(change.value("failure", "")));
+    fail(Exit::not_met, "the change is not done: " + printable(change.value("failure", "")));
   faults.poll();
   const std::string lost =
       faults.losses(shard_in(change, "from")) + faults.losses(shard_in(change, "to"));

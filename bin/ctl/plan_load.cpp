@@ -40,9 +40,8 @@ void advise_on(Json& hot, const shardbus::ClusterTraffic* traffic, const Json& m
   hot["key"] = isolated_key(maps, type, number);
   if (!hot.at("key").is_null()) {
     return advise("isolated",
-                  "Its key is isolated already, so splitting the shard cannot help. `shardbusctl "
-                  "hot` gives the "
-                  "remedies for one key.");
+                  "Its key is isolated already, so splitting the shard cannot help. "
+                  "`shardbusctl hot` gives the remedies for one key.");
   }
   if (traffic == nullptr) {
     return advise("unknown", "`shardbusctl hot` shows whether one key causes it. If none does, " +
