@@ -2,6 +2,7 @@
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(durable refusals SCRIPT refusals_test.py SLOTS 1 COST 15)
+shardbus_python_test(durable removal SCRIPT removal_test.py TIMEOUT 300 SLOTS 1 COST 25)
 foreach(suite IN ITEMS backup bank databases outage ownership restart)
   shardbus_python_test(durable ${suite} SCRIPT ${suite}_test.py ARGS -m "not full" TIMEOUT 300
                        SLOTS 1 COST 25)

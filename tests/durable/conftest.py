@@ -12,6 +12,7 @@ pytest.register_assert_rewrite("bank", "stored")
 
 from nodes import DurableCluster  # noqa: E402  (needs the folders above)
 from postgres import Postgres  # noqa: E402
+from several import Several  # noqa: E402
 from stored import Database  # noqa: E402
 
 
@@ -34,6 +35,22 @@ def shared_database(server):
 def database(shared_database):
     shared_database.clear()
     return shared_database
+
+
+@pytest.fixture(scope="session")
+def second_database():
+    with Postgres() as running:
+        yield Database(running)
+
+
+@pytest.fixture
+def several(database, second_database, tmp_path, monkeypatch):
+    second_database.clear()
+    passwords = tmp_path / "pgpass"
+    passwords.touch(0o600)
+    passwords.write_text(f"*:{second_database.server.port}:*:*:{second_database.server.password}\n")
+    monkeypatch.setenv("PGPASSFILE", str(passwords))
+    return Several(database, second_database)
 
 
 @pytest.fixture
