@@ -9,7 +9,7 @@ import msgpack
 import pytest
 import shardbus
 from bank import Bank
-from counters import HALF, ONE, RETRY, Writers, ask_all, ids, summary
+from counter_load import HALF, ONE, RETRY, Writers, ask_all, ids, summary
 from daemons import PATIENCE, ctl, ctl_json, run_daemon
 from load import Load
 from nodes import SHORT_LEASE, SHORT_TIMEOUT

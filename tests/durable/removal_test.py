@@ -1,7 +1,7 @@
 """A database leaves the directory only once no shard depends on it, even if it is lost."""
 
 import pytest
-from counters import HALF, ONE, Writers, ask_all, ids, summary
+from counter_load import HALF, ONE, Writers, ask_all, ids, summary
 from daemons import ctl_json
 from load import Load
 from nodes import SHORT_LEASE, SHORT_TIMEOUT
