@@ -1,6 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
-project(shardbus VERSION 0.1.0 DESCRIPTION "Embeddable ZeroMQ message broker with entity sharding"
-        LANGUAGES C CXX)
+file(STRINGS include/shardbus/version.hpp version_line REGEX " kVersion = ")
+string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version_line}")
+project(shardbus VERSION ${version} LANGUAGES C CXX
+        DESCRIPTION "Embeddable ZeroMQ message broker with entity sharding")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/shardbus/version.hpp)
 
 option(SHARDBUS_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(SHARDBUS_BUILD_TOOLS "Build shardbusd and shardbusctl" ${PROJECT_IS_TOP_LEVEL})

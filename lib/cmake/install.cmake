@@ -28,9 +28,9 @@ list(JOIN pc_libs " " SHARDBUS_PC_LIBS)
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/shardbusConfig.cmake.in
                               ${CMAKE_CURRENT_BINARY_DIR}/shardbusConfig.cmake
                               INSTALL_DESTINATION ${package_dir})
-# Below 1.0 a minor version may break the interface, so only the same minor version is offered.
+# Programs written against one release build with every later one, so any older request is met.
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/shardbusConfigVersion.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY AnyNewerVersion)
 # The library folder may be several levels below the prefix, as in lib/x86_64-linux-gnu.
 cmake_path(RELATIVE_PATH CMAKE_INSTALL_PREFIX BASE_DIRECTORY ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig
            OUTPUT_VARIABLE SHARDBUS_PC_PREFIX)

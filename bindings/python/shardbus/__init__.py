@@ -33,7 +33,7 @@ from .tell_ledger import Undelivered
 from .tracing import trace_context
 from .worker import Context, ReplyPort, Worker, host
 
-__version__ = "0.1.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "AsyncClient", "AsyncEntity", "Client", "Context", "Entity", "Refusal", "ReplyPort",

@@ -1,0 +1,4 @@
+package shardbus
+
+// Version is the shardbus release that this package belongs to.
+const Version = "0.3.0"
