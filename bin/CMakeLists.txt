@@ -85,7 +85,11 @@ foreach(program IN ITEMS shardbusd shardbusctl shardbus-quickstart-driver)
   shardbus_unity(${program})
   target_link_libraries(${program} PRIVATE shardbus_tools shardbus::shardbus Threads::Threads)
 endforeach()
-shardbus_compile_quickly(shardbus_config shardbusd shardbusctl shardbus-quickstart-driver)
+shardbus_compile_quickly(shardbus_config shardbus_render shardbusd shardbusctl
+                         shardbus-quickstart-driver)
+foreach(library IN ITEMS tools builtin_types load bench_nodes hot_keys)
+  shardbus_precompile(shardbus_${library} optimised)
+endforeach()
 
 set_target_properties(shardbusd shardbusctl PROPERTIES INSTALL_RPATH "${program_rpath}")
 install(TARGETS shardbusd shardbusctl)

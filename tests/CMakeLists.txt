@@ -22,103 +22,112 @@ set(SHARDBUS_TEST_ENVIRONMENT
     TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${SHARDBUS_TSAN_KNOWN})
 
 # Options of all three kinds of test:
-#   TIMEOUT s   default 120
 #   NEEDS ...   targets that tests/run builds first
 #   FULL        only with tests/run --full
-#   SLOTS n     its share of the four that tests/run has: 1 uses up to about half a core,
-#               2 (default) keeps a core busy, 4 runs alone because it asserts on time or uses two
-#               cores
+#   BUSY        it only computes, so it runs at a low priority and does not delay real clusters
+#   ALONE       it measures speed, so nothing runs beside it. Only for FULL
 #   COST s      about how long it takes, if above 10 s. ctest starts the longest tests first, and
 #               has no timings of its own in a new build folder
-macro(shardbus_register_test label name)
-  if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 120)
-  endif()
-  if(NOT arg_SLOTS OR (SHARDBUS_SANITIZER AND arg_SLOTS EQUAL 1))
-    set(arg_SLOTS 2)
-  endif()
-  if(arg_SLOTS EQUAL 4)
-    set(arg_COST 1000)  # first: later, all four slots are free only when everything else has ended
-  endif()
-  if(arg_COST)
-    set_tests_properties(${label}.${name} PROPERTIES COST ${arg_COST})
-  endif()
-  if(SHARDBUS_SANITIZER)
-    math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")  # about what the sanitizers cost
-  endif()
-  set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT}
-                       PROCESSORS ${arg_SLOTS} ENVIRONMENT "${SHARDBUS_TEST_ENVIRONMENT};${ARGN}")
-  string(JOIN " " line ${label}.${name} $<IF:$<BOOL:${arg_FULL}>,full,always> ${arg_NEEDS})
-  set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_TEST_MANIFEST "${line}\n")
-endmacro()
+set(test_flags FULL BUSY ALONE)
 
-# Test code is not optimised and shares one precompiled header; the library under it is optimised.
-# Sanitizer builds inline little, so there the library would link to the tests' slow templates.
-if(NOT SHARDBUS_SANITIZER)
-  set(SHARDBUS_TEST_OPTIMISATION -O0)
-endif()
+# Called by the functions below, whose arg_ variables it reads.
+function(shardbus_register_test label name)
+  if(arg_ALONE AND NOT arg_FULL)
+    message(FATAL_ERROR "${label}.${name}: ALONE would stall the default run; add FULL")
+  endif()
+  set(command ${ARGN})
+  if(arg_BUSY)
+    list(PREPEND command nice -n 15)
+  endif()
+  set(test ${label}.${name})
+  add_test(NAME ${test} COMMAND ${command} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(${test} PROPERTIES LABELS ${label} RUN_SERIAL ${arg_ALONE}
+                       ENVIRONMENT "${SHARDBUS_TEST_ENVIRONMENT}")
+  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT
+               GTEST_OUTPUT=xml:${SHARDBUS_TEST_REPORTS}/${test}.xml)
+  if(arg_COST)
+    set_tests_properties(${test} PROPERTIES COST ${arg_COST})
+  endif()
+  string(JOIN " " line ${test} $<IF:$<BOOL:${arg_FULL}>,full,always> ${arg_NEEDS})
+  set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_TEST_MANIFEST "${line}\n")
+endfunction()
+
+# Test code is not optimised; the library under it is. Sanitizer builds inline little, so there the
+# library would link to the tests' copies of templates, which must not be slow.
+function(shardbus_compile_as_test target)
+  set(level -O0)
+  if(SHARDBUS_SANITIZER)
+    set(level -Og)
+  endif()
+  shardbus_unity(${target})
+  # Without optimisation GCC misreads msgpack::zone's own operator new.
+  shardbus_precompile(${target} test OPTIONS ${level} -Wno-mismatched-new-delete
+                      HEADERS <future> <gmock/gmock.h> <gtest/gtest.h> <random> LIBS GTest::gmock)
+endfunction()
+
 function(shardbus_test_settings target)
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${target} PRIVATE shardbus_flags shardbus_all_objects GTest::gmock
                         GTest::gtest)
 endfunction()
-add_executable(shardbus_test_headers support/precompiled.cpp)
-shardbus_test_settings(shardbus_test_headers)
-target_compile_options(shardbus_test_headers PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
-target_precompile_headers(shardbus_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h>
-                          <msgpack.hpp> <algorithm> <chrono> <deque> <filesystem> <functional>
-                          <future> <map> <random> <set> <thread> <variant>)
+
+# shardbus_test_host(<target> <source>): a program that Python tests start from SHARDBUS_BIN_DIR. It
+# is built like a user's, from the public headers and the shared library.
+function(shardbus_test_host target source)
+  add_executable(${target} ${source})
+  target_link_libraries(${target} PRIVATE shardbus::shardbus shardbus_flags)
+  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+  shardbus_compile_quickly(${target})
+endfunction()
 
 # shardbus_test(<label> <name> SOURCES ... [ARGS ...] [LIBS ...] [OWN_MAIN] [OPTIMISED])
 #
-# A GoogleTest executable <label>_<name> and one ctest entry <label>.<name> that runs all of it:
-# one process per case would cost more than the cases. OWN_MAIN: the sources bring main().
-# OPTIMISED: it runs for longer than it compiles.
+# A GoogleTest executable <label>_<name> and one ctest entry <label>.<name> that runs all of it.
+# Its sources are compiled as one unit, because most of the time goes to the templates that they
+# share. So add a file to a program that exists, and give it a namespace of its own if names clash.
+# OWN_MAIN: the sources bring main(). OPTIMISED: it runs for longer than it compiles.
 function(shardbus_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "OWN_MAIN;OPTIMISED;FULL" "TIMEOUT;SLOTS;COST"
+  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags};OWN_MAIN;OPTIMISED" COST
                         "SOURCES;ARGS;LIBS;NEEDS")
   set(target ${label}_${name})
   add_executable(${target} ${arg_SOURCES})
   target_link_libraries(${target} PRIVATE ${arg_LIBS})
   shardbus_test_settings(${target})
-  if(NOT arg_OPTIMISED)
-    target_compile_options(${target} PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
-    target_precompile_headers(${target} REUSE_FROM shardbus_test_headers)
+  if(arg_OPTIMISED)
+    shardbus_unity(${target})
+    shardbus_compile_quickly(${target})
+  else()
+    shardbus_compile_as_test(${target})
   endif()
   if(NOT arg_OWN_MAIN)
     target_link_libraries(${target} PRIVATE GTest::gtest_main)
   endif()
-  add_test(NAME ${label}.${name} COMMAND ${target} ${arg_ARGS})
   list(APPEND arg_NEEDS ${target})
-  shardbus_register_test(${label} ${name}
-                         GTEST_OUTPUT=xml:${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml)
+  shardbus_register_test(${label} ${name} $<TARGET_FILE:${target}> ${arg_ARGS})
 endfunction()
 
-# shardbus_python_test(<label> <name> SCRIPT f.py [ARGS ...])
+# shardbus_python_test(<label> <name> SCRIPT f.py ... [ARGS ...])
 #
-# Runs a pytest file, which finds programs in SHARDBUS_BIN_DIR and files in SHARDBUS_SOURCE_DIR.
-# It also needs the targets in SHARDBUS_SCRIPT_NEEDS, which a folder sets for all its scripts.
+# Runs pytest files in one process. They find programs in SHARDBUS_BIN_DIR and files in
+# SHARDBUS_SOURCE_DIR, and also need the targets in SHARDBUS_SCRIPT_NEEDS, which a folder sets for
+# all its scripts. Without --full, tests/run leaves out the cases with pytest.mark.full.
 function(shardbus_python_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "SCRIPT;TIMEOUT;SLOTS;COST" "ARGS;NEEDS")
-  add_test(NAME ${label}.${name}
-           COMMAND ${SHARDBUS_PYTHON} -m pytest -q -p no:cacheprovider
-                   --junitxml=${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml ${arg_SCRIPT}
-                   ${arg_ARGS}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags}" COST "SCRIPT;ARGS;NEEDS")
   list(APPEND arg_NEEDS ${SHARDBUS_SCRIPT_NEEDS})
-  shardbus_register_test(${label} ${name})
+  shardbus_register_test(${label} ${name} ${SHARDBUS_PYTHON} -m pytest -q -p no:cacheprovider
+                         --junitxml=${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml ${arg_SCRIPT}
+                         ${arg_ARGS})
 endfunction()
 
 # shardbus_command_test(<label> <name> COMMAND ...): any program or target; exit code 0 passes.
 function(shardbus_command_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "FULL" "TIMEOUT;SLOTS;COST" "COMMAND;NEEDS")
-  add_test(NAME ${label}.${name} COMMAND ${arg_COMMAND}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  list(GET arg_COMMAND 0 program)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags}" COST "COMMAND;NEEDS")
+  list(POP_FRONT arg_COMMAND program)
   if(TARGET ${program})
     list(APPEND arg_NEEDS ${program})
+    set(program $<TARGET_FILE:${program}>)
   endif()
-  shardbus_register_test(${label} ${name})
+  shardbus_register_test(${label} ${name} ${program} ${arg_COMMAND})
 endfunction()
 
 file(GLOB levels CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)

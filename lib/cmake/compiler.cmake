@@ -3,8 +3,10 @@
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(SHARDBUS_CCACHE ccache)
   if(SHARDBUS_CCACHE)
-    # Depend mode saves a second run of the preprocessor on a cache miss.
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 ${SHARDBUS_CCACHE})
+    # Depend mode saves a second run of the preprocessor on a cache miss. Without the sloppiness,
+    # ccache keeps nothing that uses a precompiled header.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+        ${SHARDBUS_CCACHE})
   endif()
 endif()
 
@@ -17,12 +19,39 @@ function(shardbus_unity target)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endfunction()
 
+# shardbus_precompile(<target> <set> [OPTIONS <compiler option> ...] [HEADERS <header> ...]
+#                     [LIBS <the libraries of HEADERS> ...])
+#
+# Compiles the target with these options and a precompiled header of the standard library, msgpack
+# and HEADERS, which saves about two seconds for each unit. All targets of a set share one header,
+# and must give the same arguments: GCC stores its optimisation level in it.
+function(shardbus_precompile target set)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "OPTIONS;HEADERS;LIBS")
+  target_compile_options(${target} PRIVATE ${arg_OPTIONS})
+  if(NOT PROJECT_IS_TOP_LEVEL OR NOT SHARDBUS_UNITY_BUILD OR SHARDBUS_PROFILE_GUIDED)
+    return()
+  endif()
+  set(owner shardbus_${set}_headers)
+  if(NOT TARGET ${owner})
+    add_library(${owner} OBJECT ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/precompiled.cpp)
+    target_link_libraries(${owner} PRIVATE shardbus_flags ${arg_LIBS})
+    target_compile_options(${owner} PRIVATE ${arg_OPTIONS})
+    target_precompile_headers(${owner} PRIVATE <algorithm> <chrono> <condition_variable> <deque>
+                              <filesystem> <functional> <map> <memory> <msgpack.hpp> <mutex>
+                              <optional> <set> <span> <thread> <variant> ${arg_HEADERS})
+  endif()
+  target_link_libraries(${target} PRIVATE ${arg_LIBS})
+  # An executable would get -fPIE, which does not match the header.
+  target_compile_options(${target} PRIVATE -fPIC)
+  target_precompile_headers(${target} REUSE_FROM ${owner})
+endfunction()
+
 # For targets that parse options and print results: optimising CLI11 and JSON gains them nothing.
 function(shardbus_compile_quickly)
+  set(level $<$<OR:$<CONFIG:Release>,$<BOOL:${SHARDBUS_SANITIZER}>>:-Og>)
   foreach(target IN LISTS ARGN)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Og>)
     # At this level GCC misreads msgpack::zone's own operator new.
-    target_compile_options(${target} PRIVATE -Wno-mismatched-new-delete)
+    shardbus_precompile(${target} quick OPTIONS ${level} -Wno-mismatched-new-delete)
   endforeach()
 endfunction()
 

@@ -1,30 +1,26 @@
-# Google Benchmark programs. As tests they run for a blink, so that they cannot rot; for numbers run
-# the program by hand from a release build.
+# Benchmarks. As tests they run for a blink, so that they cannot rot; for numbers run the program by
+# hand from a release build.
 
-# shardbus_bench(<name> SOURCES ...)
-function(shardbus_bench name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES")
-  add_executable(bench_${name} ${arg_SOURCES})
-  target_include_directories(bench_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(bench_${name} PRIVATE shardbus_flags shardbus_all_objects
-                        benchmark::benchmark_main)
-  shardbus_command_test(bench ${name} COMMAND bench_${name} --benchmark_min_time=0.01)
-endfunction()
-
-shardbus_bench(wire SOURCES wire_bench.cpp)
+add_executable(bench_wire wire_bench.cpp)
+target_include_directories(bench_wire PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(bench_wire PRIVATE shardbus_flags shardbus_all_objects
+                      benchmark::benchmark_main)
+shardbus_command_test(bench wire COMMAND bench_wire --benchmark_min_time=0.01 FULL)
 
 # An ask's way through our own code, for callgrind.
 add_library(bench_planes STATIC path/cluster.cpp path/node.cpp)
 shardbus_unity(bench_planes)
 target_include_directories(bench_planes PUBLIC ${PROJECT_SOURCE_DIR}/tests/bench)
 target_link_libraries(bench_planes PUBLIC shardbus_flags shardbus_all_objects CLI11::CLI11)
+shardbus_precompile(bench_planes optimised)
 add_executable(bench_path path/main.cpp)
 target_link_libraries(bench_path PRIVATE bench_planes)
+shardbus_compile_quickly(bench_path)
 shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it was recorded
   shardbus_command_test(bench instructions NEEDS bench_path
                         COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>
-                        COST 20)
+                        BUSY COST 20)
   set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
@@ -37,13 +33,14 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_executable(bench_churn churn_bench.cpp)
   target_link_libraries(bench_churn PRIVATE shardbus::shardbus shardbus_flags)
   shardbus_compile_quickly(bench_churn)
-  shardbus_command_test(bench churn COMMAND bench_churn 1000000 0)
+  shardbus_command_test(bench churn COMMAND bench_churn 1000000 0 BUSY)
   shardbus_command_test(bench churn_ten_million COMMAND bench_churn 10000000 0 FULL)
 endif()
 
 # What `shardbusctl bench throughput --floor` runs beside its own rounds, so it stands beside it.
 if(TARGET shardbus_tools)
   add_executable(shardbus-floor floor/client.cpp floor/follow.cpp floor/main.cpp floor/server.cpp)
+  shardbus_unity(shardbus-floor)
   set_target_properties(shardbus-floor PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
   target_include_directories(shardbus-floor PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(shardbus-floor PRIVATE shardbus_flags shardbus_tools PkgConfig::libzmq)

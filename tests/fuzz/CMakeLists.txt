@@ -5,8 +5,7 @@ set(SHARDBUS_FUZZ_COMPILER clang++ CACHE STRING "A compiler that has libFuzzer")
 
 add_library(fuzz_replay OBJECT replay_main.cpp fuzz.cpp)
 shardbus_test_settings(fuzz_replay)
-shardbus_unity(fuzz_replay)
-target_compile_options(fuzz_replay PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
+shardbus_compile_as_test(fuzz_replay)
 
 # shardbus_fuzz(<name> LIBRARY <files in lib> ... [SOURCES ...] [OPTIONS <of build_fuzz.py> ...]
 #               [VECTORS])
@@ -23,9 +22,8 @@ function(shardbus_fuzz name)
 
   add_executable(replay_${name} ${sources} $<TARGET_OBJECTS:fuzz_replay>)
   shardbus_test_settings(replay_${name})
-  shardbus_unity(replay_${name})
-  target_compile_options(replay_${name} PRIVATE ${SHARDBUS_TEST_OPTIMISATION})
-  shardbus_command_test(fuzz ${name}_corpus SLOTS 1 NEEDS replay_${name}
+  shardbus_compile_as_test(replay_${name})
+  shardbus_command_test(fuzz ${name}_corpus NEEDS replay_${name}
                         COMMAND ${run} --program $<TARGET_FILE:replay_${name}> replay ${name})
 
   set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fuzz_${name})
@@ -41,7 +39,7 @@ function(shardbus_fuzz name)
             --include ${PROJECT_SOURCE_DIR}/tests ${arg_LIBRARY} ${sources}
     VERBATIM)
   add_custom_target(fuzz_${name} DEPENDS ${program})
-  shardbus_command_test(fuzz ${name} TIMEOUT 3600 FULL COST 20 NEEDS fuzz_${name}
+  shardbus_command_test(fuzz ${name} FULL BUSY COST 20 NEEDS fuzz_${name}
                         COMMAND ${run} --program ${program} fuzz ${name})
   set_tests_properties(fuzz.${name} fuzz.${name}_corpus PROPERTIES RESOURCE_LOCK ${name}_corpus)
 endfunction()

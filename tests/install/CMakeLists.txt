@@ -1,5 +1,5 @@
 foreach(way IN ITEMS cmake pkg_config)
-  shardbus_command_test(install ${way} TIMEOUT 180
+  shardbus_command_test(install ${way}
                         NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl
                         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_install.sh ${way}
                                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER}
@@ -9,7 +9,7 @@ shardbus_python_test(install setup SCRIPT setup_test.py)
 shardbus_python_test(install embedding SCRIPT embedding_test.py ARGS -k "not builds_and_runs"
                      COST 20)
 shardbus_python_test(install embedded_builds SCRIPT embedding_test.py ARGS -k builds_and_runs
-                     FULL SLOTS 4 TIMEOUT 1800)
+                     FULL)
 
 if(NOT EXISTS /etc/debian_version OR SHARDBUS_SANITIZER)
   message(STATUS "shardbus: the packages are tested only on Debian and without sanitizers")
@@ -17,8 +17,8 @@ if(NOT EXISTS /etc/debian_version OR SHARDBUS_SANITIZER)
 endif()
 set(SHARDBUS_SCRIPT_NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl)
 shardbus_python_test(install packages SCRIPT packages_test.py ARGS manuals_test.py
-                     COST 20 TIMEOUT 300)
-shardbus_python_test(install clean_root SCRIPT clean_root_test.py FULL COST 200 TIMEOUT 1800)
-shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100 TIMEOUT 1800)
+                     COST 20)
+shardbus_python_test(install clean_root SCRIPT clean_root_test.py FULL COST 200)
+shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100)
 # They share the cached Debian root and its downloads.
 set_tests_properties(install.clean_root install.containers PROPERTIES RESOURCE_LOCK debian_root)

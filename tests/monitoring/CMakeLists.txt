@@ -1,7 +1,7 @@
 # What bin/monitoring ships, checked with promtool and with a real Prometheus.
-shardbus_python_test(monitoring rules SCRIPT rules_test.py SLOTS 1)
+shardbus_python_test(monitoring rules SCRIPT rules_test.py)
 if(SHARDBUS_BUILD_TOOLS AND SHARDBUS_HTTP)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-  shardbus_python_test(monitoring scrape SCRIPT scrape_test.py SLOTS 1 COST 15)
-  shardbus_python_test(monitoring labels SCRIPT labels_test.py SLOTS 1)
+  shardbus_python_test(monitoring scrape SCRIPT scrape_test.py COST 15)
+  shardbus_python_test(monitoring labels SCRIPT labels_test.py)
 endif()

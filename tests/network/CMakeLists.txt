@@ -1,15 +1,15 @@
 # Host names, IPv6, mapped ports and the grammar of input. All traffic stays on loopback, and every
 # lookup goes to mock_dns.cpp: linked into the C++ tests, preloaded into the programs.
 
-shardbus_test(network connections SLOTS 1 LIBS ${CMAKE_DL_LIBS}
+shardbus_test(network connections LIBS ${CMAKE_DL_LIBS}
               SOURCES connections_test.cpp mock_dns.cpp names_test.cpp)
 
 if(SHARDBUS_BUILD_TOOLS)
-  shardbus_test(network grammar SOURCES grammar_test.cpp SLOTS 1 LIBS shardbus_config)
+  shardbus_test(network grammar SOURCES grammar_test.cpp LIBS shardbus_config)
 
   add_library(mock_dns MODULE mock_dns.cpp)
   target_link_libraries(mock_dns PRIVATE ${CMAKE_DL_LIBS})
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl mock_dns)
-  shardbus_python_test(network cluster SCRIPT cluster_test.py SLOTS 1 COST 30)
-  shardbus_python_test(network programs SCRIPT programs_test.py SLOTS 1)
+  shardbus_python_test(network cluster SCRIPT cluster_test.py COST 30)
+  shardbus_python_test(network programs SCRIPT programs_test.py)
 endif()

@@ -1,6 +1,6 @@
 # Shards are split, merged and isolated while they serve. The simulator's part is `sim.splits`.
 
-shardbus_test(partitions map SOURCES map_test.cpp repartitioner_test.cpp SLOTS 1)
+shardbus_test(partitions map SOURCES map_test.cpp repartitioner_test.cpp)
 target_compile_definitions(partitions_map PRIVATE
                            SHARDBUS_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/fixtures")
 
@@ -10,9 +10,9 @@ target_link_libraries(partitions_load PRIVATE GTest::gtest_main)
 shardbus_compile_quickly(partitions_load)
 set(with_database ${SHARDBUS_PYTHON} ../support/postgres.py $<TARGET_FILE:partitions_load>)
 shardbus_command_test(partitions load COMMAND ${with_database} --gtest_filter=Small*
-                      NEEDS partitions_load TIMEOUT 300)
+                      NEEDS partitions_load)
 shardbus_command_test(partitions million COMMAND ${with_database} --gtest_filter=Million*
-                      NEEDS partitions_load TIMEOUT 1200 SLOTS 4 FULL)
+                      NEEDS partitions_load FULL)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(partitions commands SCRIPT commands_test.py TIMEOUT 300 SLOTS 1 COST 30)
+shardbus_python_test(partitions commands SCRIPT commands_test.py COST 30)

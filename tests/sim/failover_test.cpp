@@ -8,7 +8,7 @@
 
 #include "sim/world.hpp"
 
-namespace shardbus::sim {
+namespace shardbus::sim::failover_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -121,4 +121,4 @@ TEST_P(Failover, NoAskWaitsForATimerWhileShardsMove) {
 INSTANTIATE_TEST_SUITE_P(Seeds, Failover, testing::Range<std::uint64_t>(0, 200));
 
 }  // namespace
-}  // namespace shardbus::sim
+}  // namespace shardbus::sim::failover_test

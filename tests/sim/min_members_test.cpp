@@ -4,7 +4,7 @@
 
 #include "sim/world.hpp"
 
-namespace shardbus::sim {
+namespace shardbus::sim::min_members_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -79,4 +79,4 @@ TEST_F(MinMembers, TwoCoordinatorsDieAndTheRestStillRunsEverything) {
 }
 
 }  // namespace
-}  // namespace shardbus::sim
+}  // namespace shardbus::sim::min_members_test

@@ -5,7 +5,7 @@
 #include "base/model/features.hpp"
 #include "sim/world.hpp"
 
-namespace shardbus::sim {
+namespace shardbus::sim::split_brain_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -162,4 +162,4 @@ TEST_F(SplitBrain, ANodeOnProbationTakesWhatNobodyElseCanHost) {
 }
 
 }  // namespace
-}  // namespace shardbus::sim
+}  // namespace shardbus::sim::split_brain_test

@@ -4,7 +4,7 @@
 
 #include "sim/world.hpp"
 
-namespace shardbus::sim {
+namespace shardbus::sim::two_nodes_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -115,4 +115,4 @@ TEST_F(TwoNodes, HealAfterTheLinkWasCut) {
 }
 
 }  // namespace
-}  // namespace shardbus::sim
+}  // namespace shardbus::sim::two_nodes_test

@@ -3,21 +3,15 @@ if(NOT SHARDBUS_SQLITE_TARGET OR NOT SHARDBUS_POSTGRESQL_TARGET)
   return()
 endif()
 
-shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* TIMEOUT 240 SLOTS 1
-              SOURCES conformance_test.cpp databases.cpp fixture_test.cpp memory_test.cpp
-                      postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp COST 30)
-shardbus_unity(store_drivers)
+shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* COST 50
+              SOURCES backup_test.cpp conformance_test.cpp databases.cpp fixture_test.cpp
+                      memory_test.cpp postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp)
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
                            SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")
-shardbus_command_test(store sizes FULL TIMEOUT 600 SLOTS 4
-                      COMMAND store_drivers --gtest_filter=*FullSize*)
-
-shardbus_test(store backup SOURCES backup_test.cpp databases.cpp TIMEOUT 240 SLOTS 1 COST 10)
-target_compile_definitions(store_backup PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
-                           SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")
+shardbus_command_test(store sizes FULL COMMAND store_drivers --gtest_filter=*FullSize*)
 
 add_executable(store_commit_rate commit_rate.cpp)
 shardbus_test_settings(store_commit_rate)
-shardbus_command_test(store commit_rate FULL SLOTS 4 NEEDS store_commit_rate
+shardbus_command_test(store commit_rate FULL ALONE NEEDS store_commit_rate
                       COMMAND ${SHARDBUS_PYTHON} ../support/postgres.py
                               $<TARGET_FILE:store_commit_rate> 1000)

@@ -142,8 +142,6 @@ def findings(output):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--all", action="store_true", help="check unchanged files, too")
-    parser.add_argument("--record", action="store_true",
-                        help="if nothing is found, write HEAD to linted_commit.txt")
     options = parser.parse_args()
     if not (BUILD / "compile_commands.json").exists():
         print(f"no compile_commands.json in {BUILD}: configure first (cmake --preset release)")
@@ -158,8 +156,6 @@ def main():
         outputs = list(pool.map(run_on, jobs_of(commands)))
     # A finding in a header comes back from every file that includes it.
     problems = dict.fromkeys(finding for output in outputs for finding in findings(output))
-    if options.record and not problems:
-        scope.record_linted_commit()
     finish(list(problems), "Checks and naming rules: .clang-tidy. A false alarm is silenced where "
            "it stands, by // NOLINT(check-name) and the reason.")
 

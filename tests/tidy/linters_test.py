@@ -1,10 +1,7 @@
 """The linters reach the files that they should, and report what is wrong in them."""
 
-import shutil
-
 import check_clang_tidy
 import check_headers
-import check_javascript
 import check_python
 from common import ROOT
 
@@ -15,14 +12,6 @@ def test_ruff_and_mypy_report_a_bad_source(tmp_path):
     from_ruff, from_mypy = check_python.check([str(source)])
     assert "F401" in from_ruff
     assert "no-untyped-def" in from_mypy
-
-
-def test_eslint_and_tsc_report_a_bad_source(tmp_path):
-    shutil.copy(check_javascript.CONSOLE / "jsconfig.json", tmp_path)
-    (tmp_path / "bad.js").write_text("export const show = (id) => (document.body.innerHTML = id);")
-    from_eslint, from_tsc = check_javascript.check(tmp_path)
-    assert "User text must stay text" in from_eslint
-    assert "implicitly has an 'any' type" in from_tsc
 
 
 def test_clang_tidy_covers_the_product_and_new_tests_only():

@@ -1,4 +1,7 @@
-"""Which files the linters look at, and where they keep what outlives a build folder."""
+"""Which files the linters look at, and where they keep what outlives a build folder.
+
+As a program, which `tests/run --record` starts, it records HEAD as the last linted commit.
+"""
 
 import functools
 import os
@@ -35,8 +38,18 @@ def changed_files():
     return {ROOT / name for name in changed + git("ls-files", "-o", "--exclude-standard")}
 
 
+def has_changed(*places):
+    """Whether anything in these files and folders may have changed since the last linted commit."""
+    changed = git("diff", "--name-only", entries(LINTED_COMMIT)[0], "--", *places)
+    return changed != [] or git("ls-files", "-o", "--exclude-standard", "--", *places) != []
+
+
 def record_linted_commit():
     if git("status", "--porcelain") != []:
         raise SystemExit("--record needs a clean git checkout: commit your changes first")
     text = LINTED_COMMIT.read_text()
     LINTED_COMMIT.write_text(text.replace(entries(LINTED_COMMIT)[0], git("rev-parse", "HEAD")[0]))
+
+
+if __name__ == "__main__":
+    record_linted_commit()

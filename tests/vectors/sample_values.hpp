@@ -3,8 +3,17 @@
 
 #include "base/hash.hpp"
 #include "wire/codec.hpp"
+#include "wire/durable_codec.hpp"
+#include "wire/lifecycle_codec.hpp"
+#include "wire/pressure_codec.hpp"
+#include "wire/transfer_codec.hpp"
 
 namespace shardbus::test {
+
+template <class T>
+auto encoded(T value) {
+  return [value](std::string& out) { wire::encode(out, value); };
+}
 
 inline NodeInfo sample_node(std::string_view name, std::uint64_t incarnation, unsigned port) {
   const auto endpoint = [port](unsigned offset) {

@@ -2,11 +2,7 @@
 
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
-#include "wire/durable_codec.hpp"
 #include "wire/headers.hpp"
-#include "wire/lifecycle_codec.hpp"
-#include "wire/pressure_codec.hpp"
-#include "wire/transfer_codec.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::test {
@@ -14,11 +10,6 @@ namespace {
 
 using wire::Kind;
 using wire::Writer;
-
-template <class T>
-auto encoded(T value) {
-  return [value](std::string& out) { wire::encode(out, value); };
-}
 
 void add_ask_spellings(Samples& samples) {
   // 9c 02 00 07 a7"counter" c4 07"cart-42" a3"get" c0 c0 cd1388 00 c0 c4 01 c0

@@ -9,11 +9,6 @@ using wire::Kind;
 
 const ShardName kShard{"cart", ShardId{3}};
 
-template <class T>
-auto encoded(T value) {
-  return [value](std::string& out) { wire::encode(out, value); };
-}
-
 auto control(ControlMessage value) {
   return encoded(std::move(value));
 }

@@ -117,7 +117,7 @@ void add_message_limits(Refused& to) {
       to, "method is a surrogate", [](auto& m) { m.method = "\xed\xa0\x80"; }, Errc::malformed);
 }
 
-void add_messages(Refused& to) {
+void add_bad_messages(Refused& to) {
   to.file("messages");
   add_message_limits(to);
   // 9c 01 00 c0 a1"t" a1"m" a1"x", then generation ...
@@ -184,7 +184,7 @@ void add_node(Writer& out, const NodeInfo& node) {
   out.str(node.gossip);
 }
 
-void add_session(Refused& to) {
+void add_bad_session(Refused& to) {
   to.file("session");
   to.add_hex("hello: no body", "930a00c0");
   to.add_hex("hello: body is an array", "940a00c090");
@@ -300,8 +300,8 @@ std::vector<RefusedSample> refused_samples() {
   Refused all;
   add_broken_msgpack(all);
   add_prefix(all);
-  add_messages(all);
-  add_session(all);
+  add_bad_messages(all);
+  add_bad_session(all);
   add_rest(all);
   return all.take();
 }

@@ -4,7 +4,6 @@ from daemons import BIN
 
 EMBEDS_NODE = True
 EXCLUDED = {
-    "sources_test.py": "tests/tidy checks all C++ sources",
     "install_test.py": "tests/install builds programs against the installed C++ library",
     "crashes_test.py": "C++ has no workers or client names; tests/durable kills its nodes",
     "rate.py": "tests/bench measures the C++ client",

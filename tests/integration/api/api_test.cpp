@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+namespace api_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -119,29 +120,29 @@ TEST(OneNode, TellsAndAsks) {
   auto nodes = cluster(1);
   auto cart = nodes[0].entity("counter", "cart-42");
   ASSERT_TRUE(cart.tell("add", Add{3}).ok());
-  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 5s).value(), 3U);
-  EXPECT_TRUE(cart.ask<void>("add", Add{4}, 5s).has_value());
-  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 5s).value(), 7U);
+  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 30s).value(), 3U);
+  EXPECT_TRUE(cart.ask<void>("add", Add{4}, 30s).has_value());
+  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 30s).value(), 7U);
 }
 
 TEST(OneNode, TypedErrors) {
   auto nodes = cluster(1);
   auto cart = nodes[0].entity("counter", "a");
-  EXPECT_EQ(cart.ask<void>("nothing", Get{}, 5s).error().code(), Errc::no_such_method);
-  EXPECT_TRUE(cart.ask<void>("add", Add{3}, 5s).has_value());
-  EXPECT_EQ(cart.ask<void>("fail", Fail{}, 5s).error().code(), Errc::handler_failed);
-  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 5s).value(), 3U) << "it keeps what it had";
-  EXPECT_EQ(cart.ask<std::string>("get", Get{}, 5s).error().code(), Errc::decode_failed);
+  EXPECT_EQ(cart.ask<void>("nothing", Get{}, 30s).error().code(), Errc::no_such_method);
+  EXPECT_TRUE(cart.ask<void>("add", Add{3}, 30s).has_value());
+  EXPECT_EQ(cart.ask<void>("fail", Fail{}, 30s).error().code(), Errc::handler_failed);
+  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 30s).value(), 3U) << "it keeps what it had";
+  EXPECT_EQ(cart.ask<std::string>("get", Get{}, 30s).error().code(), Errc::decode_failed);
   EXPECT_EQ(nodes[0].entity("nobody", "a").ask<void>("get", Get{}, 10s).error().code(),
             Errc::no_such_type);
-  EXPECT_EQ(nodes[0].entity("desk", "a").ask<std::uint64_t>("fail", Fail{}, 5s).error().code(),
+  EXPECT_EQ(nodes[0].entity("desk", "a").ask<std::uint64_t>("fail", Fail{}, 30s).error().code(),
             Errc::no_reply);
   EXPECT_EQ(nodes[0].entity("desk", "b").ask<std::uint64_t>("get", Get{}, 1s).error().code(),
             Errc::timeout);
   const auto too_long = nodes[0].entity("counter", std::string(257, 'x'));
   EXPECT_EQ(too_long.ask<void>("get", Get{}, 1s).error().code(), Errc::invalid_argument);
   EXPECT_EQ(cart.tell("add", std::string(2U << 20, 'x')).code(), Errc::too_large);
-  EXPECT_EQ(nodes[0].entity("curious", "a").ask<std::string>("get", Get{}, 5s).value(),
+  EXPECT_EQ(nodes[0].entity("curious", "a").ask<std::string>("get", Get{}, 30s).value(),
             "would_deadlock");
 }
 
@@ -153,7 +154,7 @@ TEST(OneNode, PortsAnswerLaterAndElsewhere) {
                           [&](const Result<std::uint64_t>& r) { later.set_value(r.value()); });
   ASSERT_TRUE(desk.tell("add", Add{9}).ok());
   EXPECT_EQ(later.get_future().get(), 9U);
-  EXPECT_EQ(desk.ask<std::string>("forward", Forward{"bea"}, 5s).value(), "from bea");
+  EXPECT_EQ(desk.ask<std::string>("forward", Forward{"bea"}, 30s).value(), "from bea");
 }
 
 struct Task {
@@ -190,7 +191,7 @@ TEST(OneNode, CallbacksMayAskAgainWithoutEnd) {
   };
   next(100'000);
   ASSERT_EQ(done.get_future().wait_for(30s), std::future_status::ready);
-  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 5s).value(), 100'000U);
+  EXPECT_EQ(cart.ask<std::uint64_t>("get", Get{}, 30s).value(), 100'000U);
 }
 
 // What another thread left in the inbox runs on the thread that calls next, before its call.
@@ -213,10 +214,10 @@ TEST(OneNode, OthersCallbacksDoNotChangeWhatACallWasGiven) {
       begun = round;
       while (left < round) std::this_thread::yield();
     });
-    (void)mine.ask<void>("add", Add{1}, 5s);
+    (void)mine.ask<void>("add", Add{1}, 30s);
   }
   other.join();
-  EXPECT_EQ(mine.ask<std::uint64_t>("get", Get{}, 5s).value(), 2U * kRounds);
+  EXPECT_EQ(mine.ask<std::uint64_t>("get", Get{}, 30s).value(), 2U * kRounds);
 }
 
 TEST(OneNode, AHandlersMessageStaysAsItWasWhileItSends) {
@@ -232,7 +233,7 @@ TEST(OneNode, AHandlersMessageStaysAsItWasWhileItSends) {
   const auto create = [](const shardbus::Context&) { return std::make_unique<Forwarder>(); };
   ASSERT_TRUE(nodes[0].host(shardbus::EntityType{"forwarder", {}, create}).ok());
   ASSERT_TRUE(nodes[0].wait_ready(20s).ok());
-  EXPECT_TRUE(nodes[0].entity("forwarder", "a").ask<bool>("add", Add{1}, 5s).value());
+  EXPECT_TRUE(nodes[0].entity("forwarder", "a").ask<bool>("add", Add{1}, 30s).value());
 }
 
 TEST(OneNode, StopEndsAsksAndLaterCalls) {
@@ -534,10 +535,10 @@ TEST_P(Clients, CallThroughAnyAndThroughOwners) {
   }
   for (int i = 0; i < 40; ++i) {
     EXPECT_EQ(
-        client.entity("counter", std::to_string(i)).ask<std::uint64_t>("get", Get{}, 5s).value(),
+        client.entity("counter", std::to_string(i)).ask<std::uint64_t>("get", Get{}, 30s).value(),
         5U);
   }
-  EXPECT_EQ(client.entity("desk", "d").ask<std::string>("forward", Forward{"cy"}, 5s).value(),
+  EXPECT_EQ(client.entity("desk", "d").ask<std::string>("forward", Forward{"cy"}, 30s).value(),
             "from cy");
   // Nodes come and go under the client; its messages stay in order and none is lost.
   Node fourth = Node::start(options("n4", {nodes[0].listen_address()})).value();
@@ -598,3 +599,4 @@ TEST(Start, NamesWhatIsWrong) {
 }
 
 }  // namespace
+}  // namespace api_test

@@ -6,6 +6,7 @@
 #include <string>
 #include <thread>
 
+namespace burst_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -99,3 +100,4 @@ TEST_F(Burst, AClientThatEndsHasSentWhatItTold) {
 }
 
 }  // namespace
+}  // namespace burst_test

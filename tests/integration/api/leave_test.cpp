@@ -7,6 +7,7 @@
 #include <string>
 #include <thread>
 
+namespace leave_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -87,3 +88,5 @@ TEST(Leave, AHandlerOfTheLastNodeMayStillTell) {
   ASSERT_TRUE(result.has_value()) << result.error().message();
   EXPECT_TRUE(*result);
 }
+
+}  // namespace leave_test

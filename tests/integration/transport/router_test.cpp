@@ -12,7 +12,7 @@
 
 #include "transport/unix_socket.hpp"
 
-namespace shardbus::transport {
+namespace shardbus::transport::router_test {
 namespace {
 
 class Seen final : public RouterHandler {
@@ -141,4 +141,4 @@ INSTANTIATE_TEST_SUITE_P(By, RouterTest, testing::Bool(),
                          [](const auto& by) { return by.param ? "UnixSocket" : "Tcp"; });
 
 }  // namespace
-}  // namespace shardbus::transport
+}  // namespace shardbus::transport::router_test

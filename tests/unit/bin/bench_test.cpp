@@ -12,6 +12,7 @@
 #include "ctl/bench/sender.hpp"
 #include "ctl/bench/stamp.hpp"
 
+namespace bench_test {
 namespace {
 
 using shardbus::Errc;
@@ -158,3 +159,4 @@ TEST(BenchSender, CountsFromWhenAnAskWasDue) {
 }
 
 }  // namespace
+}  // namespace bench_test

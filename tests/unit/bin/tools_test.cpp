@@ -28,6 +28,7 @@
 #include "ctl/render.hpp"
 #include "demo/ledger.hpp"
 
+namespace tools_test {
 namespace {
 
 using shardbus_demo::Death;
@@ -309,3 +310,4 @@ TEST(BenchEntities, HaveIdsOfSixteenCharacters) {
 }
 
 }  // namespace
+}  // namespace tools_test

@@ -12,6 +12,7 @@
 
 #include "demo/workload.hpp"
 
+namespace workload_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -76,3 +77,4 @@ TEST(FailoverWorkload, RepeatsUnsentAsksInsteadOfWaitingForTheirDeadline) {
 }
 
 }  // namespace
+}  // namespace workload_test

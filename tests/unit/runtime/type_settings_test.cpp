@@ -4,7 +4,7 @@
 
 #include "runtime/control/control_plane.hpp"
 
-namespace shardbus::control {
+namespace shardbus::control::type_settings_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -125,4 +125,4 @@ TEST_F(TypeSettingsTest, AYoungerMemberThatDiffersSaysSoInItsStatus) {
 }
 
 }  // namespace
-}  // namespace shardbus::control
+}  // namespace shardbus::control::type_settings_test

@@ -10,7 +10,7 @@
 
 #include <utility>
 
-namespace shardbus::transport {
+namespace shardbus::transport::death_probe_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -128,4 +128,4 @@ TEST_F(DeathProbeTest, ANewLossOfTheLinkRenewsThePatience) {
 }
 
 }  // namespace
-}  // namespace shardbus::transport
+}  // namespace shardbus::transport::death_probe_test

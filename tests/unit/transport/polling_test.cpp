@@ -9,7 +9,7 @@
 
 #include "transport/reactor.hpp"
 
-namespace shardbus::transport {
+namespace shardbus::transport::polling_test {
 namespace {
 
 // Input is a signal on a descriptor; it ends whoever waits, in turn.
@@ -167,4 +167,4 @@ TEST_F(PollingTest, TheReactorStopsWhileAnotherThreadPolls) {
 }
 
 }  // namespace
-}  // namespace shardbus::transport
+}  // namespace shardbus::transport::polling_test

@@ -7,7 +7,7 @@
 #include "core/placement/roles.hpp"
 #include "snapshots.hpp"
 
-namespace shardbus::placement {
+namespace shardbus::placement::operators_test {
 namespace {
 
 constexpr std::uint64_t kCases = 300;
@@ -125,4 +125,4 @@ TEST(Resting, HoldsUpOthersWhoWouldGiveTheirShare) {
 }
 
 }  // namespace
-}  // namespace shardbus::placement
+}  // namespace shardbus::placement::operators_test

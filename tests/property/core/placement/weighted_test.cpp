@@ -8,7 +8,7 @@
 #include "core/placement/least_shards.hpp"
 #include "snapshots.hpp"
 
-namespace shardbus::placement {
+namespace shardbus::placement::weighted_test {
 namespace {
 
 constexpr std::uint64_t kCases = 300;
@@ -73,4 +73,4 @@ TEST(Weighted, ExactShares) {
 }
 
 }  // namespace
-}  // namespace shardbus::placement
+}  // namespace shardbus::placement::weighted_test

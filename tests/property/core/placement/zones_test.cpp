@@ -8,7 +8,7 @@
 #include "core/placement/planners.hpp"
 #include "snapshots.hpp"
 
-namespace shardbus::placement {
+namespace shardbus::placement::zones_test {
 namespace {
 
 constexpr std::uint64_t kCases = 200;
@@ -114,4 +114,4 @@ TEST(Zones, ANewZoneCostsOnlyWhatItGets) {
 }
 
 }  // namespace
-}  // namespace shardbus::placement
+}  // namespace shardbus::placement::zones_test

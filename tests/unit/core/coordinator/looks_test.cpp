@@ -6,7 +6,7 @@
 
 #include "core/coordinator/coordinator.hpp"
 
-namespace shardbus::coordinator {
+namespace shardbus::coordinator::looks_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -124,4 +124,4 @@ TEST_F(LooksTest, AtTheInstantInWhichAMoveIsSlow) {
 }
 
 }  // namespace
-}  // namespace shardbus::coordinator
+}  // namespace shardbus::coordinator::looks_test

@@ -8,7 +8,7 @@
 
 #include "base/random.hpp"
 
-namespace shardbus::core {
+namespace shardbus::core::deadlines_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -139,4 +139,4 @@ TEST(Deadlines, AgreeWithAPlainList) {
 }
 
 }  // namespace
-}  // namespace shardbus::core
+}  // namespace shardbus::core::deadlines_test

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-namespace shardbus::core {
+namespace shardbus::core::pending_asks_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -174,4 +174,4 @@ TEST(PendingAsks, CloseIfLeavesWhatIsOpenedMeanwhile) {
 }
 
 }  // namespace
-}  // namespace shardbus::core
+}  // namespace shardbus::core::pending_asks_test

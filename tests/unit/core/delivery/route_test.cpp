@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace shardbus::core {
+namespace shardbus::core::route_test {
 namespace {
 
 constexpr NodeKey kA{1};
@@ -284,4 +284,4 @@ TEST_F(RouteTest, FenceIdsNeverRepeat) {
 }
 
 }  // namespace
-}  // namespace shardbus::core
+}  // namespace shardbus::core::route_test

@@ -9,7 +9,7 @@
 
 #include "core/downing/downing.hpp"
 
-namespace shardbus::downing {
+namespace shardbus::downing::policy_test {
 namespace {
 
 using Mask = unsigned;
@@ -378,4 +378,4 @@ TEST(Rules, ShowTheirSettings) {
 }
 
 }  // namespace
-}  // namespace shardbus::downing
+}  // namespace shardbus::downing::policy_test

@@ -4,7 +4,7 @@
 
 #include "runtime/control/control_plane.hpp"
 
-namespace shardbus::control {
+namespace shardbus::control::heard_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -150,4 +150,4 @@ TEST_F(HeardTest, WhereNobodyHasATableNoneIsWaitedFor) {
 }
 
 }  // namespace
-}  // namespace shardbus::control
+}  // namespace shardbus::control::heard_test

@@ -1,7 +1,7 @@
 // Sessions of clients: greeting, credit, and what strangers get.
 #include "plane_fixture.hpp"
 
-namespace shardbus::runtime {
+namespace shardbus::runtime::front_door_test {
 namespace {
 
 constexpr std::uint32_t kClient = 7;
@@ -417,4 +417,4 @@ TEST_F(FrontDoorTest, SilentClientsAreClosed) {
 }
 
 }  // namespace
-}  // namespace shardbus::runtime
+}  // namespace shardbus::runtime::front_door_test

@@ -1,1 +1,0 @@
-shardbus_test(unit client SOURCES client_plane_test.cpp)

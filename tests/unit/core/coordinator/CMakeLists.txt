@@ -1,1 +1,0 @@
-shardbus_test(unit coordinator SOURCES looks_test.cpp snapshot_test.cpp)

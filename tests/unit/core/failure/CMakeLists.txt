@@ -1,1 +1,0 @@
-shardbus_test(unit failure SOURCES failure_test.cpp)

@@ -1,1 +1,0 @@
-shardbus_test(unit lease SOURCES lease_test.cpp)

@@ -1,1 +1,0 @@
-shardbus_test(unit membership SOURCES membership_test.cpp)

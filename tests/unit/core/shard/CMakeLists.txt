@@ -1,1 +1,0 @@
-shardbus_test(unit shard SOURCES shard_test.cpp)

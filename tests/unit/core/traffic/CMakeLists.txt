@@ -1,1 +1,0 @@
-shardbus_test(unit traffic SOURCES traffic_test.cpp)
