@@ -7,7 +7,7 @@ package shardbus
 const ErrTimeout Code = 1
 
 // ErrUnknownOutcome is the error unknown_outcome:
-// the owner or the way to it was lost after the message was sent.
+// the owner or the connection to it was lost after the message was sent.
 const ErrUnknownOutcome Code = 2
 
 // ErrNoSuchMethod is the error no_such_method:
@@ -47,7 +47,7 @@ const ErrBadFrame Code = 10
 const ErrUnknownKind Code = 11
 
 // ErrNoSession is the error no_session:
-// the sender has no session here and has to greet again.
+// the sender has no session here and must send HELLO again.
 const ErrNoSession Code = 12
 
 // ErrIdentitySet is the error identity_set:

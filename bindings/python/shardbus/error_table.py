@@ -16,7 +16,7 @@ class Timeout(ShardbusError, TimeoutError):
 
 
 class UnknownOutcome(ShardbusError):
-    """The owner or the way to it was lost after the message was sent."""
+    """The owner or the connection to it was lost after the message was sent."""
 
     code = 2
     name = "unknown_outcome"
@@ -106,7 +106,7 @@ class UnknownKind(ShardbusError):
 
 
 class NoSession(ShardbusError):
-    """The sender has no session here and has to greet again."""
+    """The sender has no session here and must send HELLO again."""
 
     code = 12
     name = "no_session"

@@ -4,7 +4,7 @@
 export const ERRORS = {
   /** No reply came before the deadline. */
   timeout: [1, "same_call", true],
-  /** The owner or the way to it was lost after the message was sent. */
+  /** The owner or the connection to it was lost after the message was sent. */
   unknown_outcome: [2, "same_call", true],
   /** The entity has no handler for this method. */
   no_such_method: [3, "no", false],
@@ -24,7 +24,7 @@ export const ERRORS = {
   bad_frame: [10, "no", false],
   /** The envelope's kind is not known here. */
   unknown_kind: [11, "no", false],
-  /** The sender has no session here and has to greet again. */
+  /** The sender has no session here and must send HELLO again. */
   no_session: [12, "after_refresh", false],
   /** The socket has a fixed identity, which is not allowed. */
   identity_set: [13, "no", false],

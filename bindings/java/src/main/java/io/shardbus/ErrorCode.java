@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 public enum ErrorCode {
   /** No reply came before the deadline. */
   TIMEOUT(1, Retry.SAME_CALL, true),
-  /** The owner or the way to it was lost after the message was sent. */
+  /** The owner or the connection to it was lost after the message was sent. */
   UNKNOWN_OUTCOME(2, Retry.SAME_CALL, true),
   /** The entity has no handler for this method. */
   NO_SUCH_METHOD(3, Retry.NO, false),
@@ -31,7 +31,7 @@ public enum ErrorCode {
   BAD_FRAME(10, Retry.NO, false),
   /** The envelope's kind is not known here. */
   UNKNOWN_KIND(11, Retry.NO, false),
-  /** The sender has no session here and has to greet again. */
+  /** The sender has no session here and must send HELLO again. */
   NO_SESSION(12, Retry.AFTER_REFRESH, false),
   /** The socket has a fixed identity, which is not allowed. */
   IDENTITY_SET(13, Retry.NO, false),
