@@ -79,9 +79,9 @@ elseif(SHARDBUS_SANITIZER)
   message(FATAL_ERROR "SHARDBUS_SANITIZER is '${SHARDBUS_SANITIZER}'; use '', address or thread")
 endif()
 if(SHARDBUS_SANITIZER)
-  # Instrumented code confuses flow analysis, so its guess at uninitialised reads is noise here.
+  # Instrumented code confuses flow analysis, so its guesses at bad reads are noise here.
   target_compile_options(shardbus_flags INTERFACE ${sanitizer_flags} -fno-omit-frame-pointer
-                         -Wno-maybe-uninitialized)
+                         -Wno-maybe-uninitialized -Wno-array-bounds)
   target_link_options(shardbus_flags INTERFACE ${sanitizer_flags})
   if(SHARDBUS_SANITIZER STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(shardbus_flags INTERFACE -Wno-tsan)

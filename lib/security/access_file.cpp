@@ -29,7 +29,7 @@ bool is_client_name(std::string_view name) {
          std::ranges::all_of(name, allowed);
 }
 
-std::string quoted(std::string_view name) {
+std::string quote(std::string_view name) {
   return "'" + without_keys(name) + "'";
 }
 
@@ -54,7 +54,7 @@ class PolicyReader {
       if (key == "clients") {
         read_clients(value);
       } else if (key != "version" && key != "nodes") {
-        fault(value, "unknown key " + quoted(key) + "; known: version, nodes, clients");
+        fault(value, "unknown key " + quote(key) + "; known: version, nodes, clients");
       }
     }
     if (!faults_.empty()) return failure();
@@ -95,11 +95,11 @@ class PolicyReader {
 
   bool check_type(const toml::node& node, std::string_view type) {
     if (type.starts_with('$')) {
-      fault(node, "type " + quoted(type) + " is reserved; use `monitor` or `admin`");
+      fault(node, "type " + quote(type) + " is reserved; use `monitor` or `admin`");
     } else if (type != access::kAny && type.find('*') != std::string_view::npos) {
-      fault(node, "type " + quoted(type) + " is a pattern; name each type, or use \"*\" for all");
+      fault(node, "type " + quote(type) + " is a pattern; name each type, or use \"*\" for all");
     } else if (type.empty() || type.size() > wire::kTypeBytesMax) {
-      fault(node, "type " + quoted(type) + " must have 1 to 64 bytes");
+      fault(node, "type " + quote(type) + " must have 1 to 64 bytes");
     } else {
       return true;
     }
@@ -119,11 +119,11 @@ class PolicyReader {
     if (!clients.is_table()) return fault(clients, "write each client as [clients.NAME]");
     for (const auto& [name, entry] : *clients.as_table()) {
       if (!entry.is_table()) {
-        fault(entry, quoted(name) + " is not in a client's section; add [clients.NAME] above it");
+        fault(entry, quote(name) + " is not in a client's section; add [clients.NAME] above it");
         continue;
       }
       if (!is_client_name(name))
-        fault(entry, "client name " + quoted(name) + " must be 1 to 64 of A-Z a-z 0-9 . _ : -");
+        fault(entry, "client name " + quote(name) + " must be 1 to 64 of A-Z a-z 0-9 . _ : -");
       read_client(std::string(name.str()), *entry.as_table());
     }
   }
@@ -132,7 +132,7 @@ class PolicyReader {
     const auto rights = std::make_shared<access::Rights>();
     rights->name = std::move(name);
     if (!entry.contains("keys"))
-      fault(entry, "client " + quoted(rights->name) + " needs `keys = [\"PUBLIC KEY\"]`");
+      fault(entry, "client " + quote(rights->name) + " needs `keys = [\"PUBLIC KEY\"]`");
     for (const auto& [key, value] : entry) {
       if (key == "keys") {
         read_keys(value, rights);
@@ -148,10 +148,10 @@ class PolicyReader {
       } else if (key == "rate") {
         read_rate(value, *rights);
       } else if (value.is_table() && !entry.contains("keys")) {
-        fault(value, "unknown key " + quoted(key) + " of client " + quoted(rights->name) +
+        fault(value, "unknown key " + quote(key) + " of client " + quote(rights->name) +
                          R"(; quote a name that has a dot, as in [clients."shop.web"])");
       } else {
-        fault(value, "unknown key " + quoted(key) + " of client " + quoted(rights->name) +
+        fault(value, "unknown key " + quote(key) + " of client " + quote(rights->name) +
                          "; known: keys, call, host, monitor, admin, rate");
       }
     }
@@ -165,8 +165,7 @@ class PolicyReader {
         return fault(node, "a node key cannot be a client key too; make the client its own key");
       const auto [entry, fresh] = policy_.clients.emplace(key, rights);
       if (fresh) return;
-      fault(node,
-            "a key is listed twice, also for " + quoted(entry->second->name) + "; remove one");
+      fault(node, "a key is listed twice, also for " + quote(entry->second->name) + "; remove one");
     });
   }
 
@@ -177,10 +176,10 @@ class PolicyReader {
       const std::string type(entry.first.str());
       if (!check_type(entry.second, type)) continue;
       if (entry.second.is_table()) {
-        fault(entry.second, "call of " + quoted(type) + " is a table; quote a type that has a dot");
+        fault(entry.second, "call of " + quote(type) + " is a table; quote a type that has a dot");
         continue;
       }
-      each_string(entry.second, "call of " + quoted(type),
+      each_string(entry.second, "call of " + quote(type),
                   [&](const toml::node& node, const std::string& method) {
                     if (method.size() > wire::kMethodBytesMax)
                       return fault(node, "a method must have at most 128 bytes");
