@@ -156,6 +156,17 @@ inline std::shared_ptr<Store> open_url(const std::string& url, milliseconds time
   return open_store({.url = url, .timeout = timeout}, "shardbus").value();
 }
 
+// On a busy machine, opening may itself take longer than a short timeout.
+inline std::shared_ptr<Store> open_impatient(const std::string& url, milliseconds timeout) {
+  std::shared_ptr<Store> store;
+  eventually([&] {
+    auto opened = open_store({.url = url, .timeout = timeout}, "shardbus");
+    if (opened) store = std::move(opened).value();
+    return store != nullptr;
+  });
+  return store;
+}
+
 inline Status open_error(const std::string& url, StoreAccess access = StoreAccess::read_write) {
   const auto opened = open_store({.url = url}, "shardbus", access);
   return opened ? Status() : opened.error();

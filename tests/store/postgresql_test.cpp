@@ -189,7 +189,7 @@ TEST_F(Postgresql, MV42_AKilledServerFailsTheRunningCallAndThePoolReconnects) {
 
 TEST_F(Postgresql, AFrozenServerTimesOutAndOpensTheBreaker) {
   const Fence fence = Caller{open_url(url)}.own(0);
-  Caller a{open_url(url, 300ms)};
+  Caller a{open_impatient(url, 300ms)};
   server("pause");
   const auto commit = a.next({{fence, {append("x", 1, "e")}}});
   EXPECT_THAT(a.send(commit).status().text(), HasSubstr("no answer"));
@@ -214,7 +214,7 @@ TEST_F(Postgresql, InABlackHoleTheQueueIsBoundedAndClosingDoesNotWait) {
 
 TEST_F(Postgresql, AnAbandonedCallStopsWaitingOnTheServer) {
   const Fence fence = Caller{open_url(url)}.own(0);
-  Caller a{open_url(url, 200ms)};
+  Caller a{open_impatient(url, 200ms)};
   stall_commits();
   EXPECT_FALSE(a.start_write(fence, put("x", 1, "v")).status().ok());
   wait_until_blocked(0);

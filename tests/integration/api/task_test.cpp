@@ -197,9 +197,11 @@ TEST_P(Tasks, B3ABlockingAskWorksOnEveryLane) {
 
 TEST_P(Tasks, B8AsksThatExpireBehindABlockingHandlerDoNotStart) {
   std::promise<void> started;
+  std::atomic<bool> expired = false;
   plain_body = [&](Context&) {
     started.set_value();
-    std::this_thread::sleep_for(1200ms);
+    expired.wait(false);
+    std::this_thread::sleep_for(1200ms);  // long enough to be logged as slow
     return 0;
   };
   auto running = started.get_future();
@@ -210,6 +212,8 @@ TEST_P(Tasks, B8AsksThatExpireBehindABlockingHandlerDoNotStart) {
   running.wait();
   auto local = send("x", "count", 0, 100ms);
   EXPECT_FALSE(client.entity("s", "x").ask<int>("count", 0, 100ms));
+  expired = true;
+  expired.notify_all();
   EXPECT_FALSE(local.get());
   EXPECT_EQ(client.entity("s", "x").ask<int>("count").value(), 1);
   EXPECT_TRUE(logged("type=s id=x method=plain ms="));
