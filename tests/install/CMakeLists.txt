@@ -1,23 +1,18 @@
 foreach(way IN ITEMS cmake pkg_config)
-  shardbus_command_test(install ${way}
+  shardbus_command_test(install ${way} BUSY
                         NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl
                         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_install.sh ${way}
                                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER}
                                 "${SHARDBUS_SANITIZER}")
 endforeach()
-shardbus_python_test(install setup SCRIPT setup_test.py)
-shardbus_python_test(install embedding SCRIPT embedding_test.py ARGS -k "not builds_and_runs"
-                     COST 20)
-shardbus_python_test(install embedded_builds SCRIPT embedding_test.py ARGS -k builds_and_runs
-                     FULL)
+shardbus_python_test(install setup SCRIPT embedding_test.py setup_test.py BUSY COST 20)
 
 if(NOT EXISTS /etc/debian_version OR SHARDBUS_SANITIZER)
   message(STATUS "shardbus: the packages are tested only on Debian and without sanitizers")
   return()
 endif()
 set(SHARDBUS_SCRIPT_NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl)
-shardbus_python_test(install packages SCRIPT packages_test.py ARGS manuals_test.py
-                     COST 20)
+shardbus_python_test(install packages SCRIPT packages_test.py manuals_test.py COST 20)
 shardbus_python_test(install clean_root SCRIPT clean_root_test.py FULL COST 200)
 shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100)
 # They share the cached Debian root and its downloads.

@@ -42,7 +42,8 @@ def project(folder, method, url):
             *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in unneeded)]
 
 
-@pytest.mark.parametrize("method", ["FetchContent", "add_subdirectory"])
+@pytest.mark.parametrize("method", [
+    pytest.param("FetchContent", marks=pytest.mark.full), "add_subdirectory"])
 def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
     run(*project(tmp_path, method, url))
     commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
@@ -52,6 +53,7 @@ def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
     assert [name for name in objects if "/lib/" not in name] == ["CMakeFiles/app.dir/main.cpp.o"]
 
 
+@pytest.mark.full
 def test_packaging_is_left_to_the_embedding_project(url, tmp_path):
     run(*project(tmp_path, "add_subdirectory", url), "-DSHARDBUS_BUILD_TOOLS=ON",
         *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=OFF"
@@ -61,7 +63,8 @@ def test_packaging_is_left_to_the_embedding_project(url, tmp_path):
     assert set(re.findall(r'CMAKE_INSTALL_COMPONENT STREQUAL "(\w+)"', rules)) == {"Unspecified"}
 
 
-@pytest.mark.parametrize("choice", ["AUTO", "OFF", "ON"])
+@pytest.mark.parametrize("choice", [
+    "AUTO", *(pytest.param(choice, marks=pytest.mark.full) for choice in ("OFF", "ON"))])
 def test_the_database_libraries_are_optional(choice, url, tmp_path):
     finder = tmp_path / "pkg-config"
     finder.write_text('#!/bin/sh\ncase "$*" in *libpq* | *sqlite3* | *zlib*) exit 1 ;; esac\n'
@@ -80,6 +83,7 @@ def test_the_database_libraries_are_optional(choice, url, tmp_path):
     assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_(?!TOML)", commands)
 
 
+@pytest.mark.full
 def test_every_missing_dependency_is_named_at_once(url, tmp_path):
     empty = tmp_path / "empty"
     done = subprocess.run(
@@ -92,6 +96,7 @@ def test_every_missing_dependency_is_named_at_once(url, tmp_path):
         assert package in done.stderr
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("method, compiler",
                          [("FetchContent", "g++"), ("add_subdirectory", "clang++")])
 def test_the_project_builds_and_runs(method, compiler, url, tmp_path):

@@ -28,7 +28,7 @@ SWEEPS = {
     "entities": Sweep("Entities", "entities", "--entities", (1000, 10_000, 100_000, 1_000_000)),
     "payload": Sweep("Payload", "bytes per ask and reply", "--payload",
                      (16, 256, 2048, 16_384, 131_072, 1_044_480),
-                     others={"--window": 16}),  # a link holds 64 MiB of answers
+                     others={"--window": 16}),  # a link holds 256 MiB of answers
     "nodes": Sweep("Nodes", "nodes", "--nodes", (1, 2, 3, 5)),
     "workers": Sweep("Workers", "handler threads per node", "--workers", (1, 2)),
     "shards": Sweep("Shards", "shards of the entity type", "--shards",
