@@ -4,12 +4,31 @@
 
 #include "base/model/table.hpp"
 #include "base/model/text.hpp"
+#include "base/short_text.hpp"
 
 namespace shardbus::sim {
+namespace {
+
+// The same as `owned_shards(data) == owned`, without building the list after every event.
+bool owns_exactly(const runtime::DataPlane& data, const std::vector<OwnedShard>& owned) {
+  auto next = owned.begin();
+  for (const runtime::Type& type : data.shards().types()) {
+    std::uint32_t number = 0;
+    for (const runtime::Shard& shard : type.shards) {
+      const ShardId id{number++};
+      if (!shard.region.owns()) continue;
+      if (next == owned.end() || next->shard.shard != id) return false;
+      if (next->generation != shard.region.generation()) return false;
+      if (!same_text(next++->shard.type, type.name)) return false;
+    }
+  }
+  return next == owned.end();
+}
+
+}  // namespace
 
 std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
   std::vector<OwnedShard> owned;
-  owned.reserve(12);  // this runs after every event
   for (const runtime::Type& type : data.shards().types()) {
     for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const core::Region& region = type.shards[i].region;
@@ -45,7 +64,7 @@ std::optional<std::string> Checker::check_strict(Time now, const Node& node) {
   const NodeKey self = node.info.key;
   Time& right = right_[self];
   right = node.clock.world(node.driver->strict_until());
-  if (now >= right) return std::nullopt;
+  if (now >= right || overlap_since_.empty()) return std::nullopt;  // no shard has two owners
   for (const OwnedShard& shard : owned_by_[self]) {
     if (!strict_.contains(shard.shard.type)) continue;
     for (const auto& [other, generation] : owners_[shard.shard]) {
@@ -125,8 +144,8 @@ std::optional<std::string> Checker::check_table(Memory& memory, const Node& node
 
 std::optional<std::string> Checker::check_owners(Time now, const Node& node) {
   const NodeKey self = node.info.key;
-  std::vector<OwnedShard> owned = owned_shards(node.data());
-  if (owned == owned_by_[self]) return std::nullopt;
+  if (owns_exactly(node.data(), owned_by_[self])) return std::nullopt;
+  const std::vector<OwnedShard> owned = owned_shards(node.data());
   forget_owner(now, self);
   owned_by_[self] = owned;
   for (const OwnedShard& shard : owned) {
