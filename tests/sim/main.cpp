@@ -4,6 +4,7 @@
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <random>
 #include <thread>
 
 #include "base/model/text.hpp"
@@ -21,6 +22,7 @@ using shardbus::sim::ScenarioOptions;
 
 constexpr int kBroken = 1;
 constexpr int kUsage = 2;
+constexpr std::uint64_t kRandomSeedMax = 999'999'999'999;
 
 struct Options {
   RunOptions run;
@@ -83,12 +85,17 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   return command + (twice ? " --twice" : " --trace");
 }
 
+std::string first_line(const std::string& text) {
+  return text.substr(0, text.find('\n'));
+}
+
 void report_json(const Options& options, const RunReport& report, std::int64_t ms) {
   nlohmann::json never = nlohmann::json::array();
   for (std::size_t i = 0; i < shardbus::kMarks; ++i) {
     if (!report.marks.has(static_cast<shardbus::Mark>(i))) never.push_back(shardbus::kMarkNames[i]);
   }
   nlohmann::json out{{"seeds", report.runs},
+                     {"first_seed", options.run.first},
                      {"run_twice", report.twice},
                      {"events", report.events},
                      {"faults", report.faults},
@@ -110,6 +117,9 @@ void report_json(const Options& options, const RunReport& report, std::int64_t m
     out["what"] = report.broken;
     out["replay"] = replay_command(options.run.scenario, *report.broken_seed, report.differs);
   }
+  for (const auto& [seed, what] : report.also_broken) {
+    out["also_broken"].push_back({{"seed", seed}, {"what", first_line(what)}});
+  }
   std::cout << out.dump(2) << '\n';
 }
 
@@ -117,6 +127,9 @@ void report_text(const Options& options, const RunReport& report, std::int64_t m
   if (report.broken_seed) {
     std::cout << "seed " << *report.broken_seed << " broke: " << report.broken << "\nreplay: "
               << replay_command(options.run.scenario, *report.broken_seed, report.differs) << '\n';
+    for (const auto& [seed, what] : report.also_broken) {
+      std::cout << "seed " << seed << " broke: " << first_line(what) << '\n';
+    }
     return;
   }
   const auto per_second = static_cast<double>(report.runs) * 1000 / static_cast<double>(ms + 1);
@@ -155,10 +168,6 @@ int run(Options options) {
     report_text(options, report, watch.ms());
   }
   return report.broken_seed ? kBroken : 0;
-}
-
-std::string first_line(const std::string& text) {
-  return text.substr(0, text.find('\n'));
 }
 
 int minimise(const Options& options) {
@@ -233,12 +242,24 @@ int grow(const Options& options) {
   return 0;
 }
 
+// Prints the seed before the run, so that a run that crashes or hangs can be replayed too.
+std::string draw_if_random(std::string seed) {
+  if (seed != "random") return seed;
+  std::random_device device;
+  seed = std::to_string(std::uniform_int_distribution<std::uint64_t>(1, kRandomSeedMax)(device));
+  std::cerr << "first seed: " << seed << '\n';
+  return seed;
+}
+
 void add_options(CLI::App& app, Options& options) {
   RunOptions& run = options.run;
   app.add_option("--seeds", run.seeds, "how many seeds to run")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
       ->capture_default_str();
-  app.add_option("--seed", run.first, "the first seed")->capture_default_str();
+  app.add_option("--seed", run.first, "the first seed; `random` draws one and prints it")
+      ->transform(draw_if_random)
+      ->capture_default_str();
+  app.add_flag("--keep-going", run.keep_going, "run all seeds, and list every one that breaks");
   app.add_option("--jobs", run.jobs, "threads; each runs whole seeds; default: one per core")
       ->check(CLI::Range(1, 256));
   app.add_option("--nodes", run.scenario.machines,

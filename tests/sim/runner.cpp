@@ -47,10 +47,14 @@ class Runner {
     for (std::uint64_t i = 0; i < lines_.size() && lines_[i].ran; ++i) {
       add(report, lines_[i]);
       if (!lines_[i].result.broken) continue;
+      if (report.broken_seed) {
+        report.also_broken[options_.first + i] = *lines_[i].result.broken;
+        continue;
+      }
       report.broken_seed = options_.first + i;
       report.broken = *lines_[i].result.broken;
       report.differs = lines_[i].differs;
-      break;
+      if (!options_.keep_going) break;
     }
     return report;
   }
@@ -59,7 +63,7 @@ class Runner {
   // Seeds are taken in order, so all below a broken one are run to their end.
   std::optional<std::uint64_t> take() {
     const std::lock_guard lock(mutex_);
-    if (broken_ || next_ == lines_.size()) return std::nullopt;
+    if ((broken_ && !options_.keep_going) || next_ == lines_.size()) return std::nullopt;
     return next_++;
   }
 

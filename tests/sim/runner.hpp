@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,7 @@ struct RunOptions {
   std::uint64_t seeds = 300;
   int jobs = 1;
   std::uint64_t twice_every = 20;  // seeds that this divides run twice; 0: none
+  bool keep_going = false;         // a broken seed does not end the run
 };
 
 struct RunReport {
@@ -32,11 +34,12 @@ struct RunReport {
   Duration slowest_settling{};
   Activity activity;
   Marks marks;
-  // Of the lowest seed whose promises broke, or that did not give the same run twice. What stands
-  // above is of the seeds up to it.
+  // Of the lowest seed whose promises broke, or that did not give the same run twice. Without
+  // `keep_going`, what stands above is of the seeds up to it.
   std::optional<std::uint64_t> broken_seed;
   std::string broken;
   bool differs = false;  // it is the second run that broke it
+  std::map<std::uint64_t, std::string> also_broken;  // the higher ones, with `keep_going`
 };
 
 using Progress = std::function<void(std::uint64_t runs, std::uint64_t events)>;

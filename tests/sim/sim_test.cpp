@@ -116,6 +116,17 @@ TEST(Replay, TheLowestBrokenSeedIsNamed) {
   EXPECT_EQ(alone.events, together.events);
 }
 
+TEST(Replay, KeepingGoingListsEveryBrokenSeed) {
+  RunOptions options;
+  options.seeds = 4;
+  options.scenario.break_name = "order-swapped";
+  options.keep_going = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_EQ(report.runs, 4U);
+  EXPECT_EQ(report.broken_seed, 1U);
+  EXPECT_EQ(report.also_broken.size(), 3U);
+}
+
 TEST(Faults, LeavingOneOutChangesNoOther) {
   const auto begun = [](const std::set<int>& without) {
     ScenarioOptions options;
