@@ -46,8 +46,7 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
       }
       [[fallthrough]];
     case RegionState::incoming:
-      out.emplace_back(AnswerFence{fence, self_, generation_, false});
-      return;
+      return answer_fence(fence, out);
     case RegionState::sending:
     case RegionState::forward:
     case RegionState::frozen:
@@ -63,6 +62,26 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
   // Nothing of this sender waits here, so the named owner is the right way on.
   rare_.hit(Mark::fence_at_nobody);
   out.emplace_back(AnswerFence{fence, fence.target, fence.generation, false});
+}
+
+// After the answer a node sends straight here, behind what is held. A client's next message may be
+// proxied by a node that still sends through a former owner, and what that one forwards overtakes
+// what is held. A stopping owner holds forwarded messages too, so it can answer at once.
+void Region::answer_fence(const PassingFence& fence, Outputs& out) {
+  const bool of_client = fence.sender != fence.origin.value;
+  if (!of_client || held_.empty() || stopping_) {
+    out.emplace_back(AnswerFence{fence, self_, generation_, false});
+    return;
+  }
+  rare_.hit(Mark::client_fence_waits);
+  // A client's fences can come by different ways. If the newer one is replaced, it is repeated.
+  std::erase_if(held_fences_, [&](const PassingFence& old) { return old.sender == fence.sender; });
+  held_fences_.push_back(fence);
+}
+
+// What was held has been delivered, passed on or refused.
+void Region::release_fences(Outputs& out) {
+  for (const PassingFence& fence : std::exchange(held_fences_, {})) on_fence(fence, out);
 }
 
 bool Region::passed(Generation generation) {
@@ -152,7 +171,7 @@ void Region::give_up_transfer(Outputs& out) {
 
 void Region::lose_transfer(Outputs& out) {
   lose_arrived(out);
-  fail_all(held_, Errc::stale_owner, out);
+  fail_held(out);
 }
 
 void Region::rehome(Generation generation, Generation frozen, Outputs& out) {
@@ -209,11 +228,14 @@ void Region::release_held(Outputs& out) {
       out.emplace_back(FailParked{std::move(message), Errc::stale_owner});
     }
   }
+  release_fences(out);
 }
 
-void Region::fail_all(std::list<Parked>& messages, Errc code, Outputs& out) {
-  for (Parked& message : messages) out.emplace_back(FailParked{std::move(message), code});
-  messages.clear();
+void Region::fail_held(Outputs& out) {
+  for (Parked& message : std::exchange(held_, {})) {
+    out.emplace_back(FailParked{std::move(message), Errc::stale_owner});
+  }
+  release_fences(out);
 }
 
 void Region::on_own_fence(std::uint64_t id, Outputs& out) {
@@ -251,7 +273,7 @@ void Region::on_table(const TableEntry& entry, Outputs& out) {
   generation_ = entry.generation;
   marks_.clear();
   out.emplace_back(DropEntities{fenced});
-  fail_all(held_, Errc::stale_owner, out);
+  fail_held(out);
 }
 
 // A newer generation is in the table, so the one that is on its way here was given up without us: a
@@ -262,7 +284,7 @@ void Region::abandon_transfer(Outputs& out) {
   lose_arrived(out);
   state_ = RegionState::none;
   other_ = kNoNode;
-  fail_all(held_, Errc::stale_owner, out);
+  fail_held(out);
 }
 
 void Region::on_dead(NodeKey node, Outputs& out) {

@@ -176,7 +176,9 @@ class Region {
     return state_ == RegionState::owner && item.passed == generation_;
   }
   void release_held(Outputs& out);
-  void fail_all(std::list<Parked>& messages, Errc code, Outputs& out);
+  void fail_held(Outputs& out);
+  void answer_fence(const PassingFence& fence, Outputs& out);
+  void release_fences(Outputs& out);
   void take_back(Generation generation, Outputs& out);
   void lose_retained(Outputs& out);
   void lose_arrived(Outputs& out);
@@ -215,6 +217,7 @@ class Region {
   Generation source_generation_;    // and that stream's
   std::list<StreamItem> arrived_;   // incoming: until the tail; frozen: until we hear who owns
   std::list<Parked> held_;          // stopping, incoming, own fence open: arrived directly
+  std::vector<PassingFence> held_fences_;  // behind `held_`: the last one of each client
   std::uint64_t own_fences_ = kOwnFenceIds;
   NodeKey own_fence_via_;
   Generation passed_generation_;  // rule 7: of the stream that went that way

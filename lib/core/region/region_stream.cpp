@@ -77,6 +77,7 @@ void Region::go_past(NodeKey leaver, const TableEntry& owner, Outputs& out) {
 void Region::pass_held(Outputs& out) {
   if (past_.has_value() && !change_next(out)) return;
   for (Parked& message : std::exchange(held_, {})) append(std::move(message), out);
+  release_fences(out);
 }
 
 // If the one behind the leaver died meanwhile, nobody is left to pass things on to, as after the
@@ -87,7 +88,7 @@ bool Region::change_next(Outputs& out) {
   state_ = other_ == kNoNode ? RegionState::none : RegionState::forward;
   rare_.hit(other_ == kNoNode ? Mark::behind_leaver_dead : Mark::leaver_passed);
   if (other_ == kNoNode) {
-    fail_all(held_, Errc::stale_owner, out);
+    fail_held(out);
     return false;
   }
   generation_ = next.generation;

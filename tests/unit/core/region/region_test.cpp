@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace shardbus::core {
@@ -108,6 +109,73 @@ TEST_F(TwoRegions, AnOwnerTakesWhatWentRoundBehindItsFence) {
   });
   settle();
   EXPECT_EQ(delivered(kEast), (std::vector<std::string>{"first", "second"}));
+}
+
+// East has given the shard to west and is about to get it back, so it holds a message that came
+// directly. Then the fence of a client arrives, whose messages the other node has proxied.
+class ClientFence : public testing::Test {
+ protected:
+  using Words = std::vector<std::string>;
+
+  ClientFence() {
+    east_.rehome(generation(1), {}, out_);
+    east_.begin(generation(2), kWest, out_);
+    east_.on_stopped({}, {}, out_);
+    east_.on_ack(kWest, generation(2));
+    east_.prepare(generation(3), kWest, out_);
+    east_.park({kOther.value, generation(1), "held", kNever, {}, 0}, out_);
+    out_.clear();
+    fence(kClient);
+  }
+  void fence(std::uint64_t sender) {
+    east_.on_fence({1, sender, generation(3), kEast, kOther}, out_);
+  }
+  void own_fence_returns() { east_.on_own_fence(kOwnFenceIds + 1, out_); }
+  void stream_ends() {
+    east_.on_item(kWest, generation(3), 0, StreamHead{}, out_);
+    east_.on_item(kWest, generation(3), 1, StreamTail{}, out_);
+  }
+  // What has become of messages and fences since the last call.
+  Words happened() {
+    Words words;
+    for (const RegionOutput& output : std::exchange(out_, {})) {
+      if (std::holds_alternative<DeliverParked>(output)) words.emplace_back("delivered");
+      if (std::holds_alternative<FailParked>(output)) words.emplace_back("refused");
+      if (std::holds_alternative<AnswerFence>(output)) words.emplace_back("answered");
+      if (const auto* sent = std::get_if<SendItem>(&output)) {
+        words.emplace_back(std::holds_alternative<Parked>(sent->item) ? "message on" : "fence on");
+      }
+    }
+    return words;
+  }
+
+  static constexpr std::uint64_t kClient = 77;
+  Region east_{kEast, 100};
+  Region::Outputs out_;
+};
+
+TEST_F(ClientFence, IsAnsweredOnceAfterWhatIsHeld) {
+  stream_ends();
+  fence(kClient);
+  EXPECT_EQ(happened(), Words{});
+  own_fence_returns();
+  EXPECT_EQ(happened(), (Words{"delivered", "answered"}));
+}
+
+TEST_F(ClientFence, FollowsWhatIsHeldToTheOldOwnerWhenTheMoveIsFrozen) {
+  east_.freeze(generation(3), out_);
+  own_fence_returns();
+  EXPECT_EQ(happened(), (Words{"message on", "fence on"}));
+}
+
+TEST_F(ClientFence, IsAnsweredWhenWhatIsHeldIsRefused) {
+  east_.on_table({kOther, generation(4)}, out_);
+  EXPECT_EQ(happened(), (Words{"refused", "answered"}));
+}
+
+TEST_F(ClientFence, DoesNotDelayTheFenceOfANode) {
+  fence(kOther.value);
+  EXPECT_EQ(happened(), Words{"answered"});
 }
 
 }  // namespace
