@@ -29,6 +29,7 @@ bool Shutdown::step(Time now, DataPlane& plane) {
         if (now < deadline_) return false;
         problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
       }
+      plane.sessions().end_credit();
       stage_ = Stage::drained;
       return true;
     case Stage::drained:

@@ -169,7 +169,7 @@ void Sessions::flush() {
 // the credit of before. Renewed with every envelope, credit would never refuse a flood. False:
 // later.
 bool Sessions::renew_credit(FrontSession& session) {
-  if (session.implicit || !session.credit.due(session.in_flight)) return true;
+  if (session.implicit || closed_ || !session.credit.due(session.in_flight)) return true;
   // A client that does not read gets nothing more to ask.
   if (!session.unsent.empty() || !session.deferred.empty()) return false;
   if (session.rate != nullptr && session.rate->debt(context_.now) > Duration::zero()) return false;

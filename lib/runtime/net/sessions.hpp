@@ -139,6 +139,9 @@ class Sessions {
   void set_backlog(bool backlog) { backlog_ = backlog; }
   // The node is about to stop, so tells that would have to wait should go elsewhere.
   void begin_goodbye() { leaving_ = true; }
+  // The node can pass nothing on any more. What waits for credit stays with its sender, which sends
+  // it elsewhere when the session ends.
+  void end_credit() { closed_ = true; }
   void flush();
   [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
   // When to offer unsent frames to a socket that is draining.
@@ -156,6 +159,7 @@ class Sessions {
   std::vector<std::uint64_t> dirty_;
   bool backlog_ = false;
   bool leaving_ = false;
+  bool closed_ = false;
   Time retry_ = kNever;
   Time next_send_ = kNever;
   Time table_due_ = kNever;

@@ -55,6 +55,36 @@ TEST_F(ShutdownTest, GivesTheLastRepliesTimeToReachClients) {
   EXPECT_EQ(shutdown.problem(), "");
 }
 
+// A client would spend new credit on the tells that it has kept back, and they would be lost.
+TEST_F(ShutdownTest, GrantsNoCreditOnceItCanPassNothingOn) {
+  std::string hello;
+  wire::encode(hello, wire::Hello{});
+  pass(a_, [&] { a_.plane->front().on_frame(1, false, hello); });
+  const auto grants_after_half_a_window = [&] {
+    wire::Message message;
+    message.kind = wire::Kind::tell;
+    message.type = "echo";
+    message.id = "id";
+    message.method = "say";
+    std::string tell;
+    wire::encode(tell, message);
+    a_.wire.front.clear();
+    pass(a_, [&] {
+      for (std::uint32_t i = 0; i < DataConfig{}.client_credit / 2; ++i) {
+        a_.plane->front().on_frame(1, false, tell);
+      }
+    });
+    exchange();
+    return Envelopes(a_.wire.front[1]).of(wire::Kind::credit).size();
+  };
+  Shutdown shutdown(now_);
+  pass(a_, [&] { shutdown.step(now_, *a_.plane); });
+  EXPECT_EQ(grants_after_half_a_window(), 1U);
+  b_sees_the_leave();
+  run_until(shutdown, &Shutdown::closed);
+  EXPECT_EQ(grants_after_half_a_window(), 0U);
+}
+
 TEST_F(ShutdownTest, TellsSmartClientsTheNewOwners) {
   wire::Hello hello;
   hello.wants_table = true;
