@@ -144,6 +144,8 @@ bool Election::reaches_quorum(Time now) const {
 std::vector<NodeKey> Election::candidates() const {
   std::vector<NodeKey> staying;
   std::vector<NodeKey> living;
+  staying.reserve(view_.set.members.size());
+  living.reserve(view_.set.members.size());
   for (const Member& member : view_.set.members) {
     const NodeKey key = member.node.key;
     if (contains(view_.dead, key) || contains(view_.presumed, key)) continue;
@@ -151,7 +153,7 @@ std::vector<NodeKey> Election::candidates() const {
     const bool stays = member.state == MemberState::up && !contains(view_.leaving, key);
     if (stays) staying.push_back(key);
   }
-  return staying.empty() ? living : staying;
+  return std::move(staying.empty() ? living : staying);
 }
 
 int Election::rank() const {

@@ -148,32 +148,34 @@ bool Membership::add_first(const std::vector<NodeInfo>& joiners, std::vector<Out
 }
 
 bool Membership::advance_states(const Wishes& wishes, std::vector<Output>& out) {
-  std::vector<Member> members = set_.members;
-  for (auto member = members.begin(); member != members.end(); ++member) {
-    const NodeKey key = member->node.key;
+  for (std::size_t i = 0; i < set_.members.size(); ++i) {
+    const NodeKey key = set_.members[i].node.key;
+    MemberState state = set_.members[i].state;
     const auto repeated = repeated_.find(key);
     const bool in_view =
         key == config_.self || (repeated != repeated_.end() && repeated->second == set_.stamp);
-    const bool still_decides = keeps_quorum(key, wishes);
-    std::string what = shardbus::to_text(key);
-    if (member->state == MemberState::joining && in_view) {
-      member->state = MemberState::up;
-    } else if (member->state == MemberState::up && contains(wishes.leaving, key)) {
-      member->state = MemberState::leaving;
-    } else if (member->state == MemberState::leaving && contains(wishes.drained, key)) {
-      member->state = MemberState::exiting;
-    } else if (member->state == MemberState::exiting && key != config_.self && still_decides) {
-      members.erase(member);
-      set_.left.push_back(key);
-      if (set_.left.size() > kLeftMax) set_.left.erase(set_.left.begin());
-      propose(std::move(members), set_.stamp.term, "remove " + what + " (exiting)", out);
-      return true;
-    } else {
-      const bool waits = member->state == MemberState::exiting && key != config_.self;
-      rare_.hit_if(waits, Mark::leaver_keeps_quorum);
+    const bool exits = state == MemberState::exiting && key != config_.self;
+    if (state == MemberState::joining && in_view) {
+      state = MemberState::up;
+    } else if (state == MemberState::up && contains(wishes.leaving, key)) {
+      state = MemberState::leaving;
+    } else if (state == MemberState::leaving && contains(wishes.drained, key)) {
+      state = MemberState::exiting;
+    } else if (!exits || !keeps_quorum(key, wishes)) {
+      rare_.hit_if(exits, Mark::leaver_keeps_quorum);
       continue;
     }
-    what += std::string(" ") + shardbus::to_text(member->state);
+    std::vector<Member> members = set_.members;
+    std::string what = shardbus::to_text(key);
+    if (exits) {
+      members.erase(members.begin() + static_cast<std::ptrdiff_t>(i));
+      set_.left.push_back(key);
+      if (set_.left.size() > kLeftMax) set_.left.erase(set_.left.begin());
+      what = "remove " + what + " (exiting)";
+    } else {
+      members[i].state = state;
+      what += std::string(" ") + shardbus::to_text(state);
+    }
     propose(std::move(members), set_.stamp.term, what, out);
     return true;
   }
