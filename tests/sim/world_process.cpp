@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 constexpr Duration kRestartAfterLeave = 2s;
 constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
 constexpr int kDurablePasses = 100;
+constexpr int kFullPasses = 100;
 // A pass that takes longer is a pause to the others.
 constexpr Duration kStandsStill = 300ms;
 // As ControlLoop: half of the pause that costs a node its place.
@@ -273,11 +274,15 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
 }
 
 // A move that is called off can restore an overdue timer at the very end of a pass, and the durable
-// runtime leaves what handlers produce to the next one. The bound keeps a busy loop an error.
+// runtime leaves what handlers produce to the next one. So does a pass with more work than its
+// budget. The bounds keep a busy loop an error.
 void World::run_follow_up_passes(Node& node) {
   int left = workload_.features().timers ? 1 : 0;
   if (config_.durable) left = kDurablePasses;
-  for (; left > 0 && node.data().next_deadline() <= here(node); --left) {
+  for (int full = kFullPasses; full > 0;) {
+    int& allowed = node.data().out_of_budget() ? full : left;
+    if (allowed == 0 || node.data().next_deadline() > here(node)) return;
+    --allowed;
     node.process->pass(here(node), [] {});
   }
 }

@@ -62,6 +62,8 @@ class DataPlane {
   void end();
   // Call `begin`/`end` again by then even if nothing comes in.
   [[nodiscard]] Time next_deadline();
+  // The last pass used up its budget, and left the rest of its work to the next one.
+  [[nodiscard]] bool out_of_budget() const { return more_; }
 
   // --- calls of this process; a pass must be open ---
   Errc tell(const Outgoing& message);
