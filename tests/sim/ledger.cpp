@@ -224,10 +224,12 @@ void Ledger::forget_rights() {
 void Ledger::check_order(NodeKey at, Generation generation, const Ticket& ticket, Flow& flow) {
   const bool late = ticket.number < flow.last;
   // Where both sides of a split go on and are one cluster again, there is an order only under one
-  // coordinator.
+  // coordinator. The generations do not always show that there were two, because a new side keeps
+  // those of the shards that it has.
   const bool same_reign =
       generation.term == flow.last_right.term && generation.claimant == flow.last_right.claimant;
-  const bool other_side = config_.two_sides && !same_reign;
+  const bool other_copy = flow.last_rivalled != kNoNode && flow.last_rivalled != at;
+  const bool other_side = config_.two_sides && (!same_reign || other_copy);
   const bool cut_off = config_.overlap_allowed && (other_side || generation < flow.last_right);
   if (late && !cut_off && !flow.fates[ticket.number - 1].unordered) {
     fail(text(ticket) + " was handled after message " + std::to_string(flow.last) + ", by " +
@@ -236,6 +238,7 @@ void Ledger::check_order(NodeKey at, Generation generation, const Ticket& ticket
   if (late) return;
   flow.last = ticket.number;
   flow.last_right = generation;
+  flow.last_rivalled = config_.two_sides && config_.has_rival(at) ? at : kNoNode;
 }
 
 void Ledger::check_right(NodeKey at, Generation generation, const Ticket& ticket) {

@@ -64,6 +64,8 @@ struct LedgerConfig {
   bool lossless = false;
   bool hosts_survive = false;  // messages may be lost, but no state
   bool cycles = false;         // handlers may wait for each other
+  // With `two_sides`: another side, with its own coordinator, goes on without this node now.
+  std::function<bool(NodeKey at)> has_rival;
   std::function<void(NodeKey at, const std::string& line)> trace;  // empty: none
 };
 
@@ -146,6 +148,7 @@ class Ledger {
     std::vector<Fate> fates;
     std::uint32_t last = 0;  // number handled last
     Generation last_right;
+    NodeKey last_rivalled;  // who handled that, if it had a rival then
   };
   struct EntityRecord {
     std::uint64_t handled = 0;

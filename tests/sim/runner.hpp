@@ -38,7 +38,7 @@ struct RunReport {
   // `keep_going`, what stands above is of the seeds up to it.
   std::optional<std::uint64_t> broken_seed;
   std::string broken;
-  bool differs = false;  // it is the second run that broke it
+  bool differs = false;                              // it is the second run that broke it
   std::map<std::uint64_t, std::string> also_broken;  // the higher ones, with `keep_going`
 };
 

@@ -1,10 +1,12 @@
 // Seeds that must hold, and broken rules that must be noticed.
 #include <gtest/gtest.h>
 
+#include "shardbus/entity.hpp"
 #include "sim/breaks.hpp"
 #include "sim/growth.hpp"
 #include "sim/minimise.hpp"
 #include "sim/runner.hpp"
+#include "sim/world.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -77,6 +79,60 @@ TEST(Mended, OneOfTwoSidesIsEndedBeforeTheOtherIsConfirmed) {
   options.machines = 2;
   const ScenarioResult result = run_scenario(options);
   EXPECT_FALSE(result.broken) << *result.broken;
+}
+
+// Message 2 is handled at one node, and then message 1 at `late_at`, under one reign's generations.
+bool order_breaks(bool rival, NodeKey late_at) {
+  LedgerConfig config;
+  config.entities = {"e0"};
+  config.overlap_allowed = config.two_sides = true;
+  config.has_rival = [rival](NodeKey) { return rival; };
+  Ledger ledger(config);
+  const Ticket first = ledger.told({NodeKey{9}});
+  const Ticket second = ledger.told({NodeKey{9}});
+  ledger.handled(NodeKey{1}, {Term{1}, NodeKey{1}, 1}, second, 1);
+  ledger.handled(late_at, {Term{1}, NodeKey{1}, 2}, first, 1);
+  return ledger.broken().has_value();
+}
+
+TEST(Order, IsWaivedOnlyBetweenTheCopiesOfTwoSides) {
+  EXPECT_FALSE(order_breaks(true, NodeKey{2}));
+  EXPECT_TRUE(order_breaks(true, NodeKey{1}));
+  EXPECT_TRUE(order_breaks(false, NodeKey{2}));
+}
+
+class Acknowledger final : public Entity {
+  void handle(Delivery& delivery) override { (void)delivery.port.answer({}); }
+};
+
+// Each reply makes a node ask its own entity again, without any time passing. Returns what broke.
+std::string ask_in_a_chain(std::uint64_t asks) {
+  WorldConfig config;
+  config.machines = 1;
+  config.types = {{"chain", 1}};
+  std::function<void(Caller&)> ask = [&](Caller& caller) {
+    caller.ask({"chain", "id", "next", {}}, milliseconds(1000), [&](const ReplyView& reply) {
+      if (reply.ok() && --asks > 0) ask(caller);
+    });
+  };
+  World world(config);
+  EntityType type;
+  type.name = "chain";
+  type.options.shard_count = 1;
+  type.create = [](const Context&) { return std::make_unique<Acknowledger>(); };
+  world.replace_workload({type});
+  world.start(0, true);
+  world.run_for(std::chrono::seconds(3));
+  world.call_from(0, ask);
+  return world.broken().value_or(std::to_string(asks) + " left");
+}
+
+TEST(BusyLoop, WorkBeyondTheBudgetOfOnePassIsNone) {
+  EXPECT_EQ(ask_in_a_chain(20'000), "0 left");
+}
+
+TEST(BusyLoop, WorkWithoutEndIsOne) {
+  EXPECT_EQ(ask_in_a_chain(UINT64_MAX), "a asks to be woken at once, for ever");
 }
 
 TEST(Replay, ASeedGivesTheSameRunTwice) {

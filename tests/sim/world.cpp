@@ -59,6 +59,7 @@ LedgerConfig World::ledger_config() {
   ledger.two_sides =
       config_.false_refusals ||
       (config_.downing.policy == DowningPolicy::keep_oldest && !config_.downing.down_if_alone);
+  ledger.has_rival = [this](NodeKey at) { return has_rival(at); };
   ledger.hosts_survive = config_.resets_only;
   ledger.cycles = config_.workload.features.cycles;
   ledger.lossless = config_.lossless;
@@ -217,6 +218,18 @@ bool World::somebody_beside(const MemberSet& set) const {
   return std::any_of(nodes_.begin(), nodes_.end(), [&set](const Node& node) {
     return node.running() && node.control().status().in_cluster &&
            find_member(set, node.info.key) == nullptr;
+  });
+}
+
+bool World::has_rival(NodeKey key) const {
+  const auto own = std::ranges::find(nodes_, key, [](const Node& node) { return node.info.key; });
+  if (own == nodes_.end() || !own->running()) return false;
+  const control::ControlPlane& ours = own->control();
+  return std::ranges::any_of(nodes_, [&](const Node& other) {
+    if (!other.running()) return false;
+    const control::ControlPlane& theirs = other.control();
+    if (theirs.table().version.claimant == ours.table().version.claimant) return false;
+    return find_member(theirs.members(), key) == nullptr && is_up(other);
   });
 }
 

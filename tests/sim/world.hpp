@@ -186,6 +186,7 @@ class World : private WireEvents {
   Database::Config database_config();
   [[nodiscard]] bool is_up(const Node& node) const;
   [[nodiscard]] bool somebody_beside(const MemberSet& set) const;  // who lives in a cluster
+  [[nodiscard]] bool has_rival(NodeKey key) const;                 // see LedgerConfig
   void order(Node& node, const coordinator::Order& order);
   void call_later(int machine);
   void fail(const std::string& what);
