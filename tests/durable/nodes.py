@@ -9,8 +9,8 @@ import sys
 import shardbus
 from cluster import Cluster, Member
 from daemons import PATIENCE, SLOWER, SOURCE, environment, read_line
+from links import LinkProcess
 from network import die_with_parent
-from proxies import LinkProcess
 
 DATABASE = "database"  # its name in Links
 PROXY_HOST = "127.0.0.2"
@@ -36,14 +36,14 @@ class DurableMember(Member):
         self.name = f"{prefix}{number}"
         self.port = int(self.address.rpartition(":")[2])
         self.store_port = cluster.links and cluster.links.open(
-            ("127.0.0.1", 0), cluster.database.address, DATABASE, self.name)
+            ("127.0.0.1", 0), cluster.database.server.port, DATABASE, self.name)
         self._proxies = []
         self._client = None
 
     def start(self, wait=True, worker=True):
         links = self.cluster.links
         if links and not self._proxies:
-            self._proxies = [links.open((PROXY_HOST, port), ("127.0.0.1", port), self.name)
+            self._proxies = [links.open((PROXY_HOST, port), port, self.name)
                              for port in range(self.port, self.port + 3)]
             super().start(wait=False)
             links.name_process(self.name, self.daemon.process.pid)

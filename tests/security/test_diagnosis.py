@@ -16,10 +16,9 @@ class CutsHandshakes(Proxy):
         self.left = count
         super().__init__(target, rate=20_000)
 
-    def _serve(self, near):
+    def opened(self, connection):
         self.left -= 1
         self.cut_after = 100 if self.left >= 0 else None
-        super()._serve(near)
 
 
 def test_two_broken_handshakes_are_no_wrong_server_key(keys):

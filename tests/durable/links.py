@@ -1,4 +1,4 @@
-"""TCP proxies that partition the processes of a test, without privileges.
+"""Proxies that partition the processes of a test, without privileges.
 
 A partition holds bytes and delivers them when it heals, as TCP does. An old owner's commit can
 therefore reach the database long after it was sent.
@@ -8,21 +8,10 @@ import contextlib
 import multiprocessing.managers
 import os
 import pathlib
-import socket
 import threading
 
 from network import die_with_parent
-
-
-def background(function, *arguments):
-    thread = threading.Thread(target=function, args=arguments, daemon=True)
-    thread.start()
-    return thread
-
-
-def shut_down(end, how=socket.SHUT_RDWR):
-    with contextlib.suppress(OSError):
-        end.shutdown(how)
+from proxy import Proxy
 
 
 def sender_of(connection, processes):
@@ -51,8 +40,8 @@ class Links:
 
     def open(self, listen, target, receiver, sender=None):
         """Gives the port. Without `sender`, connections come from any named process."""
-        proxy = Proxy(self, listen, target,
-                      lambda near: (sender or sender_of(near, self._processes.copy()), receiver))
+        proxy = Link(self, listen, target,
+                     lambda near: (sender or sender_of(near, self._processes.copy()), receiver))
         self._proxies[proxy.port] = proxy
         return proxy.port
 
@@ -60,7 +49,7 @@ class Links:
         self._processes[name] = pid
 
     def break_connections(self, port):
-        self._proxies[port].break_connections()
+        self._proxies[port].cut()
 
     def close(self, port):
         self._proxies.pop(port).close()
@@ -81,62 +70,27 @@ class Links:
     def is_cut(self):
         return bool(self._cut)
 
-    def carry(self, direction, source, sink):
-        """Copies one direction of a connection until it ends."""
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 18):
-                if (trigger := self._trigger) and trigger[0] in data:
-                    self._trigger = None
-                    self.cut(trigger[1])
-                self._wait(direction)
-                sink.sendall(data)
-        self._wait(direction)
-        shut_down(sink, socket.SHUT_WR)
-
-    def _wait(self, direction):
-        if direction not in self._cut:
-            return
+    def wait_until_open(self, direction, data):
+        if (trigger := self._trigger) and trigger[0] in data:
+            self._trigger = None
+            self.cut(trigger[1])
         with self._changed:
             self._changed.wait_for(lambda: direction not in self._cut)
 
 
-class Proxy:
-    """Forwards `listen` to `target`. `direction_of(connection)` names the two ends."""
+class Link(Proxy):
+    """`direction_of(socket)` names the two ends of a connection."""
 
     def __init__(self, links, listen, target, direction_of):
-        self._links = links
-        self._target = target
-        self._direction_of = direction_of
-        self._open = set()
-        self._listener = socket.create_server(listen)
-        self.port = self._listener.getsockname()[1]
-        self._acceptor = background(self._accept)
+        self._links, self._direction_of = links, direction_of
+        host, port = listen
+        super().__init__(target, port, host)
 
-    def break_connections(self):
-        for end in self._open.copy():
-            shut_down(end)
+    def opened(self, connection):
+        connection.direction = self._direction_of(connection.near)
 
-    def close(self):
-        shut_down(self._listener)
-        self._acceptor.join()
-        self._listener.close()
-        self.break_connections()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                background(self._serve, self._listener.accept()[0])
-
-    def _serve(self, near):
-        with near, contextlib.suppress(OSError), socket.create_connection(self._target) as far:
-            direction = self._direction_of(near)
-            for end in (near, far):
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._open.update((near, far))
-            back = background(self._links.carry, direction[::-1], far, near)
-            self._links.carry(direction, near, far)
-            back.join()
-            self._open.difference_update((near, far))
+    def forwarding(self, connection, inbound, data):
+        self._links.wait_until_open(connection.direction[::1 if inbound else -1], data)
 
 
 class LinkProcess(multiprocessing.managers.BaseManager):

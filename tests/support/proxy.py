@@ -24,6 +24,12 @@ def unchanged(body):
     return [body]
 
 
+def background(function, *arguments):
+    thread = threading.Thread(target=function, args=arguments, daemon=True)
+    thread.start()
+    return thread
+
+
 def reset(connection):
     """Ends a connection as the death of its process does while input is unread."""
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -76,36 +82,42 @@ class Connection:
 
 
 class Proxy(contextlib.ExitStack):
-    """Forwards `port` to `target`. The attributes may change at any time, except `edit` from None.
+    """Forwards `host`:`port` to the port `target` of 127.0.0.1. Use it as a context manager.
 
-    edit: gives the messages to forward in place of one, in either direction
-    rate: bytes per second in each direction
-    cut_after: bytes for the node that pass before the next cut
+    These attributes may change at any time, except that `edit` cannot change from None:
+
+    edit: gives the ZMTP messages to forward in place of one, in either direction
+    rate: bytes per second in each direction of each connection
+    cut_after: bytes for the target that pass before the next cut
     """
 
-    def __init__(self, target, port=0, edit=None, rate=None):
+    def __init__(self, target, port=0, host="127.0.0.1", edit=None, rate=None):
         super().__init__()
         self.edit, self.rate, self.cut_after = edit, rate, None
         self.connections = []
         self.commands = []  # the ZMTP commands that have passed, if there is an `edit`
         self._target = target
-        self._server = self.enter_context(socket.create_server(("127.0.0.1", port)))
-        self.address = f"tcp://127.0.0.1:{self._server.getsockname()[1]}"
-        accepting = threading.Thread(target=self._accept, daemon=True)
-        accepting.start()
+        self._server = self.enter_context(socket.create_server((host, port)))
+        self.port = self._server.getsockname()[1]
+        self.address = f"tcp://{host}:{self.port}"
         self.callback(self.cut)
-        self.callback(accepting.join)
+        self.callback(background(self._accept).join)
         self.callback(self._server.shutdown, socket.SHUT_RDWR)
 
     def cut(self):
         for connection in list(self.connections):
             connection.cut()
 
+    def opened(self, connection):
+        """A subclass may override this. It runs before anything is forwarded."""
+
+    def forwarding(self, connection, inbound, data):
+        """A subclass may block here to delay `data`, which is empty at the end of the stream."""
+
     def _accept(self):
         with contextlib.suppress(OSError):
             while True:
-                near, _ = self._server.accept()
-                threading.Thread(target=self._serve, args=(near,), daemon=True).start()
+                background(self._serve, self._server.accept()[0])
 
     def _serve(self, near):
         with near, contextlib.suppress(OSError):
@@ -113,29 +125,39 @@ class Proxy(contextlib.ExitStack):
                 connection = Connection(near, far)
                 for end in (near, far):
                     end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.opened(connection)
                 self.connections.append(connection)
-                back = threading.Thread(target=self._copy, args=(connection, far, near),
-                                        daemon=True)
-                back.start()
-                self._copy(connection, near, far)
+                back = background(self._carry, connection, far, near)
+                self._carry(connection, near, far)
                 back.join()
                 self.connections.remove(connection)
+
+    def _carry(self, connection, source, sink):
+        with contextlib.suppress(OSError):
+            self._copy(connection, source, sink)
+        self.forwarding(connection, sink is connection.far, b"")
+        if connection.held is None:
+            # Only this direction ends, since the other may still have delayed bytes to deliver.
+            with contextlib.suppress(OSError):
+                sink.shutdown(socket.SHUT_WR)
 
     def _copy(self, connection, source, sink):
         frames = self.edit and Frames(lambda body: self.edit(body), self.commands)
         inbound = sink is connection.far
-        with contextlib.suppress(OSError):
-            while data := source.recv(16384):
-                if self.rate:
-                    time.sleep(len(data) / self.rate)
-                if connection.held is not None:
-                    connection.held += [data] if inbound else []
-                    continue
-                if inbound and (allowed := self.cut_after) is not None:
-                    self.cut_after = allowed - len(data) if allowed > len(data) else None
-                    if allowed <= len(data):
-                        sink.sendall(data[:allowed])
-                        break
-                sink.sendall(frames.feed(data) if frames else data)
-        if connection.held is None:
-            connection.cut()
+        free_at = time.monotonic()
+        while data := source.recv(16384 if self.rate else 1 << 18):
+            if rate := self.rate:
+                # A sleep that overshoots by up to 10 ms is made up for, so that the rate holds.
+                free_at = max(free_at, time.monotonic() - 0.01) + len(data) / rate
+                time.sleep(max(0.0, free_at - time.monotonic()))
+            self.forwarding(connection, inbound, data)
+            if connection.held is not None:
+                connection.held += [data] if inbound else []
+                continue
+            if inbound and (allowed := self.cut_after) is not None:
+                self.cut_after = allowed - len(data) if allowed > len(data) else None
+                if allowed <= len(data):
+                    sink.sendall(data[:allowed])
+                    connection.cut()
+                    return
+            sink.sendall(frames.feed(data) if frames else data)
