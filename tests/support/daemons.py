@@ -3,50 +3,35 @@
 Nothing here sleeps: it blocks on a line that a process prints, or on its end.
 """
 
+import collections
 import contextlib
 import json
 import os
 import pathlib
-import random
+import re
 import selectors
 import signal
-import socket
 import subprocess
 import threading
 import time
+
+from ports import free_port  # noqa: F401  (tests import it from here, too)
 
 SOURCE = pathlib.Path(os.environ.get("SHARDBUS_SOURCE_DIR", pathlib.Path(__file__).parents[2]))
 BIN = pathlib.Path(os.environ.get("SHARDBUS_BIN_DIR", SOURCE / "build/release/bin"))
 # Programs of a sanitizer's build take several times as long for all they do.
 SLOWER = 5 if BIN.parent.name in ("asan", "tsan") else 1
 PATIENCE = 30
+# What the thread sanitizer keeps of each byte that was ever touched, beside the byte.
+SHADOW = 4 if os.environ.get("SHARDBUS_SANITIZER") == "thread" else 1
+# The latest processes, whose logs conftest.py shows when a test fails.
+STARTED = collections.deque(maxlen=32)
 
 
 def environment(**more):
     """Our own environment without SHARDBUS_*, which are for the tests and not for the programs."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("SHARDBUS_")}
     return {**kept, **more}
-
-
-_given_ports = set()
-
-
-def free_port():
-    """Gives the first of three free ports in a row: what a node with a given address takes.
-
-    They stay free while nobody listens there: the kernel does not choose them for others, since
-    they lie below the range from which it takes ports for connections and for port 0.
-    """
-    while True:
-        # In steps of three, so that what is given next cannot overlap.
-        first = random.randrange(10000, 32000, 3)
-        if first in _given_ports:
-            continue
-        with contextlib.ExitStack() as held, contextlib.suppress(OSError):
-            for port in range(first, first + 3):
-                held.enter_context(socket.create_server(("127.0.0.1", port)))
-            _given_ports.add(first)
-            return first
 
 
 def read_line(stream, what, patience=PATIENCE):
@@ -61,22 +46,31 @@ def read_line(stream, what, patience=PATIENCE):
     return line.rstrip("\n")
 
 
-class Daemon:
-    """One shardbusd. Use as a context manager; what still runs at its end is killed."""
+class Process:
+    """A program whose stderr is its log. Use as a context manager, which kills it at the end.
 
-    def __init__(self, *arguments, env=None, listen="tcp://127.0.0.1:0", **popen):
-        command = [BIN / "shardbusd", "--listen", listen, *arguments]
+    With `folder`, the log is also appended to the file `name`.log there.
+    """
+
+    def __init__(self, *command, name=None, env=None, folder=None, **popen):
+        self.name = name or pathlib.Path(command[0]).name
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                        text=True, env=env or environment(), **popen)
-        self.fields = {}
+                                        text=True, errors="replace", env=env or environment(),
+                                        **popen)
+        self.closed = False
         self._log = []
         self._changed = threading.Condition()
         self._ended = False
+        self._file = folder and open(pathlib.Path(folder) / f"{self.name}.log", "a", buffering=1,
+                                     encoding="utf-8")
         self._reader = threading.Thread(target=self._read_log, daemon=True)
         self._reader.start()
+        STARTED.append(self)
 
     def _read_log(self):
         for line in self.process.stderr:
+            if self._file:
+                self._file.write(line)
             with self._changed:
                 self._log.append(line.rstrip("\n"))
                 self._changed.notify_all()
@@ -88,27 +82,36 @@ class Daemon:
         return self
 
     def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGCONT)
-            self.process.kill()
+        self.close()
+
+    def close(self):
+        if self.closed:
+            return
+        self.closed = True
+        self.process.kill()
         self.process.wait()
         self._reader.join()
-        self.process.stdout.close()
-        self.process.stderr.close()
+        if self._file:
+            self._file.write(f"--- ended with {self.process.returncode}\n")
+        for stream in (self.process.stdin, self.process.stdout, self.process.stderr, self._file):
+            if stream:
+                with contextlib.suppress(BrokenPipeError):
+                    stream.close()
 
-    def ready(self):
-        """Waits for the ready line; its fields are then in `fields`."""
+    def line(self, patience=PATIENCE * SLOWER):
+        """Gives the next line of stdout."""
         try:
-            line = read_line(self.process.stdout, "shardbusd")
+            return read_line(self.process.stdout, self.name, patience)
         except AssertionError as ended:
             raise AssertionError(f"{ended}: {self.log()}") from None
-        assert line.startswith("ready "), line
-        self.fields = dict(word.split("=", 1) for word in line.split()[1:])
-        return self
 
-    @property
-    def address(self):
-        return self.fields["listen"]
+    def write(self, line):
+        print(line, file=self.process.stdin, flush=True)
+
+    def memory(self, field="VmRSS"):
+        """Gives a size from /proc/PID/status in bytes, without the shadow of a sanitizer."""
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.search(rf"{field}:\s+(\d+)", status)[1]) * 1024 // SHADOW
 
     def wait_for_log(self, text):
         """Waits for a log line with this text in it."""
@@ -140,12 +143,34 @@ class Daemon:
     def send(self, number):
         """Of SIGSTOP: until the last of its threads stands still, or it has ended."""
         self.process.send_signal(number)
-        if number == signal.SIGSTOP:
+        if number == signal.SIGSTOP and self.process.returncode is None:
             os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+    def terminate(self):
+        self.process.terminate()
 
     def wait(self, patience=PATIENCE):
         """Gives the exit code."""
         return self.process.wait(patience)
+
+
+class Daemon(Process):
+    """One shardbusd."""
+
+    def __init__(self, *arguments, listen="tcp://127.0.0.1:0", **options):
+        super().__init__(BIN / "shardbusd", "--listen", listen, *arguments, **options)
+        self.fields = {}
+
+    def ready(self):
+        """Waits for the ready line; its fields are then in `fields`."""
+        line = self.line()
+        assert line.startswith("ready "), line
+        self.fields = dict(word.split("=", 1) for word in line.split()[1:])
+        return self
+
+    @property
+    def address(self):
+        return self.fields["listen"]
 
 
 def run_daemon(*arguments, env=None, **run):
@@ -162,8 +187,8 @@ def ctl(*arguments, node=None, env=None, **run):
                           env=env or environment(), **run)
 
 
-def ctl_json(*arguments, node=None):
+def ctl_json(*arguments, node=None, env=None):
     """Runs shardbusctl --json, which has to succeed, and gives what it printed."""
-    done = ctl("--json", *arguments, node=node)
+    done = ctl("--json", *arguments, node=node, env=env)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)

@@ -15,7 +15,6 @@ import pwd
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -23,6 +22,8 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
+
+from ports import free_port
 
 START_SECONDS = 120
 
@@ -40,15 +41,6 @@ def program(name: str) -> str:
 def _environment() -> dict[str, str]:
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
     return kept | {"LC_ALL": "C", "PGCLIENTENCODING": "UTF8"}
-
-
-def _free_port() -> int:
-    # Below the ephemeral range, so that no outgoing connection takes it while the server is down.
-    while True:
-        port = 10000 + secrets.randbelow(10000)
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return port
 
 
 def _state_and_parent(pid: int) -> tuple[str, int]:
@@ -131,7 +123,7 @@ class Postgres:
         )
         try:
             self._create()
-            self.port = _free_port()
+            self.port = free_port()
             self.start()
         except BaseException:
             self.__exit__()

@@ -1,4 +1,4 @@
-"""Peers of a broker that speak raw frames, right or wrong, and one way to wait for a condition."""
+"""Peers of a broker that speak raw frames, right or wrong."""
 
 import contextlib
 import io
@@ -10,6 +10,8 @@ import time
 
 import msgpack
 import zmq
+from daemons import SHADOW
+from waiting import wait_until  # noqa: F401  (tests import it from here, too)
 from zmq.utils.monitor import recv_monitor_message
 
 GREETED = 1
@@ -18,17 +20,6 @@ PING, PONG, CREDIT, LINK, WHO, HERE = 15, 16, 17, 18, 19, 20
 PATIENCE = 20.0
 GREETING = (b"\xff" + bytes(8) + b"\x7f" + b"\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32))
 READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
-
-
-def wait_until(condition, what, patience=PATIENCE):
-    """Polls until the condition gives something true, and gives that. Fails at its deadline."""
-    deadline = time.monotonic() + patience
-    while True:
-        found = condition()
-        if found:
-            return found
-        assert time.monotonic() < deadline, f"not within {patience} s: {what}"
-        time.sleep(0.02)  # the one pause between two looks
 
 
 def pack(*envelope):
@@ -43,10 +34,6 @@ def ask(correlation, entity="x", method="echo", payload=b"\xc0", type_name="echo
 def tell(entity="x", method="echo", payload=b"\xc0", type_name="echo", flags=0):
     return pack(TELL, flags, None, type_name, entity.encode(), method, None, None, 0, 0, None,
                 payload)
-
-
-# What the thread sanitizer keeps of each byte that was ever touched, beside the byte.
-SHADOW = 4 if os.environ.get("SHARDBUS_SANITIZER") == "thread" else 1
 
 
 def resident(pid):
@@ -166,20 +153,34 @@ class RawPeer:
         assert answer[:3] == [REPLY, 0, "nothing-more"], answer
 
 
-def ask_once(address, type_name, entity, method, payload=None, patience=PATIENCE):
-    """Asks over a new connection; gives None after an error, a disconnect or `patience` seconds.
+class NoReply(AssertionError):
+    """An ask ended in an error, a disconnect or silence."""
 
-    For polling and loops: starting shardbusctl for each ask takes ten times the CPU.
+
+def ask_or_raise(address, type_name, entity, method, payload=None, patience=PATIENCE):
+    """Asks over a new connection, and gives the reply. Raises NoReply.
+
+    Starting shardbusctl for each ask takes ten times the CPU.
     """
+    what = f"{method} of {type_name}/{entity} at {address}"
     with RawPeer(address) as peer:
         peer.send(ask(1, entity, method, msgpack.packb(payload), type_name))
         poller = zmq.Poller()
         for source in (peer.socket, peer.monitor):
             poller.register(source, zmq.POLLIN)
         if peer.socket not in dict(poller.poll(patience * 1000)):
-            return None
+            raise NoReply(f"{what}: disconnected, or no answer in {patience} s")
         answer = msgpack.Unpacker(io.BytesIO(peer.next_parts()[-1])).unpack()
-        return msgpack.unpackb(answer[3]) if answer[0] == REPLY else None
+    if answer[0] != REPLY:
+        raise NoReply(f"{what}: {answer}")
+    return msgpack.unpackb(answer[3] or b"\xc0")
+
+
+def ask_once(address, type_name, entity, method, payload=None, patience=PATIENCE):
+    """As `ask_or_raise`, for polling and loops: gives None instead of raising."""
+    with contextlib.suppress(NoReply):
+        return ask_or_raise(address, type_name, entity, method, payload, patience)
+    return None
 
 
 class FakeNode:
