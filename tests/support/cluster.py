@@ -28,6 +28,11 @@ ANY_PORT = "tcp://127.0.0.1:0"
 PATIENT = ("--failure-timeout", "60s", "--stable-after", "60s")
 
 
+def patiently(words):
+    """Gives shardbusctl time for a busy machine, unless the test sets a timeout."""
+    return words if "--timeout" in words else ("--timeout", f"{PATIENCE}s", *words)
+
+
 class Node:
     """One place in a cluster. Its name stays, and its processes come and go.
 
@@ -39,17 +44,17 @@ class Node:
         self.listen, self.seeds, self.popen = listen, seeds, popen
         self.address = None if listen.endswith(":0") else listen
         self.daemon, self.helpers, self.paused = None, [], False
-        self._lives = []
+        self._latest, self._processes = None, []
         self._client = None
 
     def __repr__(self):
         return f"<node {self.name} at {self.address}>"
 
     def start(self, wait=True):
-        """Starts the node unless it runs, and waits until it listens. Helpers are not restarted."""
+        """Starts the node unless it runs, and waits for its ready line. Starts no helpers."""
         if self.daemon is None:
-            self.daemon = self.cluster.launch(self)
-            self._lives.append(self.daemon)
+            self.daemon = self._latest = self.cluster.launch(self)
+            self._processes.append(self.daemon)
         if wait and not self.daemon.fields:
             self.daemon.ready()
             if self.listen.endswith(":0"):
@@ -60,6 +65,7 @@ class Node:
         """As `Cluster.spawn`, for a process that is paused, killed and stopped with this node."""
         options = {"name": f"{self.name}.helper", **self.popen, **options}
         self.helpers.append(self.cluster.spawn(*command, **options))
+        self._processes.append(self.helpers[-1])
         return self.helpers[-1]
 
     def send(self, number, daemon=True, helpers=True):
@@ -108,11 +114,11 @@ class Node:
 
     def lines(self):
         """Returns the log so far of the latest process, even if that has ended."""
-        return self._lives[-1].lines()
+        return self._latest.lines()
 
     def log(self):
-        """Returns the log so far of all processes that this node has been."""
-        return "\n".join(line for life in self._lives for line in life.lines())
+        """Returns the log so far of this node and its helpers, through all restarts."""
+        return "\n".join(line for process in self._processes for line in process.lines())
 
     @property
     def client(self):
@@ -158,11 +164,11 @@ class Node:
 
     def ctl(self, *words, **run):
         """Runs shardbusctl against this node, and returns the completed process."""
-        return ctl(*words, node=self.address, **{"env": self.cluster.env, **run})
+        return ctl(*patiently(words), node=self.address, **{"env": self.cluster.env, **run})
 
     def ctl_json(self, *words):
         """Runs shardbusctl --json, which has to succeed, and returns what it printed."""
-        return ctl_json(*words, node=self.address, env=self.cluster.env)
+        return ctl_json(*patiently(words), node=self.address, env=self.cluster.env)
 
 
 class Host(Process):
@@ -241,12 +247,15 @@ class Cluster(contextlib.ExitStack):
         return self[name]
 
     def add(self, name, *flags, **options):
-        """Defines and starts a node. It listens, but may not have joined yet: see `wait`."""
+        """Defines and starts a node. The others may not count it yet: see `wait`."""
         return self.define(name, *flags, **options).start()
 
     def start(self, *names):
         """Starts these nodes, or all that are defined, and returns them once all are ready."""
         nodes = [self.nodes.get(name) or self.define(name) for name in names or self.nodes]
+        for node in nodes:
+            # With fixed addresses they start together, as --min-members requires.
+            node.start(wait=not self.fixed)
         for node in nodes:
             node.start()
         self.wait()
@@ -292,8 +301,8 @@ class Cluster(contextlib.ExitStack):
     def wait(self, members=None, types=(), via=None):
         """Waits until so many members (default: all that run) are ready and host the types."""
         wanted = [word for name in types for word in ("--type", name)]
-        done = (via or self.first).ctl("--timeout", f"{PATIENCE}s", "wait", "--members",
-                                       str(members or len(self.alive)), *wanted)
+        done = (via or self.first).ctl("wait", "--members", str(members or len(self.alive)),
+                                       *wanted)
         assert done.returncode == 0, done.stderr
 
     def agree(self, nodes=None):
@@ -321,9 +330,8 @@ class Cluster(contextlib.ExitStack):
         return sum(node.counter(name) for node in self.alive)
 
     def log(self):
-        """Returns what all nodes and other processes have logged so far."""
-        return "\n".join([*(node.log() for node in self),
-                          *(line for process in self._processes for line in process.lines())])
+        """Returns what all nodes and their helpers have logged so far."""
+        return "\n".join(node.log() for node in self)
 
     def ask(self, type_name, entity, method, payload=None):
         return self.first.ask(type_name, entity, method, payload)

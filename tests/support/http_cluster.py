@@ -5,7 +5,8 @@ import threading
 import time
 import urllib.request
 
-from daemons import PATIENCE, Daemon, ctl, free_port
+from cluster import Cluster
+from daemons import PATIENCE
 from raw_peer import TELL, RawPeer, pack
 
 HTTP = ("--http-listen", "127.0.0.1:0")
@@ -20,17 +21,8 @@ def fetch(url):
 @contextlib.contextmanager
 def three_nodes(*arguments):
     """Gives the daemons a, b and c by name, once they agree. The coordinator is a."""
-    with contextlib.ExitStack() as stack:
-        common = (*HTTP, "--min-members", "3", *arguments)
-        first = f"tcp://127.0.0.1:{free_port()}"
-        nodes = {"a": stack.enter_context(Daemon("--name", "a", *common, listen=first))}
-        for name in "bc":
-            nodes[name] = stack.enter_context(Daemon("--name", name, "--seeds", first, *common))
-        for node in nodes.values():
-            node.ready()
-        settled = ctl("--timeout", f"{PATIENCE}s", "wait", "--members", "3", node=first)
-        assert settled.returncode == 0, settled.stderr
-        yield nodes
+    with Cluster(*HTTP, "--min-members", "3", *arguments, fixed=True) as cluster:
+        yield {node.name: node.daemon for node in cluster.start("a", "b", "c")}
 
 
 @contextlib.contextmanager
