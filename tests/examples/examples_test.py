@@ -1,10 +1,9 @@
 """Runs every example."""
 
-import signal
 import subprocess
 import sys
 
-from daemons import BIN, SOURCE, Daemon, ctl, ctl_json, environment, read_line
+from daemons import BIN, SOURCE, environment
 
 
 def run(name, *arguments):
@@ -32,53 +31,36 @@ def test_shop_charges_a_repeated_checkout_once():
                                         "eve: out of tea, total 0, balance 50, tea left 3"]
 
 
-class Helper:
-    """A program that serves a cluster until SIGTERM."""
-
-    def __init__(self, *command):
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True,
-                                        env=environment())
-
-    def __enter__(self):
-        assert read_line(self.process.stdout, "the example").startswith("ready")
-        return self
-
-    def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
-        self.process.stdout.close()
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(30)
+def serve(cluster, *command):
+    """Starts a program that serves the cluster until SIGTERM."""
+    program = cluster.spawn(*command, env=environment())
+    assert program.first_line.startswith("ready")
+    return program
 
 
-def test_host_joins_and_leaves():
-    with Daemon("--name", "a") as broker:
-        node = broker.ready().address
-        with Helper(BIN / "example_host", "--seed", node, "--cluster", "shardbus") as host:
-            assert ctl("wait", "--members", "2", "--type", "account", node=node).returncode == 0
-            assert ctl_json("ask", "account", "x", "deposit", '{"amount": 5}', node=node) == {
-                "reply": 5}
-            done = ctl("ask", "account", "x", "withdraw", '{"amount": 6}', node=node)
-            assert done.returncode == 4 and "the balance is too low" in done.stderr
-            assert ctl_json("ask", "account", "x", "balance", node=node) == {"reply": 5}
-            assert host.stop() == 0
+def test_host_joins_and_leaves(cluster):
+    node = cluster.add("a")
+    host = serve(cluster, BIN / "example_host", "--seed", node.address, "--cluster", "shardbus")
+    cluster.wait(2, ["account"])
+    assert node.ctl_json("ask", "account", "x", "deposit", '{"amount": 5}') == {"reply": 5}
+    done = node.ctl("ask", "account", "x", "withdraw", '{"amount": 6}')
+    assert done.returncode == 4 and "the balance is too low" in done.stderr
+    assert node.ctl_json("ask", "account", "x", "balance") == {"reply": 5}
+    host.terminate()
+    assert host.wait() == 0
 
 
-def test_python_worker_hosts_carts():
-    with Daemon("--name", "a") as broker:
-        node = broker.ready().address
-        worker = SOURCE / "examples/python_worker/worker.py"
-        with Helper(sys.executable, worker, "--node", node) as helper:
-            assert ctl("wait", "--type", "cart", node=node).returncode == 0
-            for total in (3, 6):
-                assert ctl_json("ask", "cart", "c", "add", '{"amount": 3}', node=node) == {
-                    "reply": total}
-            done = ctl("ask", "cart", "c", "explode", node=node)
-            assert done.returncode == 1 and "no_such_method" in done.stderr
-            assert helper.stop() == 0
+def test_python_worker_hosts_carts(cluster):
+    node = cluster.add("a")
+    worker = serve(cluster, sys.executable, SOURCE / "examples/python_worker/worker.py", "--node",
+                   node.address)
+    cluster.wait(types=["cart"])
+    for total in (3, 6):
+        assert node.ctl_json("ask", "cart", "c", "add", '{"amount": 3}') == {"reply": total}
+    done = node.ctl("ask", "cart", "c", "explode")
+    assert done.returncode == 1 and "no_such_method" in done.stderr
+    worker.terminate()
+    assert worker.wait() == 0
 
 
 def test_bank_continues_from_its_stored_events(tmp_path):
@@ -87,18 +69,15 @@ def test_bank_continues_from_its_stored_events(tmp_path):
         assert (done.returncode, done.stdout) == (0, expected), done.stderr
 
 
-def test_durable_cart_survives_the_kill_of_worker_and_broker(tmp_path):
+def test_durable_cart_survives_the_kill_of_worker_and_broker(cluster, tmp_path):
     def ask_and_kill(*message):
-        with Daemon("--store", f"sqlite:{tmp_path}/shop.db") as broker:
-            node = broker.ready().address
-            command = [sys.executable, SOURCE / "examples/durable_cart/cart.py", node]
-            with subprocess.Popen(
-                    command, env=environment(PYTHONPATH=str(SOURCE / "bindings/python"))) as worker:
-                try:
-                    ctl_json("--timeout", "30s", "wait", "--type", "cart", node=node)
-                    return ctl_json("ask", "cart", "ann", *message, node=node)["reply"]
-                finally:
-                    worker.kill()
+        node = cluster.add("a", "--store", f"sqlite:{tmp_path}/shop.db")
+        node.attach(sys.executable, SOURCE / "examples/durable_cart/cart.py", node.address,
+                    ready=False)
+        cluster.wait(types=["cart"])
+        reply = node.ctl_json("ask", "cart", "ann", *message)["reply"]
+        node.kill()
+        return reply
 
     assert ask_and_kill("add", '{"name": "tea", "amount": 2}') == {"tea": 2}
     assert ask_and_kill("add", '{"name": "jam"}') == {"tea": 2, "jam": 1}

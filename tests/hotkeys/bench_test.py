@@ -3,6 +3,7 @@
 import json
 import subprocess
 
+import pytest
 from daemons import BIN, ctl, ctl_json, environment
 
 
@@ -31,6 +32,7 @@ def test_small_mistakes():
     assert ctl("bench", "hotkey", "--copies", "2,0").returncode == 2
 
 
+@pytest.mark.full
 def test_ten_nodes():
     done = subprocess.run([BIN / "shardbusctl", "--json", "bench", "hotkey"], capture_output=True,
                           text=True, check=True, env=environment())
@@ -40,6 +42,7 @@ def test_ten_nodes():
     assert rows["cache", 1]["hot_delivered_per_s"] <= 45
 
 
+@pytest.mark.full
 def test_ten_million_keys():
     with subprocess.Popen(["seq", "10000000"], stdout=subprocess.PIPE) as numbers:
         report = json.loads(ctl("--json", "keys", "-", stdin=numbers.stdout).stdout)

@@ -3,10 +3,10 @@
 import collections
 import gzip
 import json
-import time
 
 import pytest
-from daemons import PATIENCE, ctl, ctl_json
+from daemons import ctl, ctl_json
+from waiting import wait_until
 
 KEYS = [f"user-{i}" for i in range(40)] + ["größe €😀"] * 7 + ["{t}a", "{t}b"]
 TEXT = "\n".join(KEYS) + "\n"
@@ -77,25 +77,25 @@ def test_doubtful_lines_are_reported_and_stay_text(sample):
     assert shown.stderr.count("warning") == 4
 
 
-@pytest.mark.parametrize("strategy", ["ring", "rendezvous"])
-def test_a_real_cluster_agrees(sample, nodes, strategy):
+@pytest.mark.parametrize("strategy", ["ring", pytest.param("rendezvous", marks=pytest.mark.full)])
+def test_a_real_cluster_agrees(sample, cluster, strategy):
     def owners():
-        deadline = time.monotonic() + PATIENCE
-        while nodes.ctl("plan")["moves"] or nodes.ctl("moves")["open"]:
-            assert time.monotonic() < deadline, "rebalancing did not end"
-        return [row[1] for row in nodes.ctl("shards", "--type", "kv")[0]["shards"]]
+        cluster.wait()
+        wait_until(lambda: not cluster.admin("plan")["moves"] + cluster.admin("moves")["open"],
+                   "rebalancing ends")
+        return cluster.owners("kv")
 
     keys = KEYS[-14:]
     report = placement(ctl_json("keys", sample("\n".join(keys)), "--type", "kv", "--names", "a,b",
                                 "--add", "c"), strategy)
     for name in "ab":
-        nodes.start(name, "--builtin-placement", strategy)
+        cluster.add(name, "--builtin-placement", strategy)
     before = owners()
-    shard = {key: nodes.ctl("where", "kv", key)["shard"] for key in set(keys)}
+    shard = {key: cluster.where("kv", key)["shard"] for key in set(keys)}
     traffic = collections.Counter(before[shard[key]] for key in keys)
     assert [(node["shards"], node["traffic"]) for node in report["nodes"]] == [
         (before.count(name), traffic[name]) for name in "ab"]
-    nodes.start("c", "--builtin-placement", strategy)
+    cluster.add("c", "--builtin-placement", strategy)
     moved = {number for number, owner in enumerate(owners()) if owner != before[number]}
     assert report["moved"]["shards"] == len(moved)
     assert report["moved"]["traffic"] == sum(shard[key] in moved for key in keys)

@@ -4,14 +4,14 @@ import json
 import subprocess
 
 import pytest
+from cluster import PATIENT, Cluster
 from daemons import BIN, Daemon, ctl, ctl_json, environment, read_line
 
 
 @pytest.fixture(scope="module")
 def node():
-    with Daemon("--name", "a") as a, Daemon("--name", "b", "--seeds", a.ready().address):
-        ctl_json("wait", "--members", "2", "--timeout", "20s", node=a.address)
-        yield a.address
+    with Cluster(*PATIENT) as cluster:
+        yield cluster.form("a", "b")[0].address
 
 
 def test_activate_and_passivate_say_what_they_did(node):
@@ -70,6 +70,7 @@ def test_events_show_the_passivation_of_builtin_entities(flag, reason):
 SMALL = ["bench", "io", "--messages", "200", "--keys", "50", "--shards", "1,16", "--rounds", "1"]
 
 
+@pytest.mark.full
 def test_bench_io_compares_every_row_with_the_baseline():
     result = ctl_json(*SMALL)
     assert result["python_unavailable"] is None

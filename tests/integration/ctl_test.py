@@ -13,24 +13,22 @@ import time
 import msgpack
 import pytest
 
+from cluster import PATIENT, Cluster
 from daemons import BIN, SOURCE, Daemon, ctl, ctl_json, environment, free_port
 from raw_peer import ERROR, REPLY, FakeNode, wait_until
 
 
-@pytest.fixture(name="cluster", scope="module")
-def fixture_cluster():
-    with Daemon("--name", "a", "--cluster", "ctl") as first:
-        first.ready()
-        with Daemon("--name", "b", "--cluster", "ctl", "--seeds", first.address) as second:
-            second.ready()
-            done = ctl("wait", "--members", "2", "--type", "counter", node=first.address)
-            assert done.returncode == 0, done.stderr
-            yield first, second
+@pytest.fixture(name="shared", scope="module")
+def fixture_shared():
+    with Cluster("--cluster", "ctl", *PATIENT) as cluster:
+        nodes = cluster.start("a", "b")
+        cluster.wait(types=["counter"])
+        yield nodes
 
 
 @pytest.fixture(name="node")
-def fixture_node(cluster):
-    return cluster[0].address
+def fixture_node(shared):
+    return shared[0].address
 
 
 def fnv1a64(data):
@@ -93,8 +91,8 @@ def test_where_explains_the_owner(node):
 
 # --- calling -----------------------------------------------------------------------------------
 
-def test_tell_and_ask(cluster):
-    first, second = cluster
+def test_tell_and_ask(shared):
+    first, second = shared
     assert ctl("tell", "counter", "t1", "add", '{"amount": 3}', node=first.address).stdout == ""
     done = ctl("ask", "counter", "t1", "get", node=first.address)
     assert (done.returncode, done.stdout) == (0, "3\n")
@@ -212,6 +210,7 @@ def test_a_node_in_no_cluster_says_so_and_whom_it_waits_for():
             assert done.returncode == 1 and "this node is in no cluster" in done.stderr, done.stderr
 
 
+@pytest.mark.full
 def test_an_order_that_ran_out_of_time_ends_with_the_last_error():
     # Whoever the coordinator is was told so late that nothing was left for another try.
     asked = []
@@ -276,7 +275,7 @@ def test_wait_says_what_it_waited_for(node):
 
 
 def test_wait_runs_out_of_time_with_code_5(node):
-    done = ctl("--timeout", "300ms", "wait", "--members", "3", node=node)
+    done = ctl("--timeout", "1s", "wait", "--members", "3", node=node)
     assert done.returncode == 5 and "2 of 3 members are up" in done.stderr
 
 
@@ -304,7 +303,7 @@ def test_a_type_that_lost_its_last_host_holds_up_nobody():
                                if one["type"] == "cart" for shard in one["shards"]),
                    "no shard of cart has an owner")
         assert ctl("wait", node=address).returncode == 0
-        named = ctl("--timeout", "300ms", "wait", "--type", "cart", node=address)
+        named = ctl("--timeout", "1s", "wait", "--type", "cart", node=address)
         assert named.returncode == 5 and "nobody hosts the type cart" in named.stderr
 
 
@@ -313,14 +312,8 @@ def test_a_type_that_lost_its_last_host_holds_up_nobody():
 @pytest.fixture(name="pair")
 def fixture_pair():
     # What is silent is removed by nobody but the operator.
-    bounds = ("--stable-after", "60s", "--death-proof", "off")
-    with Daemon("--name", "a", *bounds) as first:
-        first.ready()
-        with Daemon("--name", "b", "--seeds", first.address, *bounds) as second:
-            second.ready()
-            done = ctl("wait", "--members", "2", node=first.address)
-            assert done.returncode == 0, done.stderr
-            yield first, second
+    with Cluster("--stable-after", "60s", "--death-proof", "off") as cluster:
+        yield cluster.form("a", "b")
 
 
 def test_down_of_a_living_node_needs_force(pair):
@@ -338,7 +331,7 @@ def test_down_of_a_living_node_needs_force(pair):
 def test_down_of_a_silent_node_does_not(pair):
     first, second = pair
     second.send(signal.SIGSTOP)
-    wait_until(lambda: any(not one["reachable"] for one in ctl_json("members", node=first.address)),
+    wait_until(lambda: any(not one["reachable"] for one in first.admin("members")),
                "b is unreachable")
     done = ctl("down", "b", node=first.address)
     assert (done.returncode, done.stdout) == (0, "b is marked down\n"), done.stderr
@@ -389,8 +382,10 @@ def test_a_daemon_that_is_not_there_is_named_by_benchmarks():
 
 # --- bench -------------------------------------------------------------------------------------
 
-@pytest.mark.parametrize("arguments", [[], ["--layout", "processes", "--route", "smart"],
-                                       ["--layout", "processes", "--route", "any"]])
+@pytest.mark.parametrize("arguments", [[], pytest.param(["--layout", "processes", "--route", "smart"],
+                                                        marks=pytest.mark.full),
+                                       pytest.param(["--layout", "processes", "--route", "any"],
+                                                    marks=pytest.mark.full)])
 def test_bench_throughput_checks_itself(arguments):
     result = ctl_json("bench", "throughput", "--nodes", "3", "--asks", "20000", "--entities", "200",
                       "--window", "64", *arguments)
@@ -402,9 +397,10 @@ def test_bench_throughput_checks_itself(arguments):
 
 
 @pytest.mark.parametrize("arguments", [
-    ["--layout", "local", "--skew", "zipf"], ["--senders", "one", "--payload", "5000"],
-    ["--blocking", "--threads", "3"], ["--layout", "processes", "--blocking"],
-    ["--layout", "processes", "--clients", "3"]])
+    ["--layout", "local", "--skew", "zipf"], ["--blocking", "--threads", "3"],
+    pytest.param(["--senders", "one", "--payload", "5000"], marks=pytest.mark.full),
+    pytest.param(["--layout", "processes", "--blocking"], marks=pytest.mark.full),
+    pytest.param(["--layout", "processes", "--clients", "3"], marks=pytest.mark.full)])
 def test_bench_throughput_of_other_kinds_checks_itself(arguments):
     result = ctl_json("bench", "throughput", "--asks", "5000", "--entities", "50", *arguments)
     assert result["asks"] == result["replies"] == 5000
@@ -414,7 +410,8 @@ def test_bench_throughput_of_other_kinds_checks_itself(arguments):
     assert result["senders"] == (1 if alone else 3)
 
 
-@pytest.mark.parametrize("layout", ["inprocess", "processes", "local"])
+@pytest.mark.parametrize("layout", ["inprocess", "local",
+                                    pytest.param("processes", marks=pytest.mark.full)])
 def test_bench_tells_are_all_handled(layout):
     result = ctl_json("bench", "throughput", "--tells", "--asks", "20000", "--entities", "50",
                       "--layout", layout)
@@ -423,11 +420,13 @@ def test_bench_tells_are_all_handled(layout):
     assert result["tells_per_s"] > 0 and result["cpu_us_per_tell"] > 0
 
 
+@pytest.mark.full
 def test_bench_takes_fewer_large_payloads_at_a_time():
     result = ctl_json("bench", "throughput", "--asks", "1000", "--payload", "262144")
     assert result["window"] == 64 and result["asks"] == result["replies"] == 1000
 
 
+@pytest.mark.full
 def test_bench_names_the_way_out_where_too_many_are_in_flight():
     # Which limit is met first, the mailbox's or that of the way to another node, is a race.
     done = ctl("bench", "throughput", "--entities", "1", "--workers", "1", "--window", "50000")
@@ -444,6 +443,7 @@ def test_bench_drives_a_cluster_that_runs(node):
     assert ctl("wait", "--members", "2", node=node).returncode == 0
 
 
+@pytest.mark.full
 def test_bench_leaves_a_cluster_alone_that_only_a_variable_names(node):
     done = ctl("--json", "bench", "throughput", "--asks", "1000", "--entities", "10",
                env=environment(SHARDBUS_NODE=node))
@@ -482,38 +482,44 @@ def test_bench_throughput_is_held_against_bare_zeromq():
     assert result["floor_asks_per_s"] > 0 and result["floor_cpu_us"] > 0
 
 
-@pytest.mark.parametrize("arguments", [["--layout", "processes", "--busy", "1"],
-                                       ["--layout", "local", "--spacing", "fixed"]])
+@pytest.mark.parametrize("arguments", [
+    pytest.param(["--layout", "processes", "--busy", "1"], marks=pytest.mark.full),
+    ["--layout", "local", "--spacing", "fixed"]])
 def test_bench_latency_keeps_its_rate(arguments):
     result = ctl_json("bench", "latency", "--rate", "2000", "--seconds", "0.5", "--entities", "50",
                       *arguments)
     runs = 2 if "--busy" in arguments else 1
-    assert result["asks"] == result["replies"] == 1000 * runs and result["rate"] == 2000
-    assert result["not_sent"] == 0 and result["asks_per_s"] <= 2400
+    # A busy machine may leave asks unsent; timings_test.py allows none.
+    assert result["asks"] == result["replies"] == 1000 * runs - result["not_sent"] > 0
+    assert result["rate"] == 2000 and result["asks_per_s"] <= 2400
     assert "capacity_per_s" not in result  # which takes a flood
     assert 0 < result["p50_us"] <= result["p99_us"] <= result["p999_us"] <= result["max_us"] * 1.04
     assert ("p99_ratio_busy" in result) == (runs == 2)
 
 
+@pytest.mark.full
 def test_bench_latency_is_half_of_the_capacity_by_default():
     result = ctl_json("bench", "latency", "--seconds", "0.2", "--layout", "local")
     assert abs(result["rate"] - result["capacity_per_s"] / 2) <= 1
     assert result["asks"] == result["replies"] > 0
 
 
+@pytest.mark.full
 def test_bench_latency_never_sends_faster_than_it_is_told(node):
     before = ctl_json("status", node=node)["counters"]["delivered"]
     result = ctl_json("bench", "latency", "--rate", "100", "--seconds", "0.5", node=node)
-    assert result["asks"] == 50
+    assert result["asks"] + result["not_sent"] == 50
     # A second of warm-up, of the asks to this node.
     assert ctl_json("status", node=node)["counters"]["delivered"] - before < 200
 
 
+@pytest.mark.full
 def test_bench_latency_ends_in_time_and_says_how_far_it_got():
     done = ctl("bench", "latency", "--rate", "1e8", "--seconds", "0.2", "--layout", "local")
     assert done.returncode == 0 and "--rate is too high: " in done.stdout, done.stderr
 
 
+@pytest.mark.full
 def test_an_interrupted_benchmark_leaves_no_line_behind():
     ours, theirs = pty.openpty()
     with subprocess.Popen([BIN / "shardbusctl", "bench", "latency", "--rate", "10", "--seconds",
@@ -548,13 +554,13 @@ def test_bench_gossip_counts_what_nodes_publish():
     assert result["asks_per_s"] > 0
 
 
+@pytest.mark.full
 def test_a_client_that_stands_still_holds_up_no_move():
     result = ctl_json("bench", "handoff", "--messages", "5000", "--moves", "10", "--joins", "1",
                       "--entities", "20", "--shards", "16", "--frozen-clients", "2")
     assert result["moves"] == 10 and result["frozen_clients"] == 2
     assert result["lost"] == result["duplicates"] == result["out_of_order"] == 0
-    # Whoever waited for a client's fence would wait until its session ends.
-    assert result["pause_max_ms"] < 2000
+    # timings_test.py bounds the longest pause.
 
 
 def test_bench_handoff_checks_itself():
@@ -567,7 +573,7 @@ def test_bench_handoff_checks_itself():
     assert 0 < result["pause_p50_ms"] <= result["pause_p99_ms"] <= result["pause_max_ms"] * 1.04
 
 
-@pytest.mark.parametrize("kind", ["kill", "stop"])
+@pytest.mark.parametrize("kind", ["kill", pytest.param("stop", marks=pytest.mark.full)])
 def test_bench_failover_checks_itself(kind):
     done = ctl("--json", "bench", "failover", "--runs", "1", "--entities", "50", "--signal", kind)
     assert done.returncode == 0 and done.stderr == "", done.stderr

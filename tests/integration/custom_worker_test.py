@@ -1,17 +1,16 @@
 """Python workers and clients on a node with a custom partitioner and allocation strategy."""
 
-import subprocess
 
 import pytest
-from daemons import BIN, read_line
-from python_cluster import shardbus
+import shardbus
+from cluster import Host
+from daemons import BIN
 
 
 @pytest.fixture
 def address():
-    with subprocess.Popen(BIN.parent / "tests/bin/custom_node", stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, text=True) as node:
-        yield read_line(node.stdout, "custom_node")
+    with Host(BIN.parent / "tests/bin/custom_node") as node:
+        yield node.ready().address
 
 
 def room(**options):

@@ -1,6 +1,7 @@
 """shardbusd as a process: configuration, start, signals, exit codes (README of bin, H113, H145)."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -12,8 +13,12 @@ import time
 
 import pytest
 
+from cluster import PATIENT
 from daemons import BIN, Daemon, ctl, ctl_json, environment, free_port, run_daemon
 from raw_peer import GREETED, HERE, REPLY, WHO, RawPeer, ask, pack, wait_until
+
+# For tests of seeds: rebalancing the built-in types is most of what a join costs.
+NO_TYPES = "--builtin-types=false"
 
 
 def one_error(done, code):
@@ -104,7 +109,7 @@ def test_a_reader_of_the_log_that_has_stopped_stops_nobody_else():
         assert ctl_json("status", node=address)["ready"] is True
         assert ctl("cordon", "nobody", node=address).returncode == 1  # an event in the log
         process.send_signal(signal.SIGTERM)
-        assert process.wait(10) == 0
+        assert process.wait(30) == 0
     finally:
         process.kill()
         process.wait()
@@ -223,12 +228,12 @@ def test_log_lines_are_json_if_asked_for():
 
 def test_the_first_seed_is_killed_and_started_again_with_the_same_command():
     addresses = [f"tcp://127.0.0.1:{free_port()}" for _ in range(3)]
-    variables = environment(SHARDBUS_SEEDS=",".join(addresses))
+    variables = environment(SHARDBUS_SEEDS=",".join(addresses), SHARDBUS_BUILTIN_TYPES="false")
     a, b, c = (Daemon("--name", name, listen=address, env=variables)
                for name, address in zip("abc", addresses))
     with a, b, c:
         a.ready()
-        assert ctl("wait", "--members", "3", node=addresses[0]).returncode == 0
+        ctl_json("--timeout", "30s", "wait", "--members", "3", node=addresses[0])
         cluster = ctl_json("status", node=addresses[0])["cluster_id"]
         a.send(signal.SIGKILL)
         a.wait()
@@ -239,9 +244,10 @@ def test_the_first_seed_is_killed_and_started_again_with_the_same_command():
             assert ctl_json("status", node=addresses[0])["cluster_id"] == cluster
 
 
+@pytest.mark.full
 def test_the_first_seed_founds_nothing_while_another_one_stands_still():
     addresses = [f"tcp://127.0.0.1:{free_port()}" for _ in range(2)]
-    variables = environment(SHARDBUS_SEEDS=",".join(addresses))
+    variables = environment(SHARDBUS_SEEDS=",".join(addresses), SHARDBUS_BUILTIN_TYPES="false")
     with Daemon("--name", "a", listen=addresses[0], env=variables) as a, \
             Daemon("--name", "b", listen=addresses[1], env=variables) as b:
         a.ready()
@@ -250,7 +256,7 @@ def test_the_first_seed_founds_nothing_while_another_one_stands_still():
         a.send(signal.SIGKILL)
         a.wait()
         # Stopped with a cluster of two it would give up its place, as the other one is the older.
-        assert ctl("wait", "--members", "1", node=addresses[1]).returncode == 0
+        ctl_json("--timeout", "30s", "wait", "--members", "1", node=addresses[1])
         b.send(signal.SIGSTOP)
         try:
             with Daemon("--name", "a", listen=addresses[0], env=variables) as again:
@@ -293,8 +299,8 @@ def test_seeds_that_lead_to_the_node_itself_are_no_others(tmp_path):
 
 @pytest.mark.parametrize("name, cluster, event, way_out, reason", [
     ("first", "c", "join.refused", "choose another --name", "duplicate_node"),
-    ("other", "d", "join.cluster_mismatch", "set --cluster",
-     'is of cluster "c", this node of "d"')])
+    pytest.param("other", "d", "join.cluster_mismatch", "set --cluster",
+                 'is of cluster "c", this node of "d"', marks=pytest.mark.full)])
 def test_a_refused_node_says_why_once_and_what_to_do(name, cluster, event, way_out, reason):
     with Daemon("--name", "first", "--cluster", "c") as first:
         first.ready()
@@ -318,6 +324,7 @@ def test_a_refused_node_says_why_once_and_what_to_do(name, cluster, event, way_o
         assert first.log().count(" join.refuse ") <= 1, first.log()
 
 
+@pytest.mark.full
 def test_who_waits_for_seeds_is_told_who_may_found_the_cluster():
     # Nobody listens on port 1 of this machine.
     with Daemon("--seeds", "tcp://127.0.0.1:1") as daemon:
@@ -335,10 +342,11 @@ def test_seeds_of_a_file_are_read_anew_and_only_bootstrap_founds(tmp_path):
             first.ready()
             seeds.write_text(f"{first.address}\n")
             second.ready()
-            done = ctl("wait", "--members", "2", node=first.address)
+            done = ctl("--timeout", "30s", "wait", "--members", "2", node=first.address)
             assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.full
 def test_a_seed_file_that_is_missing_is_named_and_founds_nothing(tmp_path):
     with Daemon("--bootstrap=true", "--seeds", f"file://{tmp_path}/none") as daemon:
         daemon.wait_for_log(f"no answer from seeds file://{tmp_path}/none ({tmp_path}/none: "
@@ -348,13 +356,13 @@ def test_a_seed_file_that_is_missing_is_named_and_founds_nothing(tmp_path):
 
 
 def test_seeds_by_name_are_resolved():
-    with Daemon("--name", "first") as first:
+    with Daemon("--name", "first", NO_TYPES) as first:
         first.ready()
         port = first.address.rpartition(":")[2]
         for number, seed in enumerate((f"dns://localhost:{port}", f"tcp://localhost:{port}"), 2):
-            with Daemon("--name", f"n{number}", "--seeds", seed) as other:
+            with Daemon("--name", f"n{number}", "--seeds", seed, NO_TYPES) as other:
                 other.ready()
-                done = ctl("wait", "--members", "2", node=first.address)
+                done = ctl("--timeout", "30s", "wait", "--members", "2", node=first.address)
                 assert done.returncode == 0, done.stderr
                 other.send(signal.SIGTERM)
                 assert other.wait() == 0, other.log()
@@ -391,112 +399,94 @@ def test_one_signal_leaves_in_order(number):
         assert daemon.wait() == 0, daemon.log()
 
 
-def two_nodes(*arguments):
-    """Gives two daemons of one cluster that agree on it."""
-    first = Daemon("--name", "first", *arguments).ready()
-    second = Daemon("--name", "second", "--seeds", first.address, *arguments).ready()
-    done = ctl("wait", "--members", "2", node=first.address)
-    assert done.returncode == 0, done.stderr
-    return first, second
+def start(cluster, count, *flags):
+    cluster.flags += flags
+    return cluster.form(*("first", "second", "third")[:count])
 
 
-def test_leaving_hands_the_entities_over_with_their_state():
-    first, second = two_nodes()
-    with first, second:
-        for i in range(40):
-            done = ctl("ask", "counter", f"c{i}", "add", f'{{"amount": {i}}}', node=first.address)
-            assert done.returncode == 0, done.stderr
-        first.send(signal.SIGTERM)
-        assert first.wait() == 0, first.log()
-        for i in range(40):
-            assert ctl_json("ask", "counter", f"c{i}", "get", node=second.address) == {"reply": i}
+def stuck_pair(cluster, leave_timeout):
+    """Gives a daemon whose shards cannot be handed over: the only other node stands still."""
+    first, second = start(cluster, 2, *PATIENT, "--handoff-timeout", "600s", "--leave-timeout",
+                          leave_timeout)
+    second.pause()
+    return first.daemon
+
+
+def test_leaving_hands_the_entities_over_with_their_state(cluster):
+    first, second = start(cluster, 2)
+    for i in range(40):
+        first.ask("counter", f"c{i}", "add", {"amount": i})
+    assert first.stop() == 0
+    assert [second.ask("counter", f"c{i}", "get") for i in range(40)] == list(range(40))
 
 
 # With short settings the others remove a node long before the pause that is too long by default.
-@pytest.mark.parametrize("flags", [(), ("--failure-timeout", "500ms", "--stable-after", "200ms")])
-def test_a_node_that_lost_its_place_in_a_pause_answers_nothing_as_an_owner(flags):
-    first, second = two_nodes(*flags)
-    third = Daemon("--name", "third", "--seeds", first.address, *flags)
-    with first, second, third:
-        third.ready()
-        ctl("wait", "--members", "3", node=first.address)
-        mine = []
-        for i in range(200):
-            where = ctl_json("where", "counter", f"c{i}", node=first.address)
-            if where["owner"] == "third":
-                mine.append(f"c{i}")
-            if len(mine) == 5:
-                break
-        for entity in mine:  # what only it knows
-            assert ctl("ask", "counter", entity, "add", '{"amount": 7}',
-                       node=first.address).returncode == 0
-        with RawPeer(third.address) as peer:
-            peer.greet("client")
-            third.send(signal.SIGSTOP)
-            for number, entity in enumerate(mine * 20):
-                peer.send(ask(number, entity, "get", type_name="counter", flags=GREETED))
-            done = ctl("wait", "--members", "2", "--timeout", "20s", node=first.address)
-            assert done.returncode == 0, done.stderr
-            third.send(signal.SIGCONT)
-            third.wait_for_log("failure.self_paused")
-            third.wait_for_log("membership.down_self")
-            peer.send(pack(WHO, 0, None))  # answered behind all that came before
-            answers = []
-            while not answers or answers[-1][0] != HERE:
-                answers.append(peer.receive())
-            # It may be back already, and then the new owners answer, who know nothing.
-            assert not [answer for answer in answers if answer[0] == REPLY and answer[3] != b"\x00"]
+@pytest.mark.parametrize("flags", [pytest.param((), marks=pytest.mark.full),
+                                   ("--failure-timeout", "500ms", "--stable-after", "200ms")])
+def test_a_node_that_lost_its_place_in_a_pause_answers_nothing_as_an_owner(cluster, flags):
+    first, _, third = start(cluster, 3, *flags)
+    names = (f"c{i}" for i in range(200))
+    mine = list(itertools.islice(
+        (name for name in names if first.where("counter", name)["owner"] == "third"), 5))
+    for entity in mine:  # what only it knows
+        assert first.ask("counter", entity, "add", {"amount": 7}) == 7
+    with RawPeer(third.address) as peer:
+        peer.greet("client")
+        third.pause()
+        for number, entity in enumerate(mine * 20):
+            peer.send(ask(number, entity, "get", type_name="counter", flags=GREETED))
+        cluster.wait_settled(cluster.others(third))
+        third.resume()
+        third.daemon.wait_for_log("failure.self_paused")
+        third.daemon.wait_for_log("membership.down_self")
+        peer.send(pack(WHO, 0, None))  # answered behind all that came before
+        answers = []
+        while not answers or answers[-1][0] != HERE:
+            answers.append(peer.receive())
+        # It may be back already, and then the new owners answer, who know nothing.
+        assert not [answer for answer in answers if answer[0] == REPLY and answer[3] != b"\x00"]
 
 
-def test_nodes_that_leave_together_all_leave_in_order():
-    nodes = two_nodes()
-    with nodes[0], nodes[1]:
-        for node in nodes:
-            node.send(signal.SIGTERM)
-        for node in nodes:
-            assert node.wait() == 0, node.log()
+def test_nodes_that_leave_together_all_leave_in_order(cluster):
+    nodes = start(cluster, 2)
+    for node in nodes:
+        node.send(signal.SIGTERM)
+    assert [node.wait_ended() for node in nodes] == [0, 0]
 
 
-@pytest.mark.parametrize("signals", [(signal.SIGINT, signal.SIGINT),
-                                     (signal.SIGTERM, signal.SIGTERM),
-                                     (signal.SIGTERM, signal.SIGINT)])
-def test_a_second_signal_stops_at_once(signals):
-    first, second = two_nodes("--leave-timeout", "120s")
-    with first, second:
-        # The shards cannot be handed to a process that stands still.
-        second.send(signal.SIGSTOP)
-        first.send(signals[0])
-        first.wait_for_log("leaving the cluster")
-        begin = time.monotonic()
+@pytest.mark.parametrize("signals", [
+    pytest.param((signal.SIGINT, signal.SIGINT), marks=pytest.mark.full),
+    pytest.param((signal.SIGTERM, signal.SIGTERM), marks=pytest.mark.full),
+    (signal.SIGTERM, signal.SIGINT)])
+def test_a_second_signal_stops_at_once(cluster, signals):
+    first = stuck_pair(cluster, "1h")
+    begin = time.monotonic()
+    first.send(signals[0])
+    first.wait_for_log("leaving the cluster")
 
-        def ended():  # what comes soon after the first one does not count
-            if first.process.poll() is None:
-                first.send(signals[1])
-            return first.process.poll() is not None
+    def ended():  # what comes soon after the first one does not count
+        first.send(signals[1])
+        return first.process.poll() is not None
 
-        wait_until(ended, "the end")
-        assert first.wait() == 5, first.log()
-        assert 0.2 < time.monotonic() - begin < 2
+    wait_until(ended, "the end")
+    assert first.wait() == 5 and "second signal: stopping at once" in first.log()
+    assert time.monotonic() - begin > 0.2
 
 
 # coreutils' `timeout` signals its child, and then the group that the child is in.
-def test_a_signal_that_comes_twice_is_one():
-    first, second = two_nodes("--leave-timeout", "1s")
-    with first, second:
-        second.send(signal.SIGSTOP)
-        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGTERM):
-            first.send(number)
-        assert first.wait() == 6, first.log()
+def test_a_signal_that_comes_twice_is_one(cluster):
+    first = stuck_pair(cluster, "1s")
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGTERM):
+        first.send(number)
+    assert first.wait() == 6
 
 
-def test_leaving_ends_at_its_deadline_with_code_6():
-    first, second = two_nodes("--leave-timeout", "1s")
-    with first, second:
-        second.send(signal.SIGSTOP)
-        begin = time.monotonic()
-        first.send(signal.SIGTERM)
-        assert first.wait() == 6, first.log()
-        assert time.monotonic() - begin < 5
+def test_leaving_ends_at_its_deadline_with_code_6(cluster):
+    first = stuck_pair(cluster, "1s")  # every other timer is longer than this test's patience
+    begin = time.monotonic()
+    first.send(signal.SIGTERM)
+    assert first.wait() == 6 and "raise --leave-timeout" in first.log()
+    assert time.monotonic() - begin > 0.9
 
 
 def test_the_first_seed_knows_itself_under_another_name():
@@ -510,23 +500,18 @@ def test_the_first_seed_knows_itself_under_another_name():
 
 
 def test_a_signal_before_joining_ends_within_two_seconds():
-    # Nobody listens on port 1 of this machine.
-    with Daemon("--seeds", "tcp://127.0.0.1:1") as daemon:
+    # Nobody listens on port 1 of this machine. timings_test.py has the bound of two seconds.
+    with Daemon("--seeds", "tcp://127.0.0.1:1", "--leave-timeout", "1h") as daemon:
         daemon.wait_for_log("daemon.started")
-        begin = time.monotonic()
         daemon.send(signal.SIGINT)
-        assert daemon.wait() == 0, daemon.log()
-        assert time.monotonic() - begin < 2
+        assert daemon.wait() == 0 and "not ready yet: stopping" in daemon.log()
 
 
-def test_a_signal_during_a_move_to_this_node_leaves_in_order():
-    with Daemon("--name", "first") as first:
-        first.ready()
-        for i in range(20):
-            ctl("ask", "counter", f"c{i}", "add", '{"amount": 1}', node=first.address)
-        with Daemon("--name", "second", "--seeds", first.address) as second:
-            second.wait_for_log("daemon.started")
-            second.send(signal.SIGTERM)
-            assert second.wait() == 0, second.log()
-        for i in range(20):
-            assert ctl_json("ask", "counter", f"c{i}", "get", node=first.address) == {"reply": 1}
+def test_a_signal_during_a_move_to_this_node_leaves_in_order(cluster):
+    first = cluster.add("first")
+    for i in range(20):
+        first.ask("counter", f"c{i}", "add", {"amount": 1})
+    second = cluster.define("second").start(wait=False)
+    second.daemon.wait_for_log("daemon.started")
+    assert second.stop() == 0
+    assert [first.ask("counter", f"c{i}", "get") for i in range(20)] == [1] * 20

@@ -1,19 +1,16 @@
 """Clients that do not play by the rules of credit: zeromq.md section 5, tests 10, 21 and 22."""
 
 import contextlib
-import pathlib
-import sys
 import threading
 import time
 
 import pytest
+import shardbus
 import zmq
 
-from daemons import BIN, SOURCE, Daemon, ctl_json
-from raw_peer import ERROR, GREETED, NO_SESSION, RawPeer, ask, resident, tell, wait_until
-
-sys.path.insert(0, str(pathlib.Path(SOURCE) / "bindings/python"))
-import shardbus  # noqa: E402  (from the source tree)
+from daemons import Daemon
+from raw_peer import ERROR, GREETED, NO_SESSION, RawPeer, ask, ask_or_raise, resident, tell
+from waiting import wait_until
 
 MIB = 1 << 20
 OVERLOADED = 6
@@ -26,7 +23,7 @@ def fixture_broker():
 
 
 def counters(broker):
-    return ctl_json("status", node=broker.address)["counters"]
+    return ask_or_raise(broker.address, "$node", "", "status")["counters"]
 
 
 # RCVHWM of a flooder is 0: a libzmq whose queue is full reads nothing, and misses the cut.

@@ -4,59 +4,38 @@ import concurrent.futures
 import contextlib
 import itertools
 import random
-import subprocess
-import sys
 import threading
 import time
 
 import pytest
-from daemons import BIN, PATIENCE, SOURCE, Daemon, ctl, ctl_json, environment, read_line
-
-sys.path.insert(0, str(SOURCE / "bindings/python"))
-import shardbus  # noqa: E402
-from lifecycle.entities import CLASSES  # noqa: E402
+import shardbus
+from cluster import PATIENT, Cluster, Host
+from daemons import BIN, PATIENCE, Daemon
+from lifecycle.entities import CLASSES
+from waiting import wait_until
 
 NUMBERS = itertools.count()
 
 
-class Cluster:
-    def __init__(self, backend, stack, folder):
-        self.backend, self.stack, self.folder = backend, stack, folder
-        self.logs, self.addresses = [], []
-        self.add("a")
-        self.client = stack.enter_context(shardbus.connect(self.addresses[0]))
+class Subjects(Cluster):
+    def __init__(self, backend):
+        super().__init__("--handoff-timeout", "3s", *PATIENT)
+        self.backend = backend
+
+    def launch(self, node):
+        if self.backend == "worker":
+            return super().launch(node)
+        return Host(BIN / "lifecycle_host", node.name, "0" if self.backend == "inline" else "2",
+                    *self.seeds_of(node), name=node.name)
 
     def add(self, name):
-        seed = self.addresses[:1]
+        node = super().add(name)
         if self.backend == "worker":
-            flags = ["--seeds", *seed] if seed else []
-            node = self.stack.enter_context(
-                Daemon("--name", name, "--handoff-timeout", "3s", *flags)).ready()
-            self.stack.enter_context(shardbus.Worker(node.address, CLASSES))
-            self.logs.append(lambda: "\n".join(node.lines()))
-            self.addresses.append(node.address)
-            return
-        log = self.folder / name
-        process = self.stack.enter_context(subprocess.Popen(
-            [BIN / "lifecycle_host", name, "0" if self.backend == "inline" else "2", *seed],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment(),
-            stderr=self.stack.enter_context(log.open("w"))))
-        self.stack.callback(process.kill)
-        self.logs.append(log.read_text)
-        self.addresses.append(read_line(process.stdout, "lifecycle_host"))
-
-    def log(self):
-        return "\n".join(read() for read in self.logs)
+            self.worker(node, CLASSES)
+        return node
 
     def new(self, type_name="plain"):
         return self.client.entity(type_name, f"e{next(NUMBERS)}")
-
-    def admin(self, method, payload=None, node=""):
-        return self.client.entity("$node", node).ask(method, payload)
-
-    def counted(self, name):
-        return sum(self.admin("status", node=node)["counters"][name]
-                   for node in "ab"[:len(self.addresses)])
 
     def stats(self, type_name):
         return next(row for row in self.admin("stats")["types"] if row["type"] == type_name)
@@ -64,21 +43,13 @@ class Cluster:
     def try_move(self, entity):
         where = self.admin("where", {"type": entity.type, "id": entity.id})
         target = "a" if where["owner"] == "b" else "b"
-        return target, ctl("--timeout", "30s", "move", f"{entity.type}:{where['shard']}", target,
-                           node=self.addresses[0])
+        return target, self.ctl("move", f"{entity.type}:{where['shard']}", target)
 
     def move(self, entity):
         target, done = self.try_move(entity)
         assert done.returncode == 0, done.stderr
-        eventually(lambda: self.admin("where", {"type": entity.type, "id": entity.id})["owner"]
+        wait_until(lambda: self.admin("where", {"type": entity.type, "id": entity.id})["owner"]
                    == target)
-
-
-def eventually(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 def send(entity, method="run", timeout=PATIENCE, operation=None, **payload):
@@ -93,27 +64,28 @@ def name_of(entity):
     return entity.id.decode() if isinstance(entity.id, bytes) else entity.id
 
 
-@pytest.fixture(scope="module", params=["inline", "pool", "worker"])
+@pytest.fixture(scope="module", params=["inline", pytest.param("pool", marks=pytest.mark.full),
+                                        pytest.param("worker", marks=pytest.mark.full)])
 def backend(request):
     return request.param
 
 
 @pytest.fixture(scope="module")
-def one(backend, tmp_path_factory):
-    with contextlib.ExitStack() as stack:
-        cluster = Cluster(backend, stack, tmp_path_factory.mktemp("one"))
-        eventually(lambda: ask(cluster.client.entity("plain", "starts")) == 1)
+def one(backend):
+    with Subjects(backend) as cluster:
+        cluster.add("a")
+        wait_until(lambda: ask(cluster.client.entity("plain", "starts")) == 1)
         yield cluster
 
 
 @pytest.fixture(scope="module")
-def two(backend, tmp_path_factory):
-    with contextlib.ExitStack() as stack:
-        cluster = Cluster(backend, stack, tmp_path_factory.mktemp("two"))
+def two(backend):
+    with Subjects(backend) as cluster:
+        cluster.add("a")
         cluster.add("b")
-        eventually(lambda: all({row[1] for row in rows["shards"]} == {"a", "b"}
-                               for rows in cluster.admin("shards")))
-        ctl_json("--timeout", "30s", "wait", "--members", "2", node=cluster.addresses[0])
+        wait_until(lambda: all({row[1] for row in rows["shards"]} == {"a", "b"}
+                               for rows in cluster.admin("shards", {"type": None})))
+        cluster.wait()
         cluster.admin("order", {"order": "suspend"})
         yield cluster
 
@@ -124,7 +96,7 @@ def test_a_waiting_handler_blocks_its_entity_and_no_other(one):
     others = [send(one.new(), sleep_ms=400) for _ in range(500)]  # 200 s if they took turns
     assert [first.result(), second.result()] == [1, 2]
     assert [other.result() for other in others] == [0] * 500
-    eventually(lambda: "entity.slow_handler" in one.log() and "method=run" in one.log())
+    wait_until(lambda: "entity.slow_handler" in one.log() and "method=run" in one.log())
 
 
 def test_entities_await_each_other(two):
@@ -196,6 +168,7 @@ def test_batches_keep_order_and_end_at_other_methods(one):
     assert (between.result(), after.result()) == (120, [121, 1])
 
 
+@pytest.mark.full
 def test_h038_a_message_that_meets_a_stopping_entity_starts_the_next(one):
     entity = one.new()
     assert [ask(entity, "third") for _ in range(3000)] == [1, 2, 3] * 1000
@@ -214,7 +187,7 @@ def test_an_idle_entity_is_passivated_but_not_a_busy_one(one):
     entity = one.new("idle")
     calls = [send(entity, add=1000, sleep_ms=400), send(entity, every_ms=20)]
     assert [call.result() for call in calls] == [1000, 1000]
-    eventually(lambda: one.stats("idle")["passivations"] == 1)
+    wait_until(lambda: one.stats("idle")["passivations"] == 1)
     assert one.counted("timer_bytes") == 0
     assert ask(entity) == 0
 
@@ -225,7 +198,7 @@ def test_only_segmented_lru_survives_a_scan(one, type_name, survivors):
     assert [ask(entity, "add", amount=1) for entity in hot * 2] == [1] * 5 + [2] * 5
     scan = [send(one.new(type_name), "add", amount=1) for _ in range(500)]
     assert {call.result() for call in scan} == {1}
-    eventually(lambda: one.stats(type_name)["active"] == 10)
+    wait_until(lambda: one.stats(type_name)["active"] == 10)
     assert sum(ask(entity) == 2 for entity in hot) == survivors
 
 
@@ -252,7 +225,7 @@ def test_a_cancelled_timer_does_not_deliver_its_queued_tick(one):
     calls = [send(entity, timer_ms=300), send(entity, sleep_ms=400, cancel=True)]
     assert [call.result() for call in calls] + [ask(entity)] == [0, 0, 0]
     ask(entity, timer_ms=1)
-    eventually(lambda: ask(entity) == 1)
+    wait_until(lambda: ask(entity) == 1)
     assert one.counted("timer_bytes") == 0
 
 
@@ -263,7 +236,7 @@ def test_timers_and_operations_move_with_the_shard(two):
     two.move(ticking)
     two.move(counted)
     moved = ask(ticking)
-    eventually(lambda: ask(ticking) > moved + 3)
+    wait_until(lambda: ask(ticking) > moved + 3)
     assert ticking.passivate() and two.counted("timer_bytes") == 0
     assert [ask(counted, add=1, operation="order-7"), ask(counted)] == [1, 1]
 
@@ -286,13 +259,13 @@ def test_an_operation_runs_once(one):  # B1
 
 def test_a_singleton_starts_by_itself_and_is_kept_alive(two):
     starts, single = two.client.entity("plain", "starts"), two.client.entity("single", "one")
-    eventually(lambda: ask(starts) >= 1)
+    wait_until(lambda: ask(starts) >= 1)
     assert ask(single, add=1) == 1
     before = ask(starts)
     two.move(single)
-    eventually(lambda: ask(starts) > before)
+    wait_until(lambda: ask(starts) > before)
     assert ask(single) == 1 and single.passivate()
-    eventually(lambda: ask(starts) > before + 1)
+    wait_until(lambda: ask(starts) > before + 1)
 
 
 def test_h048_odd_ids_stay_distinct_through_moves(two):
@@ -322,7 +295,7 @@ def test_a_long_mailbox_loses_no_tell(one):  # B14
     for _ in range(5000):  # more than the client's own queue holds
         entity.tell_wait("add", {"amount": 1}, timeout=PATIENCE)
     one.client.flush(PATIENCE)
-    eventually(lambda: not send(entity).exception())  # the pool refuses asks meanwhile
+    wait_until(lambda: not send(entity).exception())  # the pool refuses asks meanwhile
     assert ask(entity) == 5000
 
 
@@ -359,14 +332,15 @@ def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
     assert done.returncode == 0 or "'{same}stuck' of type plain lost its state" in done.stderr
     assert isinstance(running.exception(), shardbus.UnknownOutcome)
     assert (queued.result(), ask(neighbour)) == (1, 5)
-    eventually(lambda: "id={same}stuck shard=" in two.log())
+    wait_until(lambda: "id={same}stuck shard=" in two.log())
 
 
-@pytest.mark.parametrize("leaves", ["node", "worker"])
+@pytest.mark.parametrize("leaves", ["node", pytest.param("worker", marks=pytest.mark.full)])
 def test_the_only_worker_finishes_nested_calls_and_hooks_when_it_leaves(leaves):
+    no_types = ("--builtin-types", "false")
     with contextlib.ExitStack() as stack:
-        a = stack.enter_context(Daemon("--name", "a")).ready()
-        b = stack.enter_context(Daemon("--name", "b", "--seeds", a.address)).ready()
+        a = stack.enter_context(Daemon("--name", "a", *no_types)).ready()
+        b = stack.enter_context(Daemon("--name", "b", "--seeds", a.address, *no_types)).ready()
         worker = stack.enter_context(shardbus.Worker([a.address, b.address], CLASSES))
         if worker.entity("$node", "").ask("status")["node"] == "b":
             a, b = b, a

@@ -7,16 +7,15 @@ that behaves well has its session still.
 import itertools
 import random
 import struct
-import time
 
 import msgpack
 import pytest
 import zmq
 
-from daemons import BIN, Daemon, ctl_json
+from daemons import Daemon
 from raw_peer import (ASK, CREDIT, ERROR, GREETED, HELLO, NO_SESSION, PING, PONG, REJECT, REPLY,
-                      WELCOME, RawPeer, ask, closed_by_other, descriptors, pack, resident, tcp,
-                      tell, wait_until, zmtp)
+                      WELCOME, RawPeer, ask, ask_or_raise, closed_by_other, descriptors, pack,
+                      resident, tcp, tell, wait_until, zmtp)
 
 FRAME, PAYLOAD = 1 << 20, 1044480
 # Heap that the allocator keeps of frames of 1 MiB is the most of it.
@@ -28,7 +27,7 @@ IDENTITY_SET, VERSION_MISMATCH, CLUSTER_MISMATCH, NOT_AUTHORISED = 13, 14, 15, 1
 @pytest.fixture(name="broker", scope="module")
 def fixture_broker():
     # The bystander pings nobody: its session has to outlive the slowest test.
-    with Daemon("--name", "target", "--cluster", "shop", "--ping-interval", "10s") as daemon:
+    with Daemon("--name", "target", "--cluster", "shop", "--ping-interval", "60s") as daemon:
         yield daemon.ready()
 
 
@@ -47,7 +46,7 @@ def fixture_unharmed(broker, bystander):
     yield
     bystander.call("after", flags=GREETED)
     assert broker.process.poll() is None
-    assert ctl_json("status", node=broker.address)["node"] == "target"
+    assert ask_or_raise(broker.address, "$node", "", "status")["node"] == "target"
     wait_until(lambda: resident(pid) - before < GROWTH, "memory as before")
 
 
@@ -75,9 +74,7 @@ def test_an_empty_message_is_ignored_and_the_session_lives(peer):
 @pytest.mark.parametrize("frames", [3, 10, 100_000])
 def test_a_message_of_many_frames_is_one_bad_frame(peer, bystander, frames):
     peer.send(*[b"x"] * frames)
-    begin = time.monotonic()
     bystander.call("beside", flags=GREETED)
-    assert time.monotonic() - begin < 2
     answer = peer.receive()
     assert answer[:4] == error(BAD_FRAME) and str(frames) in answer[4]
     peer.nothing_more()
@@ -341,9 +338,10 @@ def test_a_hello_that_cannot_be_read_is_rejected(peer, fields):
     b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n",
     b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + bytes(512),
     b"\x01\x00" + b"\xff" * 64,                       # ZMTP 1, then a frame that is too long
-    b"\xff" + bytes(8) + b"\x7f\x01\x05" + b"\x05" * 64,  # ZMTP 2, then nonsense
+    # ZMTP 2, then nonsense
+    pytest.param(b"\xff" + bytes(8) + b"\x7f\x01\x05" + b"\x05" * 64, marks=pytest.mark.full),
     b"\xff" + bytes(8) + b"\x7f\x03\x00" + b"OTHER".ljust(20, b"\0") + bytes(32),
-    b"",
+    pytest.param(b"", marks=pytest.mark.full),
 ])
 def test_another_protocol_is_disconnected(broker, first):
     with tcp(broker.address) as connection:

@@ -3,54 +3,27 @@
 import collections
 import contextlib
 import itertools
-import pathlib
 import signal
-import sys
 import threading
-import time
 
 import pytest
+import shardbus
 
-from daemons import SOURCE, Daemon, ctl, ctl_json, free_port, run_daemon
-from raw_peer import ask_once, wait_until
-
-sys.path.insert(0, str(pathlib.Path(SOURCE) / "bindings/python"))
-import shardbus  # noqa: E402  (from the source tree)
+from cluster import PATIENT, Cluster
+from daemons import Daemon, ctl, ctl_json, free_port, run_daemon
+from raw_peer import wait_until
 
 
-class Cluster:
-    """Nodes n1, n2, ..., which join through the first one that still runs."""
+# A leave that waited for any of these timers would hang its test.
+NO_TIMERS = (*PATIENT, "--handoff-timeout", "600s", "--leave-timeout", "1h")
 
-    def __init__(self, stack, size, *flags):
-        self._stack = stack
-        self._flags = flags
-        self.nodes = {}
-        for number in range(1, size + 1):
-            self.join(f"n{number}")
-        self.wait(size)
 
-    def join(self, name, *flags):
-        seeds = [node.address for node in self.nodes.values()][:2]
-        seeds = ("--seeds", ",".join(seeds)) if seeds else ()
-        node = Daemon("--name", name, *seeds, *self._flags, *flags)
-        self.nodes[name] = self._stack.enter_context(node).ready()
-        return self.nodes[name]
-
-    @property
-    def any(self):
-        return next(iter(self.nodes.values())).address
-
-    def wait(self, members):
-        """Waits until there are so many members, all agree, and no shard is on its way."""
-        wait_until(lambda: len(ask_once(self.any, "$node", "", "members") or ()) == members,
-                   "members")
-        done = ctl("wait", "--members", str(members), "--timeout", "20s", node=self.any)
-        assert done.returncode == 0, done.stderr
-        wait_until(lambda: not ctl_json("moves", node=self.any)["open"], "no open moves")
+class Peers(Cluster):
+    """What this file asks of a cluster."""
 
     def entries(self, type_name="counter"):
         """Gives the owner of each shard of a type, with the term and number of its right."""
-        (found,) = ctl_json("shards", "--type", type_name, node=self.any)
+        (found,) = self.admin("shards", {"type": type_name})
         return [(owner, (right[0], right[2])) for _, owner, right, *_ in found["shards"]]
 
     def counts(self, type_name="counter"):
@@ -58,16 +31,10 @@ class Cluster:
 
     def entities(self):
         """Gives how many entities each node runs."""
-        return {name: ctl_json("status", node=node.address)["entities"]
-                for name, node in self.nodes.items()}
-
-    def coordinator(self):
-        return next(one["name"] for one in ctl_json("members", node=self.any)
-                    if one["coordinator"])
+        return {node.name: node.admin("status")["entities"] for node in self.alive}
 
     def owner(self, counter):
-        where = {"type": "counter", "id": counter.encode()}
-        return ask_once(self.any, "$node", "", "where", where)["owner"]
+        return self.where("counter", counter)["owner"]
 
     def owned_by(self, name, count):
         """Gives ids of counters that a node owns."""
@@ -79,14 +46,18 @@ class Cluster:
 
 @pytest.fixture(name="start")
 def fixture_start():
-    with contextlib.ExitStack() as stack:
-        yield lambda size, *flags: Cluster(stack, size, *flags)
+    with Peers() as cluster:
+        def start(size, *flags):
+            cluster.flags += flags
+            cluster.form(*(f"n{number}" for number in range(1, size + 1)))
+            cluster.wait_settled()
+            return cluster
+
+        yield start
 
 
 def add(node, name, amount=1):
-    total = ask_once(node.address, "counter", name, "add", {"amount": amount})
-    assert total is not None, f"no reply from {name}"
-    return total
+    return node.ask("counter", name, "add", {"amount": amount})
 
 
 # --- entities ----------------------------------------------------------------------------------
@@ -94,20 +65,20 @@ def add(node, name, amount=1):
 def test_the_first_message_starts_one_entity_at_its_owner(start):
     cluster = start(2)
     assert cluster.entities() == {"n1": 0, "n2": 0}
-    for node in cluster.nodes.values():
+    for node in cluster:
         add(node, "c1")
-    owner = ctl_json("where", "counter", "c1", node=cluster.any)["owner"]
+    owner = cluster.ctl_json("where", "counter", "c1")["owner"]
     assert cluster.entities() == {"n1": int(owner == "n1"), "n2": int(owner == "n2")}
     names = [f"c{i}" for i in range(100)]
     for name in names:
-        add(cluster.nodes["n1"], name)
+        add(cluster["n1"], name)
     at = collections.Counter(map(cluster.owner, names))
     assert cluster.entities() == at and len(at) == 2
 
 
 def test_a_tell_has_nobody_to_answer(start):
     cluster = start(2, "--builtin-types", "false")
-    first, second = cluster.nodes.values()
+    first, second = cluster
 
     @shardbus.host("cart", shards=4)
     class Cart:
@@ -144,13 +115,13 @@ def test_a_type_runs_where_it_is_hosted_and_every_node_routes_to_it(start):
     class Mail(Cart):
         pass
 
-    first, second, _ = cluster.nodes.values()
+    first, second, _ = cluster
     with shardbus.Worker(first.address, [Cart]), shardbus.Worker(second.address, [Mail]):
         for name in ("cart", "mail"):
-            done = ctl("--timeout", "20s", "wait", "--type", name, node=cluster.any)
+            done = cluster.ctl("--timeout", "20s", "wait", "--type", name)
             assert done.returncode == 0, done.stderr
         assert (cluster.counts("cart"), cluster.counts("mail")) == ({"n1": 16}, {"n2": 16})
-        for node in cluster.nodes.values():
+        for node in cluster:
             with shardbus.connect(node.address) as bus:
                 for i in range(20):
                     assert bus.entity("cart", f"e{i}").ask("where") == "n1"
@@ -162,89 +133,84 @@ def test_a_type_runs_where_it_is_hosted_and_every_node_routes_to_it(start):
 def test_joiners_get_their_part_once_levelling_is_resumed(start):
     cluster = start(1)
     for i in range(20):
-        assert add(cluster.nodes["n1"], f"c{i}") == 1
-    ctl_json("rebalance", "--suspend", node=cluster.any)
+        assert add(cluster["n1"], f"c{i}") == 1
+    cluster.ctl_json("rebalance", "--suspend")
     before = cluster.entries()
     for members in (2, 3, 4):
-        cluster.join(f"n{members}")
-        cluster.wait(members)
+        cluster.add(f"n{members}")
+        cluster.wait_settled()
     assert cluster.entries() == before
-    assert all(add(cluster.nodes["n4"], f"c{i}") == 2 for i in range(20))
-    ctl_json("rebalance", "--resume", node=cluster.any)
+    assert all(add(cluster["n4"], f"c{i}") == 2 for i in range(20))
+    cluster.ctl_json("rebalance", "--resume")
     wait_until(lambda: set(cluster.counts().values()) == {64}, "all have their part")
     # A shard that stays has not been anywhere else meanwhile.
     assert all(new == old or new[0] != "n1" for old, new in zip(before, cluster.entries()))
-    assert all(add(node, f"c{i}") == turn for turn, node in enumerate(cluster.nodes.values(), 3)
+    assert all(add(node, f"c{i}") == turn for turn, node in enumerate(cluster, 3)
                for i in range(20))
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
-@pytest.mark.parametrize("decides", [True, False])
+@pytest.mark.parametrize("decides, number", [
+    (True, signal.SIGKILL), pytest.param(True, signal.SIGSTOP, marks=pytest.mark.full),
+    (False, signal.SIGSTOP), pytest.param(False, signal.SIGKILL, marks=pytest.mark.full)])
 def test_the_shards_of_a_lost_node_move_and_all_others_stay(start, number, decides):
     cluster = start(3)
-    lost = next(name for name in cluster.nodes if (name == cluster.coordinator()) == decides)
-    name, other = (name for name in cluster.nodes if name != lost)
-    kept = cluster.owned_by(other, 1)[0]
-    gone = cluster.owned_by(lost, 3)
+    lost = next(node for node in cluster if (node is cluster.coordinator()) == decides)
+    asked, other = cluster.others(lost)
+    kept = cluster.owned_by(other.name, 1)[0]
+    gone = cluster.owned_by(lost.name, 3)
     for entity in (kept, *gone):
-        add(cluster.nodes[name], entity)
+        add(asked, entity)
     before = cluster.entries()
-    node = cluster.nodes.pop(lost)
-    node.send(number)
-    assert add(cluster.nodes[name], kept) == 2  # needs no coordinator
-    cluster.wait(2)
+    lost.kill() if number == signal.SIGKILL else lost.pause()
+    assert add(asked, kept) == 2  # needs no coordinator
+    cluster.wait_settled([asked, other])
     after = cluster.entries()
     for old, new in zip(before, after):
-        assert new == old if old[0] != lost else new[0] != lost and new[1] > old[1]
+        assert new == old if old[0] != lost.name else new[0] != lost.name and new[1] > old[1]
     assert max(cluster.counts().values()) - min(cluster.counts().values()) <= 1
-    assert [add(cluster.nodes[other], entity) for entity in gone] == [1] * 3
-    assert add(cluster.nodes[other], kept) == 3
+    assert [add(other, entity) for entity in gone] == [1] * 3
+    assert add(other, kept) == 3
 
 
+@pytest.mark.full
 def test_two_of_five_leave_and_the_others_keep_their_shards(start):
-    cluster = start(5)
+    cluster = start(5, *NO_TIMERS)
     names = [f"c{i}" for i in range(40)]
     for name in names:
-        add(cluster.nodes["n2"], name)
+        add(cluster["n2"], name)
     first = cluster.coordinator()
-    leavers = (first, next(name for name in cluster.nodes if name != first))
+    leavers = (first, cluster.others(first)[0])
     before = cluster.entries()
-    begin = time.monotonic()
-    leaving = [cluster.nodes.pop(name) for name in leavers]
-    for node in leaving:
+    for node in leavers:
         node.send(signal.SIGTERM)
-    for node in leaving:
-        assert node.wait() == 0, node.log()
-    assert time.monotonic() - begin < 15
-    cluster.wait(3)
+    assert [node.wait_ended() for node in leavers] == [0, 0]
+    cluster.wait_settled()
     after = cluster.entries()
     for old, new in zip(before, after):
-        assert new == old if old[0] not in leavers else new[0] in cluster.nodes
+        assert new == old if cluster[old[0]].daemon else cluster[new[0]].daemon
     assert sum(cluster.entities().values()) == len(names)
-    assert all(add(next(iter(cluster.nodes.values())), name) == 2 for name in names)
+    assert all(add(cluster.first, name) == 2 for name in names)
 
 
 def test_a_node_without_shards_leaves_at_once(start):
-    cluster = start(2)
-    idle = cluster.join("idle", "--builtin-types", "false")
-    cluster.wait(3)
+    cluster = start(2, *NO_TIMERS)
+    idle = cluster.add("idle", "--builtin-types", "false")
+    cluster.wait_settled()
     before = cluster.entries()
-    begin = time.monotonic()
-    idle.send(signal.SIGTERM)
-    assert idle.wait() == 0, idle.log()
-    assert time.monotonic() - begin < 5
+    assert idle.stop() == 0
     assert cluster.entries() == before
 
 
+@pytest.mark.full
 def test_a_node_joins_while_the_coordinator_leaves(start):
     cluster = start(3)
-    leaver = cluster.nodes.pop(cluster.coordinator())
+    leaver = cluster.coordinator()
     leaver.send(signal.SIGTERM)
-    cluster.join("late")
-    assert leaver.wait() == 0, leaver.log()
-    cluster.wait(3)
+    cluster.add("late", seeds=[node.address for node in cluster.others(leaver)])
+    assert leaver.wait_ended() == 0
+    cluster.wait_settled()
     wait_until(lambda: cluster.counts()["late"] >= 85, "it has its part")
-    assert add(cluster.nodes["late"], "c") == 1
+    assert add(cluster["late"], "c") == 1
 
 
 def test_the_order_of_starts_does_not_matter():
@@ -261,7 +227,7 @@ def test_the_order_of_starts_does_not_matter():
             node.ready()
         clusters = {ctl_json("status", node=address)["cluster_id"] for address in addresses}
         assert len(clusters) == 1
-        done = ctl("wait", "--members", "3", node=addresses[0])
+        done = ctl("--timeout", "30s", "wait", "--members", "3", node=addresses[0])
         assert done.returncode == 0, done.stderr
 
 
@@ -292,38 +258,37 @@ def test_a_node_that_can_carry_nothing_is_refused():
 
 def test_a_shard_moves_there_and_back(start):
     cluster = start(2)
-    ctl_json("rebalance", "--suspend", node=cluster.any)
-    where = ctl_json("where", "counter", "c", node=cluster.any)
+    cluster.ctl_json("rebalance", "--suspend")
+    where = cluster.ctl_json("where", "counter", "c")
     shard, here = f"counter:{where['shard']}", where["owner"]
     there = "n2" if here == "n1" else "n1"
     seen = [where["generation"]]
     for turn, target in enumerate((there, here, there, here), 1):
-        assert add(cluster.nodes["n1"], "c") == turn
-        ctl_json("move", shard, target, node=cluster.any)
-        where = ctl_json("where", "counter", "c", node=cluster.any)
+        assert add(cluster["n1"], "c") == turn
+        cluster.ctl_json("move", shard, target)
+        where = cluster.ctl_json("where", "counter", "c")
         assert where["owner"] == target
         seen.append(where["generation"])
     assert seen == sorted(seen) and len(set(map(tuple, seen))) == 5
-    assert add(cluster.nodes["n2"], "c") == 5
+    assert add(cluster["n2"], "c") == 5
 
 
+@pytest.mark.full
 def test_a_pin_waits_for_its_node(start):
     cluster = start(2)
     pin = {"type": "counter", "shard": 7, "node": "n3"}
-    done = ctl("--timeout", "1s", "move", "counter:7", "n3", "--pin", node=cluster.any)
+    done = cluster.ctl("--timeout", "1s", "move", "counter:7", "n3", "--pin")
     assert done.returncode == 0 and "it goes to n3 when that node joins" in done.stdout
-    assert ctl_json("moves", node=cluster.any)["pins"] == [pin]
+    assert cluster.ctl_json("moves")["pins"] == [pin]
     for _ in range(2):
         # The pin names a node that is not there; the shard has an owner meanwhile.
         assert cluster.entries()[7][0] in ("n1", "n2")
-        cluster.join("n3")
+        cluster.add("n3")
         wait_until(lambda: cluster.entries()[7][0] == "n3", "it is where it is pinned")
-        cluster.wait(3)
-        left = cluster.nodes.pop("n3")
-        left.send(signal.SIGTERM)
-        assert left.wait() == 0, left.log()
-        cluster.wait(2)
-        assert ctl_json("moves", node=cluster.any)["pins"] == [pin]
+        cluster.wait_settled()
+        assert cluster["n3"].stop() == 0
+        cluster.wait_settled()
+        assert cluster.ctl_json("moves")["pins"] == [pin]
 
 
 class Rooms:
@@ -367,16 +332,16 @@ class Rooms:
 def test_a_move_waits_for_the_handler_that_runs_and_holds_up_no_other_type(start):
     rooms = Rooms(8)
     cluster = start(1, "--handoff-timeout", "60s")
-    node = cluster.nodes["n1"]
+    node = cluster["n1"]
     with contextlib.ExitStack() as stack:
         bus = stack.enter_context(shardbus.connect(node.address))
         rooms.host(stack, node)
         held = rooms.occupy(stack, bus)
-        second = cluster.join("n2")
+        second = cluster.add("n2")
         rooms.host(stack, second)
         wait_until(lambda: cluster.counts() == {"n1": 128, "n2": 128}, "counters are shared")
         # Asked meanwhile, a node answers, and what is told is kept in its order.
-        wait_until(lambda: ctl_json("status", node=node.address)["moves_open"] == 4, "four to move")
+        wait_until(lambda: node.admin("status")["moves_open"] == 4, "four to move")
         assert cluster.counts("room") == {"n1": 8} and not any(one.done() for one in held)
         for number in range(20):
             for name in rooms.names:
@@ -400,10 +365,10 @@ def test_a_move_waits_for_the_handler_that_runs_and_holds_up_no_other_type(start
 def test_a_tenth_of_the_shards_moves_at_a_time_and_no_more(start):
     rooms = Rooms(64)
     cluster = start(1, "--handoff-timeout", "60s", "--builtin-types", "false")
-    node = cluster.nodes["n1"]
+    node = cluster["n1"]
 
     def under_way():
-        open_moves = len(ctl_json("moves", node=node.address)["open"])
+        open_moves = len(node.admin("moves")["open"])
         assert open_moves <= 6
         return open_moves
 
@@ -411,7 +376,7 @@ def test_a_tenth_of_the_shards_moves_at_a_time_and_no_more(start):
         bus = stack.enter_context(shardbus.connect(node.address))
         rooms.host(stack, node)
         rooms.occupy(stack, bus)
-        rooms.host(stack, cluster.join("n2"))
+        rooms.host(stack, cluster.add("n2"))
         # None of them ends while the handlers run, so that no other one begins.
         wait_until(lambda: under_way() == 6, "a tenth of all shards")
         assert cluster.counts("room") == {"n1": 64}
@@ -423,22 +388,21 @@ def test_a_tenth_of_the_shards_moves_at_a_time_and_no_more(start):
 # --- nodes that do not answer ------------------------------------------------------------------
 
 def test_a_silent_node_is_named_and_may_be_heard_again(start):
-    # Of two, nobody is removed by the one that is left.
-    cluster = start(2)
-    silent = cluster.nodes["n2"]
+    cluster = start(2, "--stable-after", "300s")
+    silent = cluster["n2"]
     entries = cluster.entries()
 
     def reachable():
-        return [one["reachable"] for one in ctl_json("members", node=cluster.any)]
+        return [one["reachable"] for one in cluster.admin("members")]
 
     silent.send(signal.SIGSTOP)
     try:
         wait_until(lambda: reachable() == [True, False], "it is not heard")
-        done = ctl("--timeout", "1s", "status", "n2", node=cluster.any)
+        done = cluster.ctl("--timeout", "1s", "status", "n2")
         assert done.returncode != 0 and done.stdout == "" and "error" in done.stderr
         # What it had is shown as its own, not as nobody's.
         assert cluster.entries() == entries
     finally:
         silent.send(signal.SIGCONT)
     wait_until(lambda: reachable() == [True, True], "it is heard again")
-    cluster.wait(2)
+    cluster.wait_settled()

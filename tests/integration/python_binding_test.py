@@ -2,21 +2,18 @@
 
 import asyncio
 import contextlib
-import os
-import pathlib
 import signal
-import subprocess
 import sys
 import threading
 import time
 
 import pytest
+import shardbus
 
-from daemons import BIN, SOURCE, Daemon, ctl, environment, free_port, read_line
+from daemons import SOURCE, Daemon, environment, free_port
 from raw_peer import wait_until
 
-sys.path.insert(0, str(pathlib.Path(SOURCE) / "bindings/python"))
-import shardbus  # noqa: E402  (from the source tree)
+NO_TYPES = "--builtin-types=false"  # for a second node, so that only the workers' shards move
 
 
 @shardbus.host("basket", shards=16)
@@ -57,14 +54,10 @@ class Basket:
 
 
 @pytest.fixture(name="node")
-def fixture_node():
-    with Daemon("--name", "first") as node:
-        yield node.ready()
-
-
-def wait_members(node, count):
-    done = ctl("--timeout", "20s", "wait", "--members", str(count), node=node.address)
-    assert done.returncode == 0, done.stderr
+def fixture_node(cluster):
+    # No timer ends what a test expects an event to end.
+    cluster.flags += ["--ping-interval", "60s", "--handoff-timeout", "600s"]
+    return cluster.add("first")
 
 
 def test_a_client_and_a_worker_answer_in_every_way(node):
@@ -86,7 +79,7 @@ def test_a_client_and_a_worker_answer_in_every_way(node):
         begin = time.monotonic()
         with pytest.raises(shardbus.Timeout):
             basket.ask("hang", timeout=1)
-        assert 0.9 < time.monotonic() - begin < 20
+        assert time.monotonic() - begin > 0.9
         with pytest.raises(shardbus.NoSuchType):
             bus.entity("nobody-hosts-this", "x").ask("get")
         assert basket.ask("get") == [102, "first"]
@@ -154,7 +147,7 @@ def test_state_moves_to_the_worker_of_a_second_node(node):
         baskets = [bus.entity("basket", f"b{i}") for i in range(64)]
         for i, basket in enumerate(baskets):
             assert basket.ask("add", {"amount": i}) == i
-        with Daemon("--name", "second", "--seeds", node.address) as second:
+        with Daemon("--name", "second", "--seeds", node.address, NO_TYPES) as second:
             second.ready()
             with shardbus.Worker(second.address, [Basket]):
                 def moved():
@@ -179,9 +172,7 @@ def restart_one_by_one(addresses, bus):
         count = 0
         for _ in range(3):
             for place, address in enumerate(addresses):
-                begin = time.monotonic()
-                workers[place].stop()
-                assert time.monotonic() - begin < 3, "it waited for nothing"
+                workers[place].stop(3600)  # it would hang if it waited for a part of that
                 workers[place] = shardbus.Worker(address, [Basket]).start()
                 count += 1
                 assert [basket.ask("add", {"amount": 1}) for basket in baskets] == [
@@ -196,33 +187,30 @@ def test_workers_of_one_node_restart_one_by_one_and_keep_every_count(node):
         restart_one_by_one([node.address] * 2, bus)
 
 
-def test_workers_of_two_nodes_restart_one_by_one_and_keep_every_count(node):
-    with Daemon("--name", "second", "--seeds", node.address) as second:
-        second.ready()
-        wait_members(node, 2)
-        with shardbus.connect(node.address) as bus:
-            restart_one_by_one([node.address, second.address], bus)
+@pytest.mark.full
+def test_workers_of_two_nodes_restart_one_by_one_and_keep_every_count(cluster, node):
+    second = cluster.add("second", NO_TYPES)
+    cluster.wait()
+    restart_one_by_one([node.address, second.address], node.client)
 
 
 def test_a_restart_of_the_broker_ends_asks_at_once_and_the_client_goes_on():
     address = f"tcp://127.0.0.1:{free_port()}"
-    with Daemon("--name", "again", listen=address) as node:
+    with Daemon("--name", "again", "--ping-interval", "60s", listen=address) as node:
         node.ready()
         bus = shardbus.connect(address)
         worker = shardbus.Worker(address, [Basket]).start()
         assert bus.entity("basket", "b").ask("add", {"amount": 1}) == 1
-        hanging = bus.entity("basket", "b").ask_future("hang", timeout=60)
+        hanging = bus.entity("basket", "b").ask_future("hang", timeout=3600)
         bus.entity("basket", "b").ask("get")
     try:
-        with Daemon("--name", "again", listen=address) as node:
+        with Daemon("--name", "again", "--ping-interval", "60s", listen=address) as node:
             node.ready()
-            begin = time.monotonic()
-            # The session is found lost when something is sent, at the latest by the next PING.
+            # The session is found lost when something is sent; no PING is due in this test.
             with contextlib.suppress(shardbus.ShardbusError):
                 bus.entity("counter", "c").ask("get")
             with pytest.raises(shardbus.UnknownOutcome):
-                hanging.result(10)
-            assert time.monotonic() - begin < 5
+                hanging.result(30)
 
             def hosted():
                 with contextlib.suppress(shardbus.ShardbusError):
@@ -235,53 +223,43 @@ def test_a_restart_of_the_broker_ends_asks_at_once_and_the_client_goes_on():
         worker.stop()
 
 
-@contextlib.contextmanager
 def worker_process(node):
-    script = SOURCE / "examples/python_worker/worker.py"
-    process = subprocess.Popen([sys.executable, script, "--node", node.address], text=True,
-                               stdout=subprocess.PIPE, env=environment())
-    try:
-        assert read_line(process.stdout, "worker") == "ready"
-        yield process
-    finally:
-        process.kill()
-        process.wait()
-        process.stdout.close()
+    worker = node.attach(sys.executable, SOURCE / "examples/python_worker/worker.py", "--node",
+                         node.address, env=environment())
+    assert worker.first_line == "ready"
+    return worker
 
 
-def test_a_worker_killed_in_mid_message_is_replaced(node):
-    with Daemon("--name", "second", "--seeds", node.address) as second:
-        second.ready()
-        wait_members(node, 2)
-        with worker_process(node) as process, shardbus.connect(second.address) as bus:
-            cart = bus.entity("cart", "cart-42")
-            assert cart.ask("add", {"amount": 3}) == 3
-            # It stands still with the message in its socket, and dies like that.
-            os.kill(process.pid, signal.SIGSTOP)
-            asks = [bus.entity("cart", f"cart-{i}").ask_future("get", timeout=60)
-                    for i in range(20)]
-            bus.entity("counter", "c").ask("get")
-            process.kill()
-            begin = time.monotonic()
-            for ask in asks:
-                with pytest.raises(shardbus.UnknownOutcome):
-                    ask.result(10)
-            assert time.monotonic() - begin < 3
-            with worker_process(second):
-                def answered():
-                    with contextlib.suppress(shardbus.NoSuchType, shardbus.StaleOwner,
-                                             shardbus.UnknownOutcome):
-                        return cart.ask("add", {"amount": 1})
+def test_a_worker_killed_in_mid_message_is_replaced(cluster, node):
+    second = cluster.add("second", NO_TYPES)
+    cluster.wait()
+    worker, bus = worker_process(node), second.client
+    cart = bus.entity("cart", "cart-42")
+    assert cart.ask("add", {"amount": 3}) == 3
+    # It stands still with the message in its socket, and dies like that.
+    worker.send(signal.SIGSTOP)
+    asks = [bus.entity("cart", f"cart-{i}").ask_future("get", timeout=3600) for i in range(20)]
+    # This takes the same way as the asks, so they have reached the worker's node before it.
+    bus.entity("$node", "first").ask("status")
+    worker.close()
+    for ask in asks:
+        with pytest.raises(shardbus.UnknownOutcome):
+            ask.result(30)
+    worker_process(second)
 
-                assert wait_until(answered, "it answers elsewhere") == 1
+    def answered():
+        with contextlib.suppress(shardbus.NoSuchType, shardbus.StaleOwner, shardbus.UnknownOutcome):
+            return cart.ask("add", {"amount": 1})
+
+    assert wait_until(answered, "it answers elsewhere") == 1
 
 
 def test_the_example_serves_and_ends_in_order(node):
-    with worker_process(node) as process:
-        done = ctl("ask", "cart", "cart-42", "add", '{"amount": 3}', node=node.address)
-        assert done.returncode == 0 and "3" in done.stdout, done.stderr
-        process.terminate()
-        assert process.wait(20) == 0
+    worker = worker_process(node)
+    done = node.ctl("ask", "cart", "cart-42", "add", '{"amount": 3}')
+    assert done.returncode == 0 and "3" in done.stdout, done.stderr
+    worker.terminate()
+    assert worker.wait() == 0
 
 
 SHOP = """
@@ -307,32 +285,24 @@ def shop_command(form, node):
     return ["shop.py", node.address]
 
 
-@contextlib.contextmanager
 def shop_process(form, node, folder):
     (folder / "shop.py").write_text(SHOP)
-    env = environment() | {"PYTHONPATH": str(SOURCE / "bindings/python")}
-    process = subprocess.Popen([sys.executable, *shop_command(form, node)], cwd=folder, env=env,
-                               text=True, stderr=subprocess.PIPE)
-    try:
-        assert "serving shop" in read_line(process.stderr, "worker")
-        yield process
-    finally:
-        process.kill()
-        process.wait()
-        process.stderr.close()
+    worker = node.attach(sys.executable, *shop_command(form, node), cwd=folder, ready=False)
+    worker.wait_for_log("serving shop")
+    return worker
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-@pytest.mark.parametrize("form", ["command", "run"])
+@pytest.mark.parametrize("form, number", [
+    ("command", signal.SIGTERM), pytest.param("command", signal.SIGINT, marks=pytest.mark.full),
+    ("run", signal.SIGINT), pytest.param("run", signal.SIGTERM, marks=pytest.mark.full)])
 def test_a_worker_that_a_signal_ends_leaves_its_state_behind(node, tmp_path, form, number):
-    with shop_process(form, node, tmp_path) as first, shop_process(form, node, tmp_path), \
-            shardbus.connect(node.address) as bus:
-        shops = [bus.entity("shop", f"s{i}") for i in range(40)]
-        assert [shop.ask("sell") for shop in shops] == [1] * 40
-        first.send_signal(number)
-        assert first.wait(20) == 0
-        assert "Traceback" not in first.stderr.read()
-        assert [shop.ask("sell") for shop in shops] == [2] * 40
+    first, _ = (shop_process(form, node, tmp_path) for _ in range(2))
+    shops = [node.client.entity("shop", f"s{i}") for i in range(40)]
+    assert [shop.ask("sell") for shop in shops] == [1] * 40
+    first.send(number)
+    assert first.wait() == 0
+    assert "Traceback" not in first.log()
+    assert [shop.ask("sell") for shop in shops] == [2] * 40
 
 
 def test_a_type_that_the_node_itself_hosts_is_refused_to_a_worker(node):

@@ -1,46 +1,31 @@
 """Real nodes, each with a Python worker, for the python_* tests."""
 
 import contextlib
-import sys
 
-from daemons import SOURCE, Daemon, ctl, ctl_json
-from raw_peer import wait_until
-
-sys.path.insert(0, str(SOURCE / "bindings/python"))
-import shardbus  # noqa: E402
+from cluster import PATIENT, Cluster
+from waiting import wait_until
 
 
-class Cluster(contextlib.ExitStack):
-    """Starts with node a, to which `bus` is connected."""
+class WorkerCluster(Cluster):
+    """Starts with node a. `workers` has the latest worker of each node by its name."""
 
-    def __init__(self, classes, *options):
-        super().__init__()
-        self._classes = classes
-        self._options = ("--builtin-types", "false", *options)
-        self.nodes, self.workers = {}, {}
+    def __init__(self, classes):
+        super().__init__("--builtin-types", "false", *PATIENT)
+        self.classes, self.workers = classes, {}
 
     def __enter__(self):
-        try:
-            self.address = self._start("a").address
-            self.bus = self.enter_context(shardbus.connect(self.address))
-        except BaseException:
-            self.close()
-            raise
+        with contextlib.ExitStack() as failure:
+            failure.callback(self.close)
+            self.add_worker(self.add("a"))
+            failure.pop_all()
         return self
 
     def join(self, name):
-        self._start(name, "--seeds", self.address)
-        ctl_json("--timeout", "20s", "wait", "--members", str(len(self.nodes)), node=self.address)
+        self.add_worker(self.add(name))
+        self.wait()
 
-    def add_worker(self, name):
-        worker = shardbus.Worker(self.nodes[name].address, self._classes)
-        self.workers[name] = self.enter_context(worker)
+    def add_worker(self, node):
+        self.workers[node.name] = self.worker(node, self.classes)
 
     def command(self, *words):
-        wait_until(lambda: ctl(*words, node=self.address).returncode == 0, " ".join(words))
-
-    def _start(self, name, *options):
-        node = self.enter_context(Daemon("--name", name, *self._options, *options))
-        self.nodes[name] = node.ready()
-        self.add_worker(name)
-        return node
+        wait_until(lambda: self.ctl(*words).returncode == 0, " ".join(words))

@@ -4,7 +4,8 @@ import asyncio
 import threading
 
 import pytest
-from python_cluster import Cluster, shardbus
+import shardbus
+from python_cluster import WorkerCluster
 from raw_peer import wait_until
 
 
@@ -29,12 +30,12 @@ class Hall(Room):
 
 
 def owners(cluster, type_name):
-    return [shard.owner for shard in cluster.bus.control().allocations(type_name)]
+    return [shard.owner for shard in cluster.client.control().allocations(type_name)]
 
 
 @pytest.fixture(name="cluster", scope="module")
 def fixture_cluster():
-    with Cluster([Room, Hall]) as cluster:
+    with WorkerCluster([Room, Hall]) as cluster:
         cluster.command("wait", "--type", "room")
         wait_until(lambda: owners(cluster, "room") == ["a"] * 4, "a owns every room")
         cluster.join("b")
@@ -44,12 +45,12 @@ def fixture_cluster():
 
 def test_a_type_without_rebalancing_moves_only_on_command(cluster):
     assert owners(cluster, "room") == ["a"] * 4
-    control, room = cluster.bus.control(), cluster.bus.entity("room", "r")
+    control, room = cluster.client.control(), cluster.client.entity("room", "r")
     shard, subscription = room.shard_id(), control.subscribe()
     room.tell("hang")
     assert Room.entered.wait(20)
     order = {"order": "move", "type": "room", "shard": shard, "node": "b"}
-    cluster.bus.entity("$node", "a").ask("order", order)
+    cluster.client.entity("$node", "a").ask("order", order)
 
     def moves(items):
         return [(one.shard, one.from_node, one.to_node) for one in items if one.type == "room"]
@@ -61,8 +62,8 @@ def test_a_type_without_rebalancing_moves_only_on_command(cluster):
 
 
 def test_pages_and_stats_cover_all_nodes(cluster):
-    control, ids = cluster.bus.control(), [b"", *(b"%02d" % n for n in range(20)), b"\xff"]
-    expected = [shardbus.ActiveEntity(key, cluster.bus.entity("hall", key).ask("where"))
+    control, ids = cluster.client.control(), [b"", *(b"%02d" % n for n in range(20)), b"\xff"]
+    expected = [shardbus.ActiveEntity(key, cluster.client.entity("hall", key).ask("where"))
                 for key in ids]
     for limit in (1, 11, 1000):
         pages = [control.entities("hall", limit=limit)]
@@ -92,7 +93,7 @@ def test_entity_events_with_asyncio(cluster, route):
 
 
 def test_unknown_names_are_errors(cluster):
-    control = cluster.bus.control()
+    control = cluster.client.control()
     for query in (control.allocations, control.entities, lambda name: control.owner_for(name, "x")):
         with pytest.raises(shardbus.NoSuchType, match="missing"):
             query("missing")

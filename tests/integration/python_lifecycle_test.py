@@ -9,8 +9,9 @@ import sys
 import threading
 
 import pytest
+import shardbus
 from daemons import SOURCE, Daemon, environment
-from python_cluster import Cluster, shardbus
+from python_cluster import WorkerCluster
 from raw_peer import wait_until
 
 EVENTS = collections.defaultdict(queue.SimpleQueue)  # by entity id
@@ -101,7 +102,7 @@ def release_handlers():
 
 @pytest.fixture(name="shared", scope="module")
 def fixture_shared():
-    with Cluster([Plain, Marked, variant("idle", idle_timeout=0.05, singletons=["leader"]),
+    with WorkerCluster([Plain, Marked, variant("idle", idle_timeout=0.05, singletons=["leader"]),
                   variant("lru", max_active=2),
                   variant("slru", max_active=5, eviction="segmented_lru"),
                   variant("restart", on_failure="restart", restart_backoff=0.01)]) as cluster:
@@ -110,11 +111,11 @@ def fixture_shared():
 
 @pytest.fixture(name="entity")
 def fixture_entity(shared):
-    return shared.bus.entity
+    return shared.client.entity
 
 
 def test_activate_and_passivate_say_what_changed(shared):
-    one = shared.bus.entity("plain", "explicit")
+    one = shared.client.entity("plain", "explicit")
     assert [one.activate(), one.activate(), one.ask("note")] == [True, False, 1]
     assert [one.passivate(), one.passivate(), one.ask("note")] == [True, False, 1]
     assert events("explicit", 3) == ["up", "requested", "up"]
@@ -203,7 +204,7 @@ def test_an_operation_runs_once(entity):
 
 
 def test_retries_outlast_a_slow_handler(shared):
-    one = shared.bus.entity("plain", "slow")
+    one = shared.client.entity("plain", "slow")
     retry = shardbus.RetryPolicy(attempt_timeout=0.05)
     running = one.ask_future("hang", timeout=20, retry=retry)
     assert events("slow", 2) == ["up", "hanging"]
@@ -211,16 +212,16 @@ def test_retries_outlast_a_slow_handler(shared):
     with pytest.raises(shardbus.Timeout):
         one.ask("note", timeout=0.3)
     wait_until(lambda: any("slow_handler" in line and "hang" in line
-                           for line in shared.nodes["a"].lines()), "the node logs the handler")
+                           for line in shared["a"].lines()), "the node logs the handler")
     GO.set()
     assert [running.result(), queued.result()] == [1, 2]
 
 
 def test_stop_finishes_received_messages_without_another_host():
-    with Cluster([Plain]) as cluster:
-        one = cluster.bus.entity("plain", "{s}last")
+    with WorkerCluster([Plain]) as cluster:
+        one = cluster.client.entity("plain", "{s}last")
         asks = [one.ask_future(method, timeout=20) for method in ["hang"] + ["note"] * 50]
-        cluster.bus.entity("plain", "{s}idle").ask("get")
+        cluster.client.entity("plain", "{s}idle").ask("get")
         stopping = threading.Thread(target=cluster.workers["a"].stop, args=[20])
         stopping.start()
         assert events("{s}idle", 2) == ["up", "moved"]
@@ -235,16 +236,17 @@ def test_a_move_under_nested_calls_keeps_states_timers_and_operations(how):
 
     def call(number):
         form, count = ("relay", "relay_async")[number % 2], 0
-        caller = cluster.bus.entity(("plain", "marked")[number // 2 % 2], f"from-{number}")
+        caller = cluster.client.entity(("plain", "marked")[number // 2 % 2], f"from-{number}")
         while not done.is_set():
             count += 1
             assert caller.ask(form, [f"via-{number}", form, f"to-{number}", "note"], 20) == count
 
-    with Cluster([Plain, Marked]) as cluster, concurrent.futures.ThreadPoolExecutor(8) as threads:
-        large = [cluster.bus.entity("plain", f"{how}-{number}") for number in range(12)]
+    with WorkerCluster([Plain, Marked]) as cluster, \
+            concurrent.futures.ThreadPoolExecutor(8) as threads:
+        large = [cluster.client.entity("plain", f"{how}-{number}") for number in range(12)]
         for one in large:
             one.ask("note", bytes(1_000_000), operation="fill")
-        timed = cluster.bus.entity("plain", how)
+        timed = cluster.client.entity("plain", how)
         timed.ask("context", ["set_periodic_timer", "tick", 0.01, "note"])
         callers = [threads.submit(call, number) for number in range(8)]
         try:
@@ -253,7 +255,7 @@ def test_a_move_under_nested_calls_keeps_states_timers_and_operations(how):
                 cluster.command("drain", "a")
             else:
                 first = cluster.workers["a"]
-                cluster.add_worker("a")
+                cluster.add_worker(cluster["a"])
                 first.stop(20)
             assert events(how, 3) == ["up", "moved", "up"]
             ticks = len(timed.ask("get"))
@@ -270,8 +272,8 @@ def test_a_move_under_nested_calls_keeps_states_timers_and_operations(how):
 def test_the_meter_of_the_readme(capsys):
     readme, names = (SOURCE / "bindings/python/README.md").read_text(), {}
     exec(next(block for block in readme.split("```") if "class Meter" in block)[6:], names)
-    with Cluster([names["Meter"]]) as cluster:
-        meter = cluster.bus.entity("meter", "m")
+    with WorkerCluster([names["Meter"]]) as cluster:
+        meter = cluster.client.entity("meter", "m")
         for amount in range(10):
             meter.tell("record", amount)
         assert meter.passivate()

@@ -2,38 +2,23 @@
 
 import asyncio
 import contextlib
-import pathlib
 import signal
-import sys
 import threading
 
 import pytest
+import shardbus
 
-from daemons import SOURCE, Daemon, ctl, ctl_json
+from daemons import Daemon, ctl_json
 from raw_peer import wait_until
-
-sys.path.insert(0, str(pathlib.Path(SOURCE) / "bindings/python"))
-import shardbus  # noqa: E402  (from the source tree)
 
 ENTITIES = 40
 # How an ask may end that went to a node in its last moments.
 ENDED = (shardbus.Stopped, shardbus.UnknownOutcome)
 
 
-def wait_members(node, count):
-    done = ctl("--timeout", "20s", "wait", "--members", str(count), node=node.address)
-    assert done.returncode == 0, done.stderr
-
-
 @pytest.fixture(name="nodes")
-def fixture_nodes():
-    with contextlib.ExitStack() as stack:
-        nodes = [stack.enter_context(Daemon("--name", "n1")).ready()]
-        for name in ("n2", "n3"):
-            seeds = ("--seeds", nodes[0].address)
-            nodes.append(stack.enter_context(Daemon("--name", name, *seeds)).ready())
-        wait_members(nodes[0], 3)
-        yield nodes
+def fixture_nodes(cluster):
+    return cluster.form("n1", "n2", "n3")
 
 
 class Load(threading.Thread):
@@ -101,6 +86,7 @@ class Load(threading.Thread):
         assert [c.ask("get") for c in self._counters] == self._totals
 
 
+@pytest.mark.full
 def test_order_holds_and_nothing_is_lost_while_nodes_join_and_leave(nodes):
     with shardbus.connect(nodes[1].address, route="owners") as bus:
         load = Load(bus)
@@ -117,8 +103,7 @@ def test_order_holds_and_nothing_is_lost_while_nodes_join_and_leave(nodes):
         load.go_on()
         status = ctl_json("status", node=nodes[1].address)
         assert status["coordinator"] == "n1", status
-        nodes[0].send(signal.SIGTERM)  # the coordinator
-        assert nodes[0].wait() == 0, nodes[0].log()
+        assert nodes[0].stop() == 0  # the coordinator
         load.go_on()
         load.end()
         assert client.counters["ways_lost"] >= 2
@@ -137,8 +122,7 @@ def test_after_a_kill_every_entity_answers_again_and_no_ask_hangs(nodes):
 
         caller = threading.Thread(target=call, daemon=True)
         caller.start()
-        nodes[0].send(signal.SIGKILL)  # the one that the client greeted first
-        nodes[0].wait()
+        nodes[0].kill()  # the one that the client greeted first
 
         def answer(counter):
             with contextlib.suppress(shardbus.UnknownOutcome, shardbus.StaleOwner):

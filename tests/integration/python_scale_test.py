@@ -5,8 +5,12 @@ import gc
 import itertools
 import sys
 
-from python_cluster import Cluster, shardbus
+import pytest
+import shardbus
+from python_cluster import WorkerCluster
 from raw_peer import wait_until
+
+pytestmark = pytest.mark.full
 
 
 async def ask_all(address, type_name, ids, **options):
@@ -47,7 +51,7 @@ class Visit:
 
 def test_100000_ids_pass_through_max_active_in_flat_memory():
     blocks = []
-    with Cluster([Visit]) as cluster:
+    with WorkerCluster([Visit]) as cluster:
         for ids in (range(10_000), range(10_000, 100_000)):
             assert asyncio.run(ask_all(cluster.address, "visit", iter(ids))) == len(ids)
             wait_until(lambda ids=ids: Visit.flushed == ids.stop - 1000, "the rest is evicted")
@@ -58,8 +62,8 @@ def test_100000_ids_pass_through_max_active_in_flat_memory():
 
 
 def test_an_entity_floods_another_of_the_same_worker():
-    with Cluster([Visit]) as cluster:
-        assert cluster.bus.entity("visit", "source").ask("flood", 30_000, timeout=60) == 30_001
+    with WorkerCluster([Visit]) as cluster:
+        assert cluster.client.entity("visit", "source").ask("flood", 30_000, timeout=60) == 30_001
 
 
 def test_retried_increments_apply_once_while_shards_move():
@@ -72,6 +76,6 @@ def test_retried_increments_apply_once_while_shards_move():
                 await asyncio.to_thread(cluster.command, command, name)
         return await load
 
-    with Cluster([Visit]) as cluster:
+    with WorkerCluster([Visit]) as cluster:
         cluster.join("b")
         assert asyncio.run(main(cluster)) == 100 * sum(range(1, 201))

@@ -2,15 +2,12 @@
 
 import asyncio
 import contextlib
-import sys
 import threading
 
 import pytest
-from daemons import SOURCE, Daemon, ctl
+import shardbus
+from daemons import Daemon, ctl
 from raw_peer import wait_until
-
-sys.path.insert(0, str(SOURCE / "bindings/python"))
-import shardbus  # noqa: E402
 
 
 @shardbus.host("left", shards=8)
@@ -191,7 +188,7 @@ def test_a_handler_keeps_a_connection_between_messages(stack):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("how", ["drain", "stop"])
+@pytest.mark.parametrize("how", [pytest.param("drain", marks=pytest.mark.full), "stop"])
 def test_stuck_threads_cost_only_their_own_entities(stack, caplog, how):
     node, worker, bus = start(stack, "--handoff-timeout", "1500ms")
     idle = [bus.entity("left", f"idle-{n}") for n in range(16)]

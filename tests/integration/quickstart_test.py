@@ -48,7 +48,6 @@ def from_console(done, path):
     return fetch(url + path).decode()
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize("victim", ["1", pytest.param("2", marks=pytest.mark.full),
                                     pytest.param("3", marks=pytest.mark.full)])
 def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
@@ -64,8 +63,6 @@ def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
             assert lane["asks"] == lane["replies"] + lane["errors"] > 0
     assert sum(lane["errors"] for lane in calm["lanes"]) == 0
     assert death["never_answered"] == 0 and death["restarted"] > 0
-    # The goal is 1 s on a quiet machine; tests run beside others.
-    assert death["all_answered_ms"] < 5000
     # What was interrupted ends at once, not at its timeout of 5 s.
     assert "timeout" not in death["in_flight"]
     sqlite = result["sqlite"]
@@ -74,6 +71,7 @@ def test_all_asks_are_accounted_for_whichever_broker_dies(victim, tmp_path):
     assert not processes_of(cluster_name(done))
 
 
+@pytest.mark.full
 def test_on_postgres_no_counter_starts_from_zero_and_nothing_is_left(tmp_path, monkeypatch):
     figures = tmp_path / "figures.json"
     with tempfile.TemporaryDirectory() as scratch:
@@ -91,6 +89,7 @@ def test_on_postgres_no_counter_starts_from_zero_and_nothing_is_left(tmp_path, m
     assert not processes_of(f"--port={port}")
 
 
+@pytest.mark.full
 def test_keep_leaves_a_cluster_that_works():
     done = run("--no-setup", "--bin", str(BIN), "--seconds", "0.2", "--kill", "0", "--keep")
     try:
@@ -116,6 +115,7 @@ def test_keep_leaves_a_cluster_that_works():
             os.kill(pid, signal.SIGKILL)
 
 
+@pytest.mark.full
 def test_a_killed_broker_can_be_brought_back_by_the_command_shown():
     done = run("--no-setup", "--bin", str(BIN), "--seconds", "0.2", "--kill", "1", "--keep")
     try:

@@ -116,7 +116,10 @@ def check(language, text, folder):
     CHECKS[language](text, folder)
 
 
-@pytest.mark.parametrize("block", list(BLOCK.finditer(README)), ids=lambda block: block[1])
+# The `sh` block runs bin/quickstart, which quickstart_test.py does in the default run.
+@pytest.mark.parametrize("block", [
+    pytest.param(block, id=block[1], marks=[pytest.mark.full] if block[1] == "sh" else [])
+    for block in BLOCK.finditer(README)])
 def test_block(block, tmp_path):
     check(block[1], block[2], tmp_path)
 

@@ -11,7 +11,7 @@ import threading
 import pytest
 import zmq
 
-from daemons import BIN, Daemon, ctl_json, free_port
+from daemons import Daemon, ctl_json, free_port
 from raw_peer import ask_once, wait_until
 
 
@@ -100,7 +100,13 @@ IMPOSTORS = {"http": lambda port: Impostor(http, port), "close": lambda port: Im
              "junk": lambda port: Impostor(junk, port), "pub": Publisher}
 
 
-@pytest.mark.parametrize("kind", IMPOSTORS)
+def kinds(*default):
+    return pytest.mark.parametrize("kind", [
+        pytest.param(kind, marks=[] if kind in default else pytest.mark.full)
+        for kind in IMPOSTORS])
+
+
+@kinds("http", "close")
 def test_a_node_joins_when_the_real_seed_appears(kind):
     port = free_port()
     address = f"tcp://127.0.0.1:{port}"
@@ -118,7 +124,7 @@ def test_a_node_joins_when_the_real_seed_appears(kind):
                 assert_echo(node, i)
 
 
-@pytest.mark.parametrize("kind", IMPOSTORS)
+@kinds("junk", "pub")
 def test_a_member_comes_back_when_something_else_had_its_ports(kind):
     # All three ports: the links of messages and of gossip meet the impostor too.
     port = free_port()

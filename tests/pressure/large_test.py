@@ -4,8 +4,9 @@ import time
 
 import pytest
 from daemons import SLOWER
-from sinks import MIB, Cluster
+from sinks import MIB, Sinks
 
+pytestmark = pytest.mark.full
 LONG = 900
 
 
@@ -17,7 +18,7 @@ def timed(sender, command):
 
 
 def peaks(cluster):
-    found = [node.memory("VmHWM") // MIB for node in cluster.nodes]
+    found = [node.daemon.memory("VmHWM") // MIB for node in cluster]
     assert SLOWER > 1 or max(found) * MIB < 256_000_000
     return found
 
@@ -25,10 +26,10 @@ def peaks(cluster):
 @pytest.mark.parametrize("backend, route, entities", [
     ("inline", "direct", 1), ("pool", "forwarded", 1), ("pool", "embedded", 1000),
     ("worker", "forwarded", 100)])
-def test_a_million_tells_to_a_slow_consumer(backend, route, entities, tmp_path):
-    with Cluster("inline", tmp_path) as cluster:
+def test_a_million_tells_to_a_slow_consumer(backend, route, entities):
+    with Sinks("inline") as cluster:
         unhindered = 200_000 / timed(cluster.sender("direct"), "tell 200000 1 0 0")
-    with Cluster(backend, tmp_path) as cluster:
+    with Sinks(backend) as cluster:
         sender = cluster.sender(route)
         began = time.monotonic()
         timed(sender, f"tell 1000000 {entities} 50 0")
@@ -41,12 +42,12 @@ def test_a_million_tells_to_a_slow_consumer(backend, route, entities, tmp_path):
         assert states == [[1_000_000 // entities, 0]] * entities
 
 
-def test_ten_producers_of_large_tells(tmp_path):
-    with Cluster("pool", tmp_path) as cluster:
+def test_ten_producers_of_large_tells():
+    with Sinks("pool") as cluster:
         gateway = cluster.gateway()
-        senders = [cluster.client("simple", gateway) for _ in range(10)]
+        senders = [cluster.caller("simple", gateway) for _ in range(10)]
         for sender in senders:
-            sender.begin("tell 3000 1 200 30000")
-        assert [sender.answer(LONG) for sender in senders] == ["ok"] * 10
+            sender.write("tell 3000 1 200 30000")
+        assert [sender.line(LONG) for sender in senders] == ["ok"] * 10
         cluster.expect("e0", 30000, LONG)
         print(f"\nten producers: peaks {peaks(cluster)} MiB")

@@ -3,8 +3,9 @@
 import msgpack
 import pytest
 from daemons import SLOWER
-from raw_peer import ASK, ERROR, GREETED, REPLY, RawPeer, pack, wait_until
-from sinks import MIB, Cluster
+from raw_peer import ASK, ERROR, GREETED, REPLY, RawPeer, pack
+from sinks import MIB, Sinks
+from waiting import wait_until
 
 SIZE = 1_000_000
 
@@ -27,24 +28,24 @@ def wait_until_stalled(cluster):
 @pytest.mark.parametrize("backend, forwarded, handshake", [
     ("inline", False, True), ("inline", False, False), ("pool", True, True),
     ("worker", False, True)])
-def test_a_client_that_never_reads_costs_little(backend, forwarded, handshake, tmp_path):  # C5
-    with Cluster(backend, tmp_path) as cluster:
+def test_a_client_that_never_reads_costs_little(backend, forwarded, handshake):  # C5
+    with Sinks(backend) as cluster:
         node = cluster.gateway() if forwarded else cluster.owner
-        before = [one.memory("VmRSS") for one in cluster.nodes]
+        before = [one.daemon.memory("VmRSS") for one in cluster]
         with RawPeer(node.address, RCVHWM=1) as deaf:
             if handshake:
                 deaf.greet()
             for _ in range(2):
                 ask_many(deaf, 1000, GREETED if handshake else 0)
             wait_until_stalled(cluster)
-            grown = [one.memory("VmHWM") - idle for one, idle in zip(cluster.nodes, before)]
+            grown = [one.daemon.memory("VmHWM") - idle for one, idle in zip(cluster, before)]
         print(f"{backend}: grown by", [size // MIB for size in grown], "MiB")
         assert SLOWER > 1 or max(grown) <= 64 * MIB
 
 
 @pytest.mark.parametrize("backend, forwarded", [("inline", False), ("pool", True)])
-def test_a_client_that_reads_late_gets_every_reply(backend, forwarded, tmp_path):
-    with Cluster(backend, tmp_path) as cluster:
+def test_a_client_that_reads_late_gets_every_reply(backend, forwarded):
+    with Sinks(backend) as cluster:
         node = cluster.gateway() if forwarded else cluster.owner
         with RawPeer(node.address, RCVHWM=1) as reader:
             reader.greet()

@@ -1,109 +1,79 @@
 """Clusters that run the type "sink", and C++ programs that send to it."""
 
 import contextlib
-import pathlib
-import re
-import subprocess
 import sys
 
-from daemons import BIN, SLOWER, SOURCE, ctl_json, environment, read_line
-from raw_peer import SHADOW, wait_until
-
-sys.path.insert(0, str(SOURCE / "bindings/python"))
-import shardbus  # noqa: E402
+import shardbus
+from cluster import Cluster, Host
+from daemons import BIN, SLOWER, SOURCE
+from waiting import wait_until
 
 BACKENDS = {"inline": "0", "pool": "2", "worker": "none"}
 MIB = 1 << 20
 PATIENCE = 120 * SLOWER
 
 
-class Peer:
-    """A pressure_peer or a worker. `address` is its first line, if it is a node."""
+class Peer(Host):
+    """A pressure_peer, which is a node or a client and obeys the commands on its stdin."""
 
-    def __init__(self, cluster, *command):
-        self.log = cluster.folder / f"{len(cluster.peers)}.log"
-        cluster.peers.append(self)
-        self.process = cluster.enter_context(subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-            env=environment(PYTHONPATH=str(SOURCE / "bindings/python")),
-            stderr=cluster.enter_context(self.log.open("w"))))
-        cluster.callback(self.process.kill)
-        self.address = self.answer()
-
-    def begin(self, command):
-        self.process.stdin.write(command + "\n")
-        self.process.stdin.flush()
-
-    def answer(self, patience=PATIENCE):
-        return read_line(self.process.stdout, self.log.name, patience)
+    def __init__(self, *arguments, **options):
+        super().__init__(BIN / "pressure_peer", *arguments, **options)
 
     def run(self, command, patience=PATIENCE):
-        self.begin(command)
-        return self.answer(patience)
+        self.write(command)
+        return self.line(patience)
 
     def end(self, how="stop"):
-        self.begin(how)
-        return self.process.wait(PATIENCE)
+        self.write(how)
+        return self.wait(PATIENCE)
 
-    def memory(self, field):
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(re.search(rf"{field}:\s+(\d+)", status)[1]) * 1024 // SHADOW
+    def terminate(self):
+        self.write("stop")
 
 
-class Cluster(contextlib.ExitStack):
-    """Starts with one owner. `gateway()` adds a node that hosts nothing."""
+class Sinks(Cluster):
+    """Starts with one node, `owner`. `gateway()` adds a node that hosts nothing."""
 
-    def __init__(self, backend, folder, buffered=65536):
+    def __init__(self, backend, buffered=65536):
         super().__init__()
-        self.backend, self.folder, self.buffered = backend, folder, buffered
-        self.peers, self.nodes = [], []
+        self.backend, self.buffered = backend, buffered
 
     def __enter__(self):
-        super().__enter__()
         with contextlib.ExitStack() as failure:
             failure.callback(self.close)
             self.owner = self.host()
-            self.connect(self.owner)
             self.get("other")
             failure.pop_all()
         return self
 
-    def connect(self, node):
-        self.bus = self.enter_context(shardbus.connect(node.address))
-
-    def _node(self, threads):
-        seeds = [node.address for node in self.nodes[:1]]
-        self.nodes.append(Peer(self, BIN / "pressure_peer", "node", f"n{len(self.peers)}", threads,
-                               str(self.buffered), *seeds))
-        return self.nodes[-1]
+    def launch(self, node):
+        return Peer("node", node.name, *node.flags, str(self.buffered), *self.seeds_of(node)[:1],
+                    name=node.name)
 
     def host(self):
-        node = self._node(BACKENDS[self.backend])
+        node = self.add(f"n{len(self.nodes)}", BACKENDS[self.backend])
         if self.backend == "worker":
-            self.worker(node)
+            self.add_worker(node)
         return node
 
-    def worker(self, node):
-        return Peer(self, sys.executable, SOURCE / "tests/pressure/worker.py", node.address)
+    def add_worker(self, node):
+        return node.attach(sys.executable, SOURCE / "tests/pressure/worker.py", node.address)
 
     def gateway(self):
-        return self._node("none")
+        return self.add(f"n{len(self.nodes)}", "none")
 
-    def client(self, kind, *nodes):
-        return Peer(self, BIN / "pressure_peer", "client", kind, *(node.address for node in nodes))
+    def caller(self, kind, node):
+        return self.enter_context(Peer("client", kind, node.address)).ready()
 
     def sender(self, route):
         """direct: a client of the owner; forwarded: of another node; embedded: that node itself."""
         if route == "direct":
-            return self.client("smart", self.owner)
+            return self.caller("smart", self.owner)
         gateway = self.gateway()
-        return gateway if route == "embedded" else self.client("simple", gateway)
+        return gateway.daemon if route == "embedded" else self.caller("simple", gateway)
 
     def get(self, entity):
-        return self.bus.entity("sink", entity).ask("get", timeout=PATIENCE)
-
-    def counted(self, name):
-        return sum(ctl_json("status", node=node.address)["counters"][name] for node in self.nodes)
+        return self.client.entity("sink", entity).ask("get", timeout=PATIENCE)
 
     def expect(self, entity, count, patience=PATIENCE):
         """Waits until it has handled that many, in order, with nothing dropped anywhere."""

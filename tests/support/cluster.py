@@ -261,6 +261,19 @@ class Cluster(contextlib.ExitStack):
         self.wait()
         return nodes
 
+    def form(self, *names):
+        """As `start`, for a new cluster whose shards are given out only when all nodes are up.
+
+        This saves the half second of CPU that rebalancing costs after each join. The first node
+        is the oldest; the others join in any order.
+        """
+        together = ("--min-members", str(len(names)))
+        first = self.define(names[0], *together, listen=free_address(), seeds=[])
+        first.start(wait=False).daemon.wait_for_log("daemon.started")
+        for name in names[1:]:
+            self.define(name, *together, seeds=[first.address]).start(wait=False)
+        return self.start(*names)
+
     def seeds_of(self, node):
         if node.seeds is not None:
             return node.seeds

@@ -3,7 +3,6 @@
 import asyncio
 import collections
 import contextlib
-import os
 import subprocess
 import sys
 import threading
@@ -11,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import shardbus
-from conftest import ROOT
+from daemons import SOURCE, environment
 from fake_broker import ASK, CREDIT, ERROR, NODE, PING, REPLY, TELL, FakeBroker, pack
 from raw_peer import wait_until
 from shardbus import answer_backlog, final_flush, owners, wire, worker
@@ -283,7 +282,7 @@ def test_a_process_waits_for_credit_until_it_is_interrupted(live, ending, interr
         bus.entity("echo", "e").tell("x")
         {ending}"""
     with subprocess.Popen([sys.executable, "-c", program], stderr=subprocess.PIPE, text=True,
-                          env={**os.environ, "PYTHONPATH": str(ROOT / "bindings/python")}) as child:
+                          env=environment(PYTHONPATH=str(SOURCE / "bindings/python"))) as child:
         watchdog = threading.Timer(30, child.kill)
         watchdog.start()
         assert "take 1 more tell(s)" in child.stderr.readline()

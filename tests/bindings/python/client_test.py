@@ -2,7 +2,6 @@
 
 import asyncio
 import threading
-import time
 
 import pytest
 import shardbus
@@ -62,10 +61,10 @@ def test_a_client_ends_at_once_though_the_error_of_a_lost_session_is_kept():
         broker.wait_until(lambda: broker.seen[ASK] == 1)
         broker.vanish()
         assert isinstance(future.exception(10), shardbus.UnknownOutcome)
-        begin = time.monotonic()
         bus.close()
-        # Its error has the frames in which the connection was read.
-        assert not bus.link.is_alive() and time.monotonic() - begin < 4
+        # Its error has the frames in which the connection was read. A close that they
+        # held up would give up, and leave the thread running.
+        assert not bus.link.is_alive()
         assert future.exception() is not None
 
 
@@ -306,12 +305,12 @@ def test_a_broken_connection_ends_asks_at_once_and_the_next_address_is_used():
                 assert second.welcomed == 1
 
 
-def test_a_refused_address_is_passed_over_at_once():
+def test_a_refused_address_is_passed_over_at_once(monkeypatch):
+    # Only the refusal can end the attempt at the first address.
+    monkeypatch.setattr("shardbus.session.HELLO_PATIENCE", 3600)
     with FakeBroker() as broker:
-        begin = time.monotonic()
         with shardbus.connect(["tcp://127.0.0.1:1", broker.address]) as bus:
             assert bus.entity("counter", "c").ask("get") == 0
-        assert time.monotonic() - begin < 2
 
 
 @pytest.mark.parametrize("address, wrong", [

@@ -9,7 +9,7 @@ import time
 
 import pytest
 import shardbus
-from conftest import ROOT
+from daemons import SOURCE
 from durable_cluster import Cluster
 from durable_entities import Added, Items, Plain, variant
 from raw_peer import wait_until
@@ -33,7 +33,7 @@ class Lists(Cluster):
         assert self("get", at=at) == items
 
 
-@pytest.fixture(params=["state", "events"])
+@pytest.fixture(params=[pytest.param("state", marks=pytest.mark.full), "events"])
 def persistence(request):
     return request.param
 
@@ -46,8 +46,11 @@ def lists(tmp_path, persistence):
 
 # For behaviour that does not depend on the kind of persistence.
 once = pytest.mark.parametrize("persistence", ["events"])
+# For what the default run checks with both kinds.
+both = pytest.mark.parametrize("persistence", ["state", "events"])
 
 
+@both
 def test_a_killed_broker_keeps_what_it_acknowledged(lists):
     ids = [b"", b"\0\xff", b"x" * 256]
     futures = {one: [] for one in ids}
@@ -112,6 +115,7 @@ def test_snapshots_and_retention(tmp_path, every, keep, snapshot, first):
         assert [event["revision"] for event in events] == list(range(first, 13))
 
 
+@both
 def test_erase_keeps_only_the_revision(lists):
     for one in "ab":
         for number in range(9):
@@ -336,7 +340,7 @@ def test_evicted_entities_keep_their_state(tmp_path, persistence):
 def test_a_handler_may_outlast_the_lease(tmp_path):
     cls = variant("state")
     with Lists(tmp_path, cls) as lists:
-        lists.options += ["--lease-time", "1s", "--store-timeout", "1s"]
+        lists.flags += ["--lease-time", "1s", "--store-timeout", "1s"]
         before, slow = lists.start().later("add", 1), lists.later("add_slowly", 2)
         assert before.result() == 1 and cls.entered.wait(30)
         assert lists("add", 1, "{a} neighbour") == 1
@@ -368,7 +372,7 @@ def test_a_broker_refuses_what_it_cannot_store(tmp_path):
 def test_the_examples_of_the_manual(tmp_path):
     names = {"__name__": __name__}
     for page in ("README.md", "docs/durability.md"):
-        text = (ROOT / "bindings/python" / page).read_text()
+        text = (SOURCE / "bindings/python" / page).read_text()
         exec(re.search(r"```python\n(.*?)```", text, re.S)[1], names)
     with Lists(tmp_path, names["Wallet"], names["Account"]) as cluster:
         assert cluster.start().ask("wallet", "ann", "add", 5) == 5

@@ -3,30 +3,32 @@
 import contextlib
 import pathlib
 import signal
-import subprocess
 import sys
 
+import cluster
 import shardbus
-from daemons import PATIENCE, SOURCE, Daemon, ctl_json, environment
-from raw_peer import wait_until
+from daemons import PATIENCE
+from waiting import wait_until
 
 
-class Cluster(contextlib.ExitStack):
+class Cluster(cluster.Cluster):
     """`node` is the newest broker, `worker` runs `classes` for it, and `bus` is its client."""
 
-    def __init__(self, options, classes=()):
-        super().__init__()
-        self.options, self.classes, self.nodes = list(options), classes, []
+    def __init__(self, flags, classes=()):
+        super().__init__(*flags)
+        self.classes = classes
 
     def start(self, count=1):
         for _ in range(count):
-            seeds = ["--seeds", self.nodes[-1].address] if self.nodes else []
-            self.node = self.enter_context(Daemon(*self.options, *seeds)).ready()
-            self.nodes.append(self.node)
+            self.node = self.add(f"n{len(self.nodes)}").daemon
             if self.classes:
                 self.add_worker()
         self.connect()
         return self
+
+    def seeds_of(self, node):
+        """The newest broker, because tests kill the older ones."""
+        return [other.address for other in self.others(node)][-1:]
 
     def connect(self):
         self.bus = self.enter_context(shardbus.connect(self.node.address, timeout=PATIENCE))
@@ -36,19 +38,16 @@ class Cluster(contextlib.ExitStack):
 
     def worker_process(self, cls):
         folder = pathlib.Path(sys.modules[cls.__module__].__file__).parent
-        process = self.enter_context(subprocess.Popen(
-            [sys.executable, "-Bm", "shardbus", "--connect", self.node.address, "worker",
-             f"{cls.__module__}:{cls.__name__}"],
-            cwd=folder, env=environment(PYTHONPATH=str(SOURCE / "bindings/python"))))
-        self.callback(process.kill)
+        worker = self.spawn(sys.executable, "-Bm", "shardbus", "--connect", self.node.address,
+                            "worker", f"{cls.__module__}:{cls.__name__}", cwd=folder, ready=False)
         self.ctl("wait", "--type", cls.__shardbus_type__.name)
-        return process
+        return worker.process
 
     def stop(self, how=signal.SIGKILL):
-        for node in self.nodes:
-            node.send(how)
-        while self.nodes:
-            self.nodes.pop().wait()
+        for node in self.alive:
+            node.send(how, helpers=False)
+        for node in self.alive:
+            node.wait_ended()
         self.close()
 
     def restart(self, how=signal.SIGKILL):
@@ -59,7 +58,7 @@ class Cluster(contextlib.ExitStack):
         return self.bus.entity(type_name, entity_id).ask(method, payload, PATIENCE, **options)
 
     def ctl(self, *words):
-        return ctl_json("--timeout", f"{PATIENCE}s", *words, node=self.node.address)
+        return self[self.node.name].ctl_json(*words)
 
     def active(self, type_name):
         """Returns the sorted ids, with repeats, or None while a member does not answer."""

@@ -6,15 +6,15 @@ import sys
 
 import pytest
 import shardbus
-from conftest import ROOT
-from daemons import environment, read_line
+from daemons import SOURCE, environment, read_line
 from durable_broker_test import Lists, check_large
 from durable_entities import Items, variant
 from postgres import Postgres
 
-sys.path.append(str(ROOT / "tests/compat"))
+sys.path.append(str(SOURCE / "tests/compat"))
 import released  # noqa: E402
 
+pytestmark = pytest.mark.full
 BOTH = pytest.mark.parametrize("persistence", ["state", "events"])
 
 
@@ -36,14 +36,15 @@ def test_a_long_outbox_fills_a_long_journal(tmp_path):
 @BOTH
 def test_retried_asks_apply_once_while_brokers_die_and_leave(tmp_path, persistence):
     with Postgres() as database, Lists(tmp_path, variant(persistence)) as lists:
-        lists.options[-1] = database.url
+        lists.flags[-1] = database.url
         digest = lists.start()("grow", 5 << 20)
         lists.start(2).ctl("wait", "--members", "3")
-        for how, numbers in ((signal.SIGKILL, range(100)), (signal.SIGTERM, range(100, 200))):
+        for node, how, numbers in zip(lists, (signal.SIGKILL, signal.SIGTERM),
+                                      (range(100), range(100, 200))):
             futures = [lists.later("add", number, str(one), retry=shardbus.RetryPolicy())
                        for number in numbers for one in range(16)]
             futures[200].result()
-            lists.nodes.pop(0).send(how)
+            node.send(how)
             assert all(future.result() for future in futures)
         for one in range(16):
             assert sorted(lists("get", at=str(one))) == list(range(200))

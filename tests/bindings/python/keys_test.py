@@ -7,20 +7,17 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 
 import fake_broker
 import pytest
 import shardbus
 import zmq
-from conftest import ROOT
-from daemons import environment, free_port
+from daemons import SOURCE, environment, free_port
 from fake_broker import FakeBroker
-from keyed import fixture_keys  # noqa: F401
 from raw_peer import wait_until
 from shardbus.rejections import Rejections
 
-LONG = 30  # a timeout that no refusal may wait for
+LONG = 3600  # a refusal that waited for this timeout would hang its test
 ROUTES = pytest.mark.parametrize("route", ["any", "owners"])
 
 
@@ -107,7 +104,6 @@ def test_a_refusal_says_why_without_waiting(keys, kind, reason):
     broker = FakeBroker() if reason == "has no key" else KeyedBroker(
         stranger if reason == "wrong server key" else keys.node, stranger)
     given = {} if reason == "requires a key" else keys.client()
-    began = time.monotonic()
     with broker, pytest.raises(shardbus.NotAuthorised, match="authentication failed: ") as raised:
         if kind == "worker":
             shardbus.Worker(broker.address, [Thing], **given).start(LONG)
@@ -115,16 +111,13 @@ def test_a_refusal_says_why_without_waiting(keys, kind, reason):
             asyncio.run(shardbus.connect_async(broker.address, timeout=LONG, **given))
         else:
             shardbus.connect(broker.address, timeout=LONG, route=kind, **given)
-    assert time.monotonic() - began < LONG
     assert reason in raised.value.text and broker.address in raised.value.text
     assert not broker.seen
 
 
 def test_a_dead_address_does_not_delay_a_refusal_and_a_live_one_is_used(keys, broker):
-    began = time.monotonic()
     with pytest.raises(shardbus.NotAuthorised):
         shardbus.connect([broker.address, f"127.0.0.1:{free_port()}"], timeout=LONG)
-    assert time.monotonic() - began < LONG
     with FakeBroker() as plain, shardbus.connect([broker.address, plain.address]):
         assert plain.welcomed == 1
 
@@ -232,7 +225,7 @@ def test_the_command_line_takes_keys(keys, broker):
         return subprocess.run(
             [sys.executable, "-m", "shardbus", "--connect", broker.address, *flags, "ask", "echo",
              "e", "echo", "5"], capture_output=True, text=True, timeout=LONG, check=False,
-            env=environment(PYTHONPATH=str(ROOT / "bindings/python"), **variables))
+            env=environment(PYTHONPATH=str(SOURCE / "bindings/python"), **variables))
 
     own, servers = keys.client().values()
     assert run("--client-key", own, SHARDBUS_SERVER_KEY=servers).stdout == "5\n"

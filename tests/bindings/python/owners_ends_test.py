@@ -77,7 +77,8 @@ class Trouble:
         self.world.run(self.random.choice((0.01, 0.2, 1.0)))
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", [*range(20), *(pytest.param(seed, marks=pytest.mark.full)
+                                               for seed in range(20, 200))])
 def test_every_ask_ends_once(seed):
     trouble = Trouble(seed)
     steps = [trouble.ask] * 6 + [trouble.reply] * 4 + [trouble.pass_time] * 3

@@ -12,7 +12,7 @@ from owners_world import SHARDS, World
 from shardbus import hashing, wire
 from shardbus.wire import Kind
 
-SEEDS = range(200)
+SEEDS = [*range(20), *(pytest.param(seed, marks=pytest.mark.full) for seed in range(20, 200))]
 NAMES = "abcd"
 
 

@@ -6,7 +6,7 @@ import sys
 import textwrap
 
 import pytest
-from conftest import ROOT
+from daemons import SOURCE
 from fake_broker import ASK, TELL, FakeBroker
 
 PRELUDE = """
@@ -41,7 +41,7 @@ def fixture_run(broker, tmp_path):
         script.write_text(before + PRELUDE + textwrap.dedent(body))
         done = subprocess.run(
             [sys.executable, "-Wignore::DeprecationWarning", script, broker.address, option],
-            env={**os.environ, "PYTHONPATH": str(ROOT / "bindings/python")},
+            env={**os.environ, "PYTHONPATH": str(SOURCE / "bindings/python")},
             capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == 0, done.stderr
         return done.stderr

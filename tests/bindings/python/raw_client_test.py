@@ -3,13 +3,13 @@
 import subprocess
 import sys
 
-from conftest import ROOT
+from daemons import SOURCE
 from fake_broker import FakeBroker
 
 
 def test_raw_client():
     with FakeBroker() as broker:
-        script = ROOT / "tests/integration/raw_client.py"
+        script = SOURCE / "tests/integration/raw_client.py"
         done = subprocess.run([sys.executable, script, broker.address], capture_output=True,
                               text=True, timeout=60, check=False)
         assert done.returncode == 0, done.stdout + done.stderr

@@ -3,10 +3,11 @@
 import re
 
 import shardbus
-from conftest import ROOT
+from daemons import SOURCE
 from fake_broker import FakeBroker
 
-BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "bindings/python/README.md").read_text(), re.S)
+BLOCKS = re.findall(r"```python\n(.*?)```", (SOURCE / "bindings/python/README.md").read_text(),
+                    re.S)
 del BLOCKS[0]  # needs a store; durable_broker_test.py runs it
 MANY_TELLS = BLOCKS.pop(2)
 ADDRESS = "tcp://127.0.0.1:7400"

@@ -8,11 +8,11 @@ import sys
 
 import pytest
 import shardbus
-from conftest import ROOT
+from daemons import SOURCE
 from fake_broker import FakeBroker
 from shardbus import addresses, durations, payload_json
 
-ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT / "bindings/python")}
+ENVIRONMENT = {**os.environ, "PYTHONPATH": str(SOURCE / "bindings/python")}
 HERE = pathlib.Path(__file__).parent
 
 
@@ -110,6 +110,7 @@ def test_worker():
                 process.terminate()
 
 
+@pytest.mark.full
 def test_a_worker_ends_though_a_handler_does_not():
     with FakeBroker() as broker:
         command = [sys.executable, "-m", "shardbus", "--connect", broker.address, "worker",

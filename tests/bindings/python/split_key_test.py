@@ -11,15 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import shardbus
-from conftest import ROOT
-from daemons import PATIENCE, Daemon
+from daemons import PATIENCE, SOURCE, Daemon
 from durable_cluster import Cluster
 from raw_peer import wait_until
 from shardbus.admin import Admin
 from shardbus.copies import CopySearch
 from shardbus.copy_plan import Copy, plan
 
-VECTORS = json.loads((ROOT / "tests/vectors/copy_ids.json").read_text(encoding="utf-8"))
+VECTORS = json.loads((SOURCE / "tests/vectors/copy_ids.json").read_text(encoding="utf-8"))
 REFUSING = {}  # errors by id
 SILENT = {}  # unanswered ports by id
 
@@ -312,6 +311,7 @@ def crowded(cluster, copies):
 
 
 @pytest.mark.usefixtures("entity")
+@pytest.mark.full
 def test_forty_clients_place_one_key_at_once(cluster):
     hot = crowded(cluster, 4)
     key = shardbus.ReplicatedKey(hot, 4)
@@ -319,7 +319,7 @@ def test_forty_clients_place_one_key_at_once(cluster):
     before = nodes_of(key)
 
     def place(number):
-        with shardbus.connect(cluster.nodes[number % 4].address, timeout=PATIENCE) as bus:
+        with shardbus.connect(cluster.alive[number % 4].address, timeout=PATIENCE) as bus:
             return placed(shardbus.ReplicatedKey(bus.entity("tally", hot.id), 4))
 
     with ThreadPoolExecutor(40) as threads:
@@ -342,7 +342,7 @@ def test_more_copies_than_nodes_leave_the_first_where_they_are(entity):
 
 def test_the_pins_and_cordons_of_an_operator_are_respected(cluster, entity):
     key = shardbus.ReplicatedKey(entity, 4)
-    pinned, cordoned, *free = (node.fields["name"] for node in cluster.nodes)
+    pinned, cordoned, *free = (node.name for node in cluster)
     for copy in key.copies()[:2]:
         cluster.ctl("move", f"tally:{copy.shard_id()}", pinned, "--pin")
     cluster.ctl("cordon", cordoned)
@@ -361,7 +361,7 @@ def test_nodes_of_the_first_release_lack_the_owners_method(entity, monkeypatch):
 
 
 def test_the_example_in_the_readme(capsys):
-    text = (ROOT / "bindings/python/README.md").read_text(encoding="utf-8")
+    text = (SOURCE / "bindings/python/README.md").read_text(encoding="utf-8")
     example = re.search(r"## Hot keys\n.*?```python\n(.*?)```", text, re.S)[1]
     with Daemon() as node:
         exec(example.replace("tcp://127.0.0.1:7400", node.ready().address), {})
@@ -375,14 +375,15 @@ def test_no_pin_is_set_unless_all_fit(cluster, entity, monkeypatch):
     assert not pins(cluster)
 
 
+@pytest.mark.full
 def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
     with Cluster([], [Tally]) as cluster:
         start(cluster, 4)
-        seed = cluster.nodes[0].address
+        seed = cluster.alive[0].address
         cluster.enter_context(Daemon("--seeds", seed)).ready()  # has no worker
         cluster.ctl("wait", "--members", "5")
         key = shardbus.ReplicatedKey(cluster.bus.entity("tally", "hot"), 6)
-        names = [node.fields["name"] for node in cluster.nodes]
+        names = [node.name for node in cluster]
         assert spread(placed(key)) == [1, 1, 2, 2]
         key.write("add", 3)
 
@@ -391,7 +392,7 @@ def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
         assert spread(nodes) == [2, 2, 2] and names[1] not in nodes
         assert key.write("get") == [3] * 6
 
-        cluster.nodes[0].send(signal.SIGKILL)  # the coordinator
+        cluster.alive[0].send(signal.SIGKILL)  # the coordinator
         assert collections.Counter(placed(key)) == {names[2]: 3, names[3]: 3}
         skipping = shardbus.ReplicatedKey(cluster.bus.entity("tally", "hot"), 6, skip_empty=True)
         assert [skipping.read("known", timeout=PATIENCE) for _ in range(6)] == [3] * 6

@@ -8,8 +8,7 @@ import sys
 import pypi
 import pytest
 import shardbus
-from conftest import ROOT
-from daemons import PATIENCE, environment
+from daemons import PATIENCE, SOURCE, environment
 from durable_cluster import Cluster
 from shardbus import client, session, tracing, wire, worker_session
 
@@ -259,7 +258,7 @@ with shardbus.Worker(sys.argv[1], [Plain]) as worker, shardbus.trace_context(sys
 
 @pytest.mark.parametrize("installed", [False, True])
 def test_opentelemetry_is_neither_needed_nor_imported(cluster, installed):
-    path = [str(ROOT / "bindings/python"), *[pypi.opentelemetry()] * installed]
+    path = [str(SOURCE / "bindings/python"), *[pypi.opentelemetry()] * installed]
     printed = subprocess.check_output(
         [sys.executable, "-Bc", PROGRAM, cluster.node.address, parent(3)], text=True,
         env=environment(PYTHONPATH=":".join(path)), timeout=2 * PATIENCE)

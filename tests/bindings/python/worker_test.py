@@ -1,10 +1,8 @@
 """Worker against a node that speaks the protocol."""
 
-from __future__ import annotations
 
 import contextlib
 import threading
-import time
 
 import msgpack
 import pytest
@@ -12,6 +10,7 @@ import shardbus
 from shardbus import clock
 from shardbus import worker as worker_module
 from fake_broker import ASK, CREDIT, GOODBYE, TELL, FakeBroker, shard_of
+from waiting import wait_until
 
 SHARDS = 16
 
@@ -371,20 +370,12 @@ def states(broker, type_name):
             for entity, state in found.items() if name == type_name}
 
 
-def eventually(condition):
-    # What a worker does alone no event of the broker tells.
-    limit = time.monotonic() + 10
-    while not condition():
-        assert time.monotonic() < limit
-        threading.Event().wait(0.005)
-
-
 def test_stop_hands_every_state_back(broker):
     with shardbus.Worker(broker.address, [Cart]), shardbus.connect(broker.address) as bus:
         for number in range(40):
             bus.entity("cart", f"c{number}").ask("add", {"name": "tea", "amount": number})
     assert states(broker, "cart") == {b"c%d" % number: {"tea": number} for number in range(40)}
-    eventually(lambda: broker.seen[GOODBYE] == 2)
+    wait_until(lambda: broker.seen[GOODBYE] == 2)
 
 
 def test_a_handler_that_does_not_end_keeps_back_no_other_state(broker):
@@ -477,13 +468,13 @@ def test_no_handler_begins_while_the_node_stands_still():
             bus.entity("echo", "e").ask("any")
             frozen = threading.Thread(target=broker.do, args=(lambda: thaw.wait(9),))
             frozen.start()
-            eventually(lambda: not worker.link.session.leased(clock.now()))
+            wait_until(lambda: not worker.link.session.leased(clock.now()))
             Gate.go.set()
-            eventually(lambda: len(worker._protocol.shards.mailboxes.stalled) == 2)
+            wait_until(lambda: len(worker._protocol.shards.mailboxes.stalled) == 2)
             assert Gate.order == []
             thaw.set()
             frozen.join()
-            eventually(lambda: len(Gate.order) == 2)
+            wait_until(lambda: len(Gate.order) == 2)
         worker.stop()
 
 
@@ -550,7 +541,7 @@ def test_the_log_names_the_node_that_is_served_and_lost(broker, caplog):
     caplog.set_level("INFO", "shardbus")
     with shardbus.Worker(broker.address, [Cart, GateEntity]) as worker:
         broker.vanish()
-        eventually(lambda: worker.link.session.counters["sessions_lost"] == 1)
+        wait_until(lambda: worker.link.session.counters["sessions_lost"] == 1)
     assert [record.getMessage() for record in caplog.records][:2] == [
         f"serving cart, gate at node-a ({broker.address})",
         f"session with node-a ({broker.address}) lost: the connection broke"]
