@@ -1,5 +1,7 @@
 """`shardbusctl spread` on real nodes."""
 
+import pytest
+
 
 def join(cluster, name, *flags):
     cluster.add(name, *flags)
@@ -35,6 +37,7 @@ def test_only_eligible_nodes_get_copies(cluster):
     assert cluster.ctl_json("moves")["pins"] == []
 
 
+@pytest.mark.full
 def test_pins_are_respected_and_copies_return_after_a_restart(cluster):
     for name in "abc":
         join(cluster, name)

@@ -2,6 +2,7 @@
 
 import subprocess
 
+import pytest
 from daemons import SOURCE
 
 PROGRAM = """
@@ -20,6 +21,7 @@ auto type = entity_type<Wrong>("wrong", {}, on<int>("own"));
 """
 
 
+@pytest.mark.full
 def test_each_mistake_is_explained():  # B7
     errors = subprocess.run(
         ["g++", "-std=c++20", "-fsyntax-only", "-fno-diagnostics-show-caret", "-DMSGPACK_NO_BOOST",

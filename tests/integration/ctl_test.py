@@ -382,10 +382,9 @@ def test_a_daemon_that_is_not_there_is_named_by_benchmarks():
 
 # --- bench -------------------------------------------------------------------------------------
 
-@pytest.mark.parametrize("arguments", [[], pytest.param(["--layout", "processes", "--route", "smart"],
-                                                        marks=pytest.mark.full),
-                                       pytest.param(["--layout", "processes", "--route", "any"],
-                                                    marks=pytest.mark.full)])
+@pytest.mark.parametrize("arguments", [[], *(
+    pytest.param(["--layout", "processes", "--route", route], marks=pytest.mark.full)
+    for route in ("smart", "any"))])
 def test_bench_throughput_checks_itself(arguments):
     result = ctl_json("bench", "throughput", "--nodes", "3", "--asks", "20000", "--entities", "200",
                       "--window", "64", *arguments)

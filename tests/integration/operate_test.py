@@ -135,6 +135,7 @@ def test_the_last_host_of_a_type_cannot_be_drained(cluster):
     assert "no other node may take the shards of" in refused.stderr
 
 
+@pytest.mark.full
 def test_a_cordoned_node_keeps_its_shards_and_gets_no_more(cluster):
     cluster.ctl_json("cordon", "c")
     before = cluster.owners()

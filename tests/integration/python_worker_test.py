@@ -109,6 +109,7 @@ def test_two_workers_ask_each_other_with_all_their_threads(stack):
     assert [ask.result() for ask in asks] == [[]] * 100
 
 
+@pytest.mark.full
 def test_more_nested_asks_than_the_worker_has_credit(stack):
     _, _, bus = start(stack, "--client-credit", "64")
     asks = calls(bus, 300, "left", "call_async", "left", "fan_out")
@@ -125,6 +126,7 @@ def test_a_backlog_keeps_its_order_and_delays_no_neighbour(stack):
     assert bus.entity("left", "busy").ask("get", timeout=30) == list(range(1500))
 
 
+@pytest.mark.full
 def test_stop_passes_on_a_backlog_that_would_outlast_the_handoff(stack):
     @shardbus.host("left", shards=8)
     class Slow(Left):

@@ -100,13 +100,13 @@ IMPOSTORS = {"http": lambda port: Impostor(http, port), "close": lambda port: Im
              "junk": lambda port: Impostor(junk, port), "pub": Publisher}
 
 
-def kinds(*default):
+def kinds(default):
     return pytest.mark.parametrize("kind", [
-        pytest.param(kind, marks=[] if kind in default else pytest.mark.full)
+        pytest.param(kind, marks=[] if kind == default else pytest.mark.full)
         for kind in IMPOSTORS])
 
 
-@kinds("http", "close")
+@kinds("http")
 def test_a_node_joins_when_the_real_seed_appears(kind):
     port = free_port()
     address = f"tcp://127.0.0.1:{port}"
@@ -124,7 +124,7 @@ def test_a_node_joins_when_the_real_seed_appears(kind):
                 assert_echo(node, i)
 
 
-@kinds("junk", "pub")
+@kinds("pub")
 def test_a_member_comes_back_when_something_else_had_its_ports(kind):
     # All three ports: the links of messages and of gossip meet the impostor too.
     port = free_port()

@@ -106,8 +106,8 @@ class Boxes(Cluster):
         return [self.bus.entity("box", name).shard_id() for name in IDS]
 
     def cuts(self):
-        return [(row["shard"], row["parent"], row["key"])
-                for row in self.ctl_json("partitions", "--type", "box")["types"][0]["shards"]]
+        (found,) = self.coordinator().admin("partitions", {"type": "box"})["types"]
+        return [(row["shard"], row["parent"], row["key"]) for row in found["shards"]]
 
 
 @pytest.fixture(scope="module")
@@ -257,6 +257,7 @@ def test_a_worker_of_protocol_1_0_and_a_split_exclude_each_other(boxes):
         assert answer[0] == REJECT and "are split" in str(answer), answer
 
 
+@pytest.mark.full
 def test_a_node_that_joins_later_takes_split_shards():
     with Boxes(2) as boxes:
         boxes.all("add")

@@ -43,7 +43,8 @@ def test_a_client_that_never_reads_costs_little(backend, forwarded, handshake): 
         assert SLOWER > 1 or max(grown) <= 64 * MIB
 
 
-@pytest.mark.parametrize("backend, forwarded", [("inline", False), ("pool", True)])
+@pytest.mark.parametrize("backend, forwarded", [
+    ("inline", False), pytest.param("pool", True, marks=pytest.mark.full)])
 def test_a_client_that_reads_late_gets_every_reply(backend, forwarded):
     with Sinks(backend) as cluster:
         node = cluster.gateway() if forwarded else cluster.owner

@@ -8,8 +8,9 @@ BUFFERED = 500
 
 
 @pytest.mark.parametrize("backend, route, entities", [
-    ("inline", "direct", 1), ("pool", "forwarded", 1), ("pool", "embedded", 3000),
-    ("worker", "forwarded", 100)])
+    ("inline", "direct", 1), ("pool", "forwarded", 1),
+    pytest.param("pool", "embedded", 3000, marks=pytest.mark.full),
+    pytest.param("worker", "forwarded", 100, marks=pytest.mark.full)])
 def test_a_slow_consumer_gets_every_accepted_tell(backend, route, entities):  # C4
     with Sinks(backend, BUFFERED) as cluster:
         sender = cluster.sender(route)
@@ -34,6 +35,7 @@ def test_a_flooded_entity_stops_its_sender_and_nobody_else(backend):
         assert cluster.counted("tells_dropped") == 0
 
 
+@pytest.mark.full
 def test_large_tells_are_bounded_in_bytes():
     with Sinks("pool") as cluster:
         sender = cluster.sender("forwarded")

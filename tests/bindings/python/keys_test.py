@@ -14,6 +14,7 @@ import shardbus
 import zmq
 from daemons import SOURCE, environment, free_port
 from fake_broker import FakeBroker
+from keyed import fixture_keys  # noqa: F401
 from raw_peer import wait_until
 from shardbus.rejections import Rejections
 

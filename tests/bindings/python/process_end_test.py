@@ -69,7 +69,7 @@ def test_tells_that_cannot_be_sent_at_exit_are_reported(broker, run):
     assert line.startswith("the process exits with 3 tells undelivered")
 
 
-@pytest.mark.parametrize("route", ["any", "owners"])
+@pytest.mark.parametrize("route", ["any", pytest.param("owners", marks=pytest.mark.full)])
 def test_a_forked_child_reconnects_and_leaves_the_parent_alone(broker, run, route):
     assert run("""
         bus = shardbus.connect(ADDRESS, route=OPTION)

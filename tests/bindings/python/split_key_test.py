@@ -399,6 +399,7 @@ def test_nodes_without_the_type_drained_nodes_and_dead_nodes():
         assert key.write("add", 1, PATIENCE).count(4) == 4  # the others have lost their state
 
 
+@pytest.mark.full
 def test_a_move_that_is_refused_ends_in_a_timeout_that_names_it():
     @shardbus.host("tally", shards=32)
     class Unsavable(Tally):
