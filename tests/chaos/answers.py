@@ -11,6 +11,7 @@ import time
 from typing import NamedTuple
 
 import shardbus
+from daemons import PATIENCE
 
 BASE = 1_000_000
 TIMEOUT = 8.0  # seconds of each ask, so that what a node answers late is seen, too
@@ -101,7 +102,7 @@ class Asker(threading.Thread):
         self.join()
         with self._changed:
             assert self._changed.wait_for(lambda: not any(self._open.values()),
-                                          self._timeout + 2), f"asks never ended: {self._open}"
+                                          self._timeout + PATIENCE), f"asks never ended: {self._open}"
             return list(self.answers)
 
     def so_far(self):

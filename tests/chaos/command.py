@@ -9,7 +9,7 @@ import shutil
 import tempfile
 import time
 
-from cluster import downing_flags, refusal
+from members import downing_flags, refusal
 from daemons import BIN
 from driver import EXIT_BROKE, EXIT_CANNOT, EXIT_HELD, RATE, ROUND_SECONDS, CannotRun, Run
 from faults import KINDS

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cluster import HERE
+from members import HERE
 from daemons import BIN
 
 

@@ -1,31 +1,39 @@
 """Clusters whose built-in counters are asked all the time, and who may have answered."""
 
 from answers import by_entity, overlaps, repeated, reported_overlaps
-from cluster import Cluster
+from daemons import PATIENCE
+from members import Members
 from shardbus import connect, shard_of
+from waiting import wait_until
 
 COUNTERS = [f"c{number}" for number in range(60)]
 SHARDS = 256
-REHOMED = 10  # seconds in which what an owner had answers again through those that go on
 
 
-def strict_cluster(size, folder, network=None, consistency="strict"):
-    return Cluster(size, folder, network, ["--builtin-consistency", consistency], workers=False)
+def strict_cluster(size, folder, network=None, consistency="strict", flags=()):
+    flags = ["--builtin-consistency", consistency, *flags]
+    return Members(size, folder, network, flags).start_all()
 
 
-def owned_by(cluster, names, witness):
+def owned_by(names, witness):
     """Gives the counters that these members own, as another one knows it."""
-    owners = cluster.owners("counter", witness)
+    owners = witness.owners("counter")
     return {one for one in COUNTERS if owners[shard_of(one.encode(), SHARDS)] in names}
 
 
 def every_counter_answers(cluster):
     for member in cluster.alive:
         with connect(member.address) as bus:
-            asks = {one: bus.entity("counter", one).ask_future("get", timeout=5)
+            asks = {one: bus.entity("counter", one).ask_future("get", timeout=PATIENCE)
                     for one in COUNTERS}
             failed = {one: ask.exception() for one, ask in asks.items() if ask.exception()}
             assert not failed, f"through {member.name}: {failed}"
+
+
+def wait_for_answers(*askers):
+    for asker in askers:
+        wait_until(lambda asker=asker: {one.entity for one in asker.so_far() if one.old}
+                   == set(COUNTERS), f"every counter has answered {asker.name}")
 
 
 def all_taken_over(asker, counters):

@@ -15,14 +15,13 @@ import shardbus
 import history
 import mock_dns
 import witness
-from cluster import HERE, Cluster, downing_flags, pause
+from members import HERE, Ledgers, downing_flags, pause
 from daemons import environment, read_line
 from faults import KINDS, Injector, plan
 from firewall import NFT
 from history import Fault, Round
 from ledger_worker import SHARDS, TYPE
 from network import TC, die_with_parent, open_network
-from raw_peer import resident
 from shardbus import shard_of
 
 ROUND_SECONDS = 12  # of faults; with what comes before and after it is about 20
@@ -113,8 +112,8 @@ class Run:
         if {"large", "slow", "narrow"} & set(self.kinds):
             flags += ["--leave-timeout", f"{LEAVE_LOADED}s"]
         dns = self._start_dns() if "lookup" in self.kinds else None
-        self.cluster = stack.enter_context(Cluster(options.nodes, folder, self.network, flags,
-                                                   dns=dns))
+        self.cluster = stack.enter_context(Ledgers(options.nodes, folder, self.network, flags, dns))
+        self.cluster.start_all()
         self.clients = []
         stack.callback(lambda: [client.close() for client in self.clients])
         addresses = [member.address for member in self.cluster.members]
@@ -169,7 +168,7 @@ class Run:
 
     @staticmethod
     def _memory(member):
-        return resident(member.daemon.process.pid)
+        return member.daemon.memory()
 
     # --- a round ---
 
@@ -252,7 +251,7 @@ class Run:
             member.start(wait=False)
         for member in members:
             member.start()
-        self.cluster.wait_whole(WHOLE)
+        self.cluster.wait_settled(patience=WHOLE)
 
     def _check_processes(self):
         for member in self.cluster.members:
@@ -263,7 +262,7 @@ class Run:
     def _recover(self):
         """The liveness phase: all nodes agree again, and every shard answers through each."""
         begin = time.monotonic()
-        self.cluster.wait_whole(WHOLE)
+        self.cluster.wait_settled(patience=WHOLE)
         whole = time.monotonic() - begin
         for member in self.cluster.members:
             self._probe(member, begin + WHOLE + ANSWERED)

@@ -3,9 +3,11 @@
 import json
 import subprocess
 
+import pytest
 from daemons import BIN, environment
 
 
+@pytest.mark.full
 def test_no_ask_waits_for_its_deadline_in_200_kills():
     done = subprocess.run([BIN / "shardbusctl", "--json", "bench", "failover", "--runs", "200",
                            "--entities", "100"], capture_output=True, text=True, check=False,

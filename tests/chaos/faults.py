@@ -4,7 +4,7 @@ import signal
 import time
 from typing import NamedTuple
 
-from cluster import FAILURE_TIMEOUT, pause
+from members import FAILURE_TIMEOUT, pause
 from history import Fault
 from network import both_ways, one_way
 from trials import LARGE, REFUSED, Trials
@@ -128,7 +128,7 @@ class Injector:
 
     def _kill(self, step):
         for member in self._members(step):
-            member.kill(worker=step.how != "node")
+            member.kill(helpers=step.how != "node")
         pause(step.seconds)
         self._revive(self._members(step))
 
@@ -147,10 +147,10 @@ class Injector:
     def _stop(self, step):
         worker = step.how != "node"
         for member in self._members(step):
-            member.send(signal.SIGSTOP, worker=worker)
+            member.send(signal.SIGSTOP, helpers=worker)
         pause(step.seconds)
         for member in self._members(step):
-            member.send(signal.SIGCONT, worker=worker)
+            member.send(signal.SIGCONT, helpers=worker)
 
     def _outage(self, step):
         if step.how == "frozen":

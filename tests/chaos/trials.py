@@ -2,14 +2,13 @@
 
 import contextlib
 import itertools
-import signal
 import zlib
 
 import shardbus
-from cluster import pause
+from members import pause
 from firewall import nft, reject
 from ledger_worker import SHARDS, TYPE, ballast
-from raw_peer import wait_until
+from waiting import wait_until
 
 PATIENCE = 30  # seconds for any one wait
 MB = 1_000_000
@@ -51,7 +50,8 @@ class Trials:
         member = self._owner(step)
         moves = step.how == "while leaving"
         size = round(step.seconds * NARROW_BITS / 8)  # so that the move takes that long
-        with self._keeping_members(self._others(member) if moves else self._cluster.members):
+        staying = self._cluster.others(member) if moves else self._cluster.members
+        with self._keeping_members(staying):
             with self._keeping_states(member, 1, size) as entities:
                 with self._cluster.network.narrowed(member.number, NARROW_BITS):
                     if moves:
@@ -61,19 +61,19 @@ class Trials:
 
     def refuse(self, step):
         """The majority outlives a firewall that resets one node's connections."""
-        self._cluster.wait_whole(PATIENCE)
+        self._cluster.wait_settled()
         member = self._cluster[step.nodes[0]]
-        with self._keeping_members(self._others(member)):
+        with self._keeping_members(self._cluster.others(member)):
             reject(self._cluster, member, REFUSED[step.how])
             pause(step.seconds)
             nft(self._cluster, member, "flush ruleset\n")
 
     def lookup(self, step):
         """While no lookup returns, nodes keep their membership and still remove a dead one."""
-        self._cluster.wait_whole(PATIENCE)
+        self._cluster.wait_settled()
         member = self._cluster[step.nodes[0]]
         kills = step.how == "while killed"
-        survivors = self._others(member) if kills else self._cluster.members
+        survivors = self._cluster.others(member) if kills else self._cluster.members
         with self._keeping_members(survivors):
             with self._cluster.stalled_lookups():
                 if kills:
@@ -83,28 +83,26 @@ class Trials:
                            "the running nodes agree while lookups stall", PATIENCE)
             member.start()
 
-    def _others(self, member):
-        return [one for one in self._cluster.members if one is not member]
-
     def _owner(self, step):
         """Gives the step's node, or the next that has shards: a flapping one gets none at first."""
-        self._cluster.wait_whole(PATIENCE)
+        self._cluster.wait_settled()
         members, first = self._cluster.members, step.nodes[0] - 1
-        owners = wait_until(lambda: set(self._cluster.owners(TYPE, members[first]).values())
-                            - {None}, f"a node owns shards of {TYPE}", PATIENCE)
+        owners = wait_until(lambda: set(members[first].owners(TYPE)) - {None},
+                            f"a node owns shards of {TYPE}")
         return next(one for one in members[first:] + members[:first] if one.name in owners)
 
     @contextlib.contextmanager
     def _client_beside(self, member):
         try:
-            with shardbus.connect(self._others(member)[0].address, timeout=PATIENCE) as bus:
+            beside = self._cluster.others(member)[0]
+            with shardbus.connect(beside.address, timeout=PATIENCE) as bus:
                 yield bus
         except shardbus.ShardbusError as error:
             raise AssertionError(f"a call to an entity of {member.name}: {error!r}") from error
 
     def _entities_at(self, member, bus, count):
-        owners = self._cluster.owners(TYPE, member)
-        assert member.name in owners.values(), f"{member.name} lost its shards of {TYPE}"
+        owners = member.owners(TYPE)
+        assert member.name in owners, f"{member.name} lost its shards of {TYPE}"
         names = (f"trial-{number}" for number in self._numbers)
         own = (name for name in names
                if owners[shardbus.shard_of(name.encode(), SHARDS)] == member.name)
@@ -125,18 +123,17 @@ class Trials:
     @contextlib.contextmanager
     def _keeping_members(self, members):
         def incarnations():
-            view = wait_until(lambda: self._cluster.view(members[0]), "a list of members", PATIENCE)
+            view = wait_until(members[0].view, "a list of members")
             return {one.name: view[one.name][2] for one in members if one.name in view}
 
         before = incarnations()
         yield
-        self._cluster.wait_whole(PATIENCE)
+        self._cluster.wait_settled()
         after = incarnations()
         assert after == before, f"healthy nodes were removed: {before} became {after}"
 
     def _restart(self, member, seconds=0):
-        member.daemon.send(signal.SIGTERM)
-        code = member.left()
+        code = member.stop()
         assert code == 0, f"the graceful shutdown of {member.name} ended with {code}"
         pause(seconds)
         member.start()

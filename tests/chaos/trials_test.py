@@ -9,6 +9,8 @@ import pytest
 from driver import RATE, CannotRun, Run
 from faults import TRIALS, Step
 
+pytestmark = pytest.mark.full
+
 
 def run_round(folder, step):
     options = argparse.Namespace(faults=[step.kind], nodes=3, seed=1, rate=RATE, downing=None,

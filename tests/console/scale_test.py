@@ -1,5 +1,6 @@
 """The console with the largest shard count and many types."""
 
+import pytest
 import shardbus
 from daemons import Daemon
 from http_cluster import HTTP, traffic
@@ -19,6 +20,7 @@ def entity_class(name, shards):
     return Entity
 
 
+@pytest.mark.full
 def test_65536_shards_and_200_types(browser):
     classes = [entity_class("wide", 65536), *(entity_class(f"type-{n}", 4) for n in range(199))]
     with Daemon("--name", "a", "--builtin-types", "false", *HTTP) as node:

@@ -1,5 +1,4 @@
 import pathlib
 import sys
 
-TESTS = pathlib.Path(__file__).parents[1]
-sys.path[:0] = [str(TESTS / "support"), str(TESTS / "chaos")]
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "chaos"))

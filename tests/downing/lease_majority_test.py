@@ -5,34 +5,35 @@ import os
 import signal
 
 import pytest
-from cluster import Cluster, pause
-from daemons import Daemon, ctl, ctl_json, run_daemon
+from daemons import Daemon, ctl_json, run_daemon
+from members import Members, pause
 from network import CLIENTS, both_ways, open_network
 from postgres import Postgres
-from raw_peer import wait_until
+from raw_peer import ask_once
+from waiting import wait_until
 
 COUNTERS = [f"c{number}" for number in range(8)]
 
 
 def start_pair(url, folder, network=None):
     flags = ["--downing", "lease-majority", "--store", url, "--builtin-persistence", "state"]
-    return Cluster(2, folder, network, [*flags, "--lease-time", "3s"], workers=False)
+    return Members(2, folder, network, [*flags, "--lease-time", "3s"]).start_all()
 
 
 def downings(member):
-    return [line for line in member.daemon.lines() if " downing.down_self " in line]
+    return [line for line in member.lines() if " downing.down_self " in line]
 
 
 def count_to(member, expected):
     for name in COUNTERS:
-        ask = ("ask", "counter", name)
-        wait_until(lambda ask=ask: ctl(*ask, "get", node=member.address).returncode == 0, name)
-        assert ctl_json(*ask, "add", '{"amount": 1}', node=member.address) == {"reply": expected}
+        wait_until(lambda name=name: ask_once(member.address, "counter", name, "get") is not None,
+                   name)
+        assert member.ask("counter", name, "add", {"amount": 1}) == expected
 
 
 def wait_alone(cluster, survivor):
     wait_until(lambda: cluster.settled([survivor]), f"{survivor.name} goes on alone", 60)
-    assert set(cluster.owners("counter", survivor).values()) == {survivor.name}
+    assert set(survivor.owners("counter")) == {survivor.name}
 
 
 def lose_in_turn(folder, losses):
@@ -46,33 +47,36 @@ def lose_in_turn(folder, losses):
             count_to(survivor, count)
             lost.send(signal.SIGCONT)
             lost.start()
-            cluster.wait_whole()
+            cluster.wait_settled()
             assert downings(survivor) == before
 
 
 def test_the_younger_node_survives_a_silent_machine(tmp_path):
-    lose_in_turn(tmp_path, [(1, "freeze")])
+    lose_in_turn(tmp_path, [(1, "pause")])
 
 
+@pytest.mark.full
 def test_either_node_survives_repeatedly(tmp_path):
-    lose_in_turn(tmp_path, [(number, how) for how in ("freeze", "kill") for number in (2, 1, 2, 2)])
+    lose_in_turn(tmp_path, [(number, how) for how in ("pause", "kill") for number in (2, 1, 2, 2)])
 
 
+@pytest.mark.full
 def test_a_database_outage_downs_nobody(tmp_path):
     with Postgres() as db, start_pair(db.url, tmp_path) as cluster:
-        before = cluster.view(cluster[1])
+        before = cluster[1].view()
         for count, (begin, end) in enumerate([(db.kill, db.start), (db.pause, db.resume)], 1):
             begin()
             pause(7)
             end()
             count_to(cluster[2], count)
-        assert [cluster.view(member) for member in cluster.members] == [before, before]
+        assert [member.view() for member in cluster.members] == [before, before]
         cluster[2].daemon.wait_for_log("downing.store_failed")
-        assert db.password not in "".join(cluster[2].daemon.lines())
-        cluster[1].freeze()
+        assert db.password not in "".join(cluster[2].lines())
+        cluster[1].pause()
         wait_alone(cluster, cluster[2])
 
 
+@pytest.mark.full
 def test_the_policy_needs_a_shared_store(tmp_path):
     for store in ([], ["--store", f"sqlite:{tmp_path}/one.db"]):
         done = run_daemon("--listen", "tcp://127.0.0.1:0", "--downing", "lease-majority", *store)
@@ -80,6 +84,7 @@ def test_the_policy_needs_a_shared_store(tmp_path):
         assert "postgresql" in done.stderr.lower()
 
 
+@pytest.mark.full
 def test_a_node_on_another_database_cannot_join():
     flags = ["--downing", "lease-majority", "--store"]
     with Postgres() as db, Daemon("--name", "a", *flags, db.url) as first:
@@ -109,6 +114,7 @@ def fixture_wired(tmp_path):
         )
 
 
+@pytest.mark.full
 def test_one_side_survives_a_partition_or_a_cut_cable(wired):
     cuts = [
         (2, [1], "the other side won"),
@@ -123,8 +129,8 @@ def test_one_side_survives_a_partition_or_a_cut_cable(wired):
         assert reason in downings(lost)[lost_before]
         wired.network.heal(*both_ways([number], [CLIENTS]))
         pause(6)  # longer than any lease
-        assert not wait_until(lambda lost=lost: wired.status(lost), "the loser's status")["ready"]
+        assert not wait_until(lambda lost=lost: lost.poll("status"), "the loser's status")["ready"]
         count_to(survivor, count)
         wired.network.heal()
-        wired.wait_whole(60)
+        wired.wait_settled(patience=60)
         assert downings(survivor) == before

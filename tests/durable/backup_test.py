@@ -23,7 +23,7 @@ from daemons import BIN, PATIENCE, SLOWER, SOURCE, Daemon, ctl, ctl_json, read_l
 from load import Load
 from nodes import worker_command, worker_environment
 from postgres import program
-from raw_peer import wait_until
+from waiting import wait_until
 
 FIXTURE = SOURCE / "tests/store/fixtures/backup-v1.sbb"
 FAILED, USAGE = 1, 2

@@ -10,7 +10,7 @@ import shardbus
 from bank_worker import OPENING_BALANCE
 from daemons import PATIENCE, SLOWER
 from load import is_transient
-from raw_peer import wait_until
+from waiting import wait_until
 
 
 class Bank:

@@ -5,19 +5,13 @@ import sys
 
 import pytest
 
-TESTS = pathlib.Path(__file__).parents[1]
-for folder in (TESTS / "chaos", TESTS / "support", TESTS.parent / "bindings/python"):
-    sys.path.insert(0, str(folder))
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "chaos"))
 pytest.register_assert_rewrite("bank", "stored")
 
-from nodes import DurableCluster  # noqa: E402  (needs the folders above)
+from nodes import DurableCluster  # noqa: E402  (needs the folder above)
 from postgres import Postgres  # noqa: E402
 from several import Several  # noqa: E402
 from stored import Database  # noqa: E402
-
-
-def pytest_configure(config):
-    config.addinivalue_line("markers", "full: runs only in tests/run --full")
 
 
 @pytest.fixture(scope="session")

@@ -6,7 +6,7 @@ import contextlib
 
 import shardbus
 from daemons import PATIENCE, SLOWER
-from raw_peer import wait_until
+from waiting import wait_until
 
 
 def is_transient(error):

@@ -3,11 +3,10 @@
 import random
 import signal
 
-from cluster import pause
-from daemons import PATIENCE, SLOWER
+from members import pause
 from network import both_ways
 from nodes import DATABASE, LEASE
-from raw_peer import wait_until
+from waiting import wait_until
 
 
 def outlast_lease():
@@ -15,7 +14,7 @@ def outlast_lease():
 
 
 def wait_for_removal(cluster, victim):
-    wait_until(lambda: cluster.agree(cluster.others(victim)), f"{victim.name} is removed", PATIENCE)
+    wait_until(lambda: cluster.agree(cluster.others(victim)), f"{victim.name} is removed")
 
 
 def kill_node(cluster, victim):
@@ -26,11 +25,11 @@ def kill_node(cluster, victim):
 
 def kill_worker(_cluster, victim):
     victim.kill(daemon=False)
-    victim.start_worker()
+    victim.start()
 
 
 def pause_past_lease(_cluster, victim):
-    victim.freeze()
+    victim.pause(helpers=False)
     outlast_lease()
     victim.send(signal.SIGCONT)
 
@@ -39,7 +38,7 @@ def pause_until_replaced(cluster, victim):
     """Its last commits reach the database only after the others have taken over."""
     cluster.links.cut((victim.name, DATABASE))
     pause(0.05)
-    victim.freeze()
+    victim.pause(helpers=False)
     wait_for_removal(cluster, victim)
     outlast_lease()
     cluster.links.heal()
@@ -84,5 +83,5 @@ def inject(cluster, load, faults, steps):
         print(f"after {load.succeeded} steps: {fault.__name__} {victim.name}", flush=True)
         fault(cluster, victim)
         assert not any(ends := [member.unexpected_end() for member in cluster.members]), ends
-        cluster.wait_whole(PATIENCE * SLOWER)
+        cluster.wait_settled()
     load.advance(max(share // 4, steps - load.succeeded))

@@ -9,7 +9,7 @@ import pytest
 import shardbus
 from daemons import PATIENCE, Daemon
 from nodes import SHORT_TIMEOUT
-from raw_peer import wait_until
+from waiting import wait_until
 
 ONE = {"amount": 1}
 STORE_ERRORS = (shardbus.StoreUnavailable, shardbus.UnknownOutcome)

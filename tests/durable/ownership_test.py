@@ -7,7 +7,7 @@ import shardbus
 from daemons import PATIENCE, Daemon, ctl_json
 from nemesis import wait_for_removal
 from nodes import DATABASE, LEASE, SHORT_LEASE
-from raw_peer import wait_until
+from waiting import wait_until
 
 # Longer than any test, so a takeover that waits for expiry fails it.
 LONG_LEASE = ("--lease-time", "10m")
@@ -19,7 +19,7 @@ ONE = {"amount": 1}
 def test_mv24_mv38_entities_relocate_on_leave_and_on_kill(start, database, persistence):
     cluster = start(3, *LONG_LEASE, persistence=persistence)
     survivor = cluster[3]
-    for victim, end in ((cluster[1], cluster[1].kill), (cluster[2], cluster[2].leave)):
+    for victim, end in ((cluster[1], cluster[1].kill), (cluster[2], cluster[2].stop)):
         values = {name: [name, victim.name] for name in victim.owned("kv", 20)}
         for name, value in values.items():
             survivor.ask("kv", name, "set", value)
@@ -28,7 +28,7 @@ def test_mv24_mv38_entities_relocate_on_leave_and_on_kill(start, database, persi
         assert survivor.read("kv", values) == values
         after = database.lease("kv", name)
         assert before.owner == victim.name != after.owner and after.epoch > before.epoch
-        cluster.wait_whole()
+        cluster.wait_settled()
 
 
 def test_mv25_without_a_majority_the_next_owner_waits_for_the_lease(start, database):
@@ -55,7 +55,7 @@ def test_mv26_a_node_acquires_renews_and_releases(start, database):
     assert (first.owner, first.epoch, first.valid) == (node.name, 1, True)
     wait_until(lambda: database.lease("kv", "key").expiry != first.expiry, "a renewal")
     assert database.lease("kv", "key").epoch == 1
-    assert node.leave() == 0
+    assert node.stop() == 0
     assert not database.lease("kv", "key").valid
 
 
@@ -64,7 +64,7 @@ def freeze_with_a_write_in_flight(cluster, node, name):
     cluster.links.cut_at(b"in-flight", (node.name, DATABASE))
     write = node.client.entity("kv", name).ask_future("set", "in-flight", PATIENCE)
     wait_until(cluster.links.is_cut, "the commit is on its way")
-    node.freeze()
+    node.pause(helpers=False)
     return write
 
 
@@ -73,7 +73,7 @@ def resume_and_expect_refusal(cluster, node, write, errors):
     node.send(signal.SIGCONT)
     with pytest.raises(errors):
         write.result()
-    cluster.wait_whole()
+    cluster.wait_settled()
 
 
 def test_mv27_h128a_a_paused_owners_write_fails_after_a_takeover(start, database):
@@ -129,7 +129,7 @@ def test_mv34_mv35_another_system_recovers_the_state_and_its_operations(rivals, 
     assert holder.ask("counter", "c", "add", ONE, operation="once") == 1
     repeat = rival.client.entity("counter", "c").ask_future("add", ONE, PATIENCE, "once")
     assert holder.ask("counter", "c", "add", ONE) == 2
-    assert holder.leave() == 0
+    assert holder.stop() == 0
     assert repeat.result() == 1
     with pytest.raises(shardbus.OperationConflict):
         rival.ask("counter", "c", "add", {"amount": 5}, operation="once")
@@ -144,7 +144,7 @@ def test_mv36_tells_keep_their_order_while_a_rival_holds_the_lease(rivals, datab
         rival.client.entity("kv", "key").tell("set", value)
     wait_until(lambda: rival.counter("lease_retries") > 0, "the lease is denied")
     assert len(database.events("kv")) == 1
-    assert holder.leave() == 0
+    assert holder.stop() == 0
     assert rival.ask("kv", "key", "get") == values[-1]
     assert [event.value["set"] for event in database.events("kv")] == values
 
@@ -156,7 +156,7 @@ def test_mv37_asks_that_wait_for_a_lease_end_at_their_deadline_and_never_run(riv
     for ask in [counter.ask_future("add", ONE, LEASE) for _ in range(20)]:
         with pytest.raises(shardbus.StoreUnavailable):
             ask.result()
-    assert holder.leave() == 0
+    assert holder.stop() == 0
     assert rival.ask("counter", "c", "get") == 1
 
 

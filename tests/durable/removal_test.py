@@ -6,7 +6,7 @@ from daemons import ctl_json
 from load import Load
 from nodes import SHORT_LEASE, SHORT_TIMEOUT
 from postgres import Postgres
-from raw_peer import wait_until
+from waiting import wait_until
 from several import sql, stored_states, without_password
 from stored import Database
 
@@ -89,7 +89,7 @@ def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
         several.store("backup", str(tmp_path / "backup"))
         for restart in (False, True):
             if restart:
-                assert node.leave() == 0
+                assert node.stop() == 0
                 node.start()
             wait_until(lambda: ctl_json("store", "status", node=node.address)["available"],
                        "the store is available")
@@ -147,7 +147,7 @@ def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_o
         [[unfinished]] = sql(several.first, "SELECT content FROM shardbus.directory")
         several.store("move", "counter", "--resume")
         sql(several.first, f"UPDATE shardbus.directory SET content = '{unfinished}'")
-    assert node.leave() == 0
+    assert node.stop() == 0
     several.second.server.kill()
     try:
         if cut_over:

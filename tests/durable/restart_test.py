@@ -10,7 +10,7 @@ from bank import Bank
 from daemons import PATIENCE, Daemon
 from load import Load
 from nodes import SHORT_LEASE
-from raw_peer import wait_until
+from waiting import wait_until
 
 # No lease expires during a test. The time that a leave takes depends on the database's speed.
 ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
@@ -19,15 +19,15 @@ ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
 def restart_one_by_one(cluster, load):
     for member in cluster.members:
         load.advance(200)
-        assert member.leave() == 0
+        assert member.stop() == 0
         member.start()
-        cluster.wait_whole()
+        cluster.wait_settled()
     load.advance(200)
 
 
 def stop_all(cluster, how):
     for member in cluster.members:
-        member.send(how, worker=False)
+        member.send(how, helpers=False)
     for member in cluster.members:
         assert member.daemon.wait() == (0 if how == signal.SIGTERM else -how)
         member.kill()
@@ -77,7 +77,7 @@ def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards):
         cluster.account_shards = shards
         cluster.start_all()
         load.advance(100)
-    assert len(cluster.owners("account", cluster[1])) == shards
+    assert len(cluster[1].owners("account")) == shards
     bank.audit(cluster)
 
 
@@ -119,7 +119,7 @@ def test_remembered_entities_return_by_type_on_the_next_node_of_their_role(start
     cluster = start(1, "--builtin-remember", "true", "--remember-mode", "strict",
                     "--builtin-role", "data", "--roles", "data")
     first = cluster[1]
-    flags = cluster.flags_of(first)
+    flags = cluster.flags_of(first)[2:]  # all but its name
     without_role = [*flags[:flags.index("--roles")], "--store", cluster.database.url]
     first.ask("counter", "a", "add", {"amount": 3})
     first.ask("kv", "b", "set", "kept")
@@ -128,7 +128,7 @@ def test_remembered_entities_return_by_type_on_the_next_node_of_their_role(start
             return [(kind, one.id, one.node) for kind in ("counter", "kv")
                     for one in bus.control().entities(kind).entities]
 
-        assert first.leave() == 0
+        assert first.stop() == 0
         assert not active()
         with Daemon(*flags, "--seeds", router.address, "--name", "next") as second:
             second.ready()

@@ -25,7 +25,6 @@ CREATE TRIGGER note_grant AFTER UPDATE ON shardbus.leases FOR EACH ROW
 class Database:
     def __init__(self, server):
         self.server = server
-        self.address = ("127.0.0.1", server.port)
         self.url = server.new_database()
         self._name = self.url.rpartition("/")[2]
 

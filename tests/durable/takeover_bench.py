@@ -64,15 +64,15 @@ def run(cluster, options):
     for role in ("coordinator", "other"):
         times = []
         for _ in range(options.rounds):
-            coordinator = cluster.status(cluster[1])["coordinator"]
+            coordinator = cluster[1].poll("status")["coordinator"]
             victim = next(member for member in cluster.members
                           if (member.name == coordinator) == (role == "coordinator"))
             took, wrong = asyncio.run(measure(victim, cluster.others(victim)[0], totals))
             times.append(took)
             figures["wrong"] += wrong
-            victim.daemon_ended()
+            victim.wait_ended()
             victim.start()
-            cluster.wait_whole()
+            cluster.wait_settled()
         figures[role] = {"median_ms": statistics.median(times), "max_ms": max(times), "ms": times}
     return figures
 

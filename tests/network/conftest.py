@@ -1,12 +1,5 @@
-import pathlib
-import sys
-
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "bindings/python")]
-
-from mock_dns import MockDns  # noqa: E402
+from mock_dns import MockDns
 
 
 @pytest.fixture

@@ -14,7 +14,8 @@ import time
 import pytest
 import shardbus
 from daemons import BIN, PATIENCE, ctl, ctl_json, environment
-from observed import cluster, eventually, worker
+from observed import cluster, worker
+from waiting import wait_until
 
 
 @pytest.fixture
@@ -96,7 +97,7 @@ def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
     assert [(key["id"], key["node"]) for key in hot["keys"]] == [("hot", target)]
     assert hot["keys"][0]["share"] == pytest.approx(1)
     assert [shard["node"] for shard in hot["shards"]] == [target]
-    eventually(lambda: ctl_json("hot", node=address)["keys"] == [])
+    wait_until(lambda: ctl_json("hot", node=address)["keys"] == [])
     assert ctl("hot", node=address).stdout.startswith("0 messages/s")
 
 

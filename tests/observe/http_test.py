@@ -11,7 +11,8 @@ import urllib.parse
 import pytest
 import shardbus
 from daemons import PATIENCE, SOURCE, Daemon, ctl, ctl_json, free_port, run_daemon
-from observed import api, cluster, eventually, fetch, scrape, worker
+from observed import api, cluster, fetch, scrape, worker
+from waiting import wait_until
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +77,7 @@ def test_shard_series_are_bounded_and_the_busiest_stands_beside_the_mean():
         for index in range(3000):
             bus.entity("echo", "hot" if index % 2 else f"k{index}").tell_wait("get")
         bus.flush()
-        eventually(lambda: sum(scrape(one)("type_messages_total") for one in nodes) == 3000)
+        wait_until(lambda: sum(scrape(one)("type_messages_total") for one in nodes) == 3000)
         bus.entity("echo", "hot").ask("get")
         where = api(nodes[0], "where?type=echo&id=hot")
         metric = scrape(nodes[int(where["owner"][1])])
@@ -91,7 +92,7 @@ def test_a_workers_queue_and_latencies_are_measured():
     with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
         for future in [bus.entity("slow", "a").ask_future("get_slowly") for _ in range(10)]:
             future.result()
-        eventually(lambda: scrape(node)("handler_seconds_count", type="slow") == 10)
+        wait_until(lambda: scrape(node)("handler_seconds_count", type="slow") == 10)
         metric = scrape(node)
         assert metric("handler_seconds_sum", type="slow") >= 0.3
         assert metric("wait_seconds_sum", type="slow") > 0
@@ -101,7 +102,7 @@ def test_a_backlog_inside_a_worker_counts_as_queued():
     with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
         for _ in range(5):
             bus.entity("slow", "a").tell("hang")
-        eventually(lambda: api(node, "entity?type=slow&id=a")
+        wait_until(lambda: api(node, "entity?type=slow&id=a")
                    == {"active": True, "queued": 4, "running": 1})
         assert scrape(node)("type_queued", type="slow") == 4
         assert api(node, "traffic")["shards"][0]["queued"] == 4
@@ -122,7 +123,7 @@ def test_every_member_is_ready_until_it_loses_the_majority():
             assert scrape(one)("ready") == scrape(one)("has_coordinator") == 1
         for one in nodes[:2]:
             one.send(signal.SIGSTOP)
-        eventually(lambda: fetch(nodes[2], "/readyz")[0] == 503)
+        wait_until(lambda: fetch(nodes[2], "/readyz")[0] == 503)
         assert fetch(nodes[2], "/healthz")[0] == 200
 
 

@@ -2,27 +2,20 @@
 
 import contextlib
 import json
-import subprocess
 import sys
-import time
 import urllib.error
 import urllib.request
 
-from daemons import PATIENCE, SOURCE, Daemon, ctl, environment, read_line
+from cluster import Cluster
+from daemons import PATIENCE, SOURCE, Process, environment
 from prometheus_client.parser import text_string_to_metric_families
 
 
 @contextlib.contextmanager
 def cluster(size, *arguments):
-    with contextlib.ExitStack() as stack:
-        nodes = []
-        for index in range(size):
-            seeds = ["--seeds", nodes[0].address] if nodes else []
-            node = Daemon("--name", f"n{index}", "--http-listen", "127.0.0.1:0", *seeds, *arguments)
-            nodes.append(stack.enter_context(node).ready())
-        done = ctl("wait", "--members", str(size), "--timeout", "30s", node=nodes[0].address)
-        assert done.returncode == 0, done.stderr
-        yield nodes
+    """Gives the daemons n0, n1 and so on."""
+    with Cluster("--http-listen", "127.0.0.1:0", *arguments) as nodes:
+        yield [node.daemon for node in nodes.start(*(f"n{index}" for index in range(size)))]
 
 
 @contextlib.contextmanager
@@ -30,12 +23,9 @@ def worker(node, name):
     """Hosts the type `name` of hops.py at this node."""
     command = [sys.executable, SOURCE / "tests/observe/hops.py", node.address, name]
     env = environment(PYTHONPATH=str(SOURCE / "bindings/python"))
-    with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            read_line(process.stdout, "the worker")
-            yield
-        finally:
-            process.kill()
+    with Process(*command, env=env) as process:
+        process.line()
+        yield
 
 
 def fetch(node, path, **request):
@@ -69,11 +59,3 @@ def scrape(node):
 
     total.samples = samples
     return total
-
-
-def eventually(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.05)
-    return result

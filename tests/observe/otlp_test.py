@@ -12,7 +12,8 @@ import pypi
 import pytest
 import shardbus
 from daemons import free_port
-from observed import cluster, eventually, scrape, worker
+from observed import cluster, scrape, worker
+from waiting import wait_until
 
 sys.path.insert(0, pypi.opentelemetry())
 from opentelemetry.proto.collector.trace.v1 import trace_service_pb2  # noqa: E402
@@ -59,7 +60,7 @@ def test_a_trace_crosses_three_nodes():
         began = time.time_ns()
         with shardbus.trace_context(f"00-{TRACE}-{CALLER}-01", "k=v"):
             assert bus.entity("a", b"x\xff").ask("go", {"path": ["b", "c"]}) == "n2"
-        eventually(lambda: len(server.spans) == 3)
+        wait_until(lambda: len(server.spans) == 3)
         parent = CALLER
         for index, span in enumerate(sorted(server.spans, key=lambda span: span.name)):
             name, given = "abc"[index], attributes(span)
@@ -101,7 +102,7 @@ def test_export_resumes_after_a_refusing_or_failing_collector():
         with collector(port) as server:
             server.status = 503
             bus.entity("kv", "x").ask("get")
-            eventually(lambda: scrape(node)("spans_dropped_total") == 2)
+            wait_until(lambda: scrape(node)("spans_dropped_total") == 2)
             server.status = 200
             bus.entity("kv", "x").ask("get")
             node.wait_for_log("otlp.recovered")

@@ -3,21 +3,24 @@
 import pytest
 import zmq
 from caller import DIGEST, FENCE, FENCE_OK, MOVED, TABLE, code, envelopes, error, message
-from daemons import Daemon, ctl, free_port
+from cluster import PATIENT, Cluster
+from daemons import ctl
+from ports import free_address
 from raw_peer import ERROR, GREETED, HERE, REPLY, WHO, RawPeer, pack, wait_until
 
 
 @pytest.fixture(name="pair", scope="module")
 def fixture_pair():
-    with Daemon("--name", "a", "--ping-interval", "30s", "--zone", "east", "--roles", "gpu",
-                listen=f"tcp://127.0.0.1:{free_port()}") as a:
-        with Daemon("--name", "b", "--seeds", a.ready().address) as b:
-            b.ready()
-            for command in (["wait", "--members", "2"], ["rebalance", "--suspend"],
-                            ["move", "counter:76", "b"], ["move", "counter:140", "a"]):
-                done = ctl("--timeout", "30s", *command, node=a.address)
-                assert done.returncode == 0, done.stderr
-            yield a, b
+    with Cluster(*PATIENT) as cluster:
+        a = cluster.add("a", "--ping-interval", "30s", "--zone", "east", "--roles", "gpu",
+                        listen=free_address())
+        b = cluster.add("b")
+        cluster.wait()
+        for command in (["rebalance", "--suspend"], ["move", "counter:76", "b"],
+                        ["move", "counter:140", "a"]):
+            done = a.ctl("--timeout", "30s", *command)
+            assert done.returncode == 0, done.stderr
+        yield a.daemon, b.daemon
 
 
 def route(peer, shard, owner):

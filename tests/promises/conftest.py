@@ -1,14 +1,11 @@
 import contextlib
-import pathlib
 import sys
 
 import pytest
+from caller import Caller
+from daemons import SOURCE, Daemon
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "support"), str(TESTS / "tidy"), str(TESTS.parent / "bindings/python")]
-
-from caller import Caller  # noqa: E402
-from daemons import Daemon  # noqa: E402
+sys.path.insert(0, str(SOURCE / "tests/tidy"))
 
 
 @pytest.fixture(name="node", scope="module")

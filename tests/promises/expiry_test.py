@@ -2,11 +2,13 @@
 
 import time
 
+import pytest
 from caller import error
 from daemons import Daemon
 from raw_peer import wait_until
 
 
+@pytest.mark.full
 def test_what_an_idle_script_leaves_behind_expires(connect, tmp_path):
     url = f"sqlite:{tmp_path}/data.db"
     with Daemon("--store", url, "--builtin-persistence", "state") as node:

@@ -21,7 +21,7 @@ def files(tmp_path):
     return ["--builtin-remember", "true", "--remember-store", f"file:{tmp_path}/ids"]
 
 
-@pytest.fixture(params=["file", "sqlite", "postgresql"])
+@pytest.fixture(params=["file", "sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def store(request, files, tmp_path):
     """The options of a broker that remembers its built-in types."""
     if request.param == "file":

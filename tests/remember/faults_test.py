@@ -70,7 +70,7 @@ def starts(cluster, entity_id):
 @pytest.mark.parametrize("store, mode, policy", [
     ("file", "strict", "fail-open"), ("file", "strict", "fail-closed"),
     ("file", "write-behind", "fail-open"), ("file", "write-behind", "fail-closed"),
-    ("postgresql", "strict", "fail-closed")], indirect=["store"])
+    pytest.param("postgresql", "strict", "fail-closed", marks=pytest.mark.full)], indirect=["store"])
 def test_an_outage(store, mode, policy, tmp_path, request):
     database = request.getfixturevalue("database") if "--store" in store else None
     with Cluster([*store, "--remember-mode", mode, "--remember-on-failure", policy]) as cluster:

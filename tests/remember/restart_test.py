@@ -12,6 +12,7 @@ from rooms import Room, rooms
 
 IDS = [b"id-%d" % number for number in range(40)]
 STRICT = ["--remember-mode", "strict"]
+SHARED_STORES = ["file", pytest.param("postgresql", marks=pytest.mark.full)]
 
 
 def activate(cluster, type_name, ids=IDS):
@@ -103,7 +104,7 @@ def test_restarts_are_no_faster_than_the_rate(files):
         assert max(cluster.ask("room", one, "since") for one in IDS) - began > 0.6
 
 
-@pytest.mark.parametrize("store", ["file", "postgresql"], indirect=True)
+@pytest.mark.parametrize("store", SHARED_STORES, indirect=True)
 def test_entities_follow_their_shards(store):
     with Cluster(store) as cluster:
         activate(cluster.start(), "counter")
@@ -116,7 +117,7 @@ def test_entities_follow_their_shards(store):
         cluster.restart(signal.SIGTERM).wait_active("counter", IDS[1:])
 
 
-@pytest.mark.parametrize("store", ["file", "postgresql"], indirect=True)
+@pytest.mark.parametrize("store", SHARED_STORES, indirect=True)
 def test_h023_two_coordinators_die_in_turn(store):
     options = [*store, *STRICT, "--min-members", "3"]
     with Cluster(options) as cluster:

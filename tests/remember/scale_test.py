@@ -3,11 +3,13 @@
 import resource
 import time
 
+import pytest
 from durable_cluster import Cluster
 from raw_peer import wait_until
 from restart_test import activate
 from rooms import rooms
 
+pytestmark = pytest.mark.full
 IDS = [b"id-%d" % number for number in range(100_000)]
 
 

@@ -2,18 +2,19 @@
 
 import contextlib
 import os
-import pathlib
 import resource
-import subprocess
 import sys
 
 import pytest
-from daemons import BIN, PATIENCE, SOURCE, Daemon, environment, free_port, read_line
+import shardbus  # noqa: F401
+from cluster import Host
+from daemons import BIN, PATIENCE, SOURCE, Daemon
+from ports import free_port
 from proxy import Proxy
-from raw_peer import SHADOW, descriptors, wait_until
+from raw_peer import descriptors
+from waiting import wait_until
 
-sys.path += [str(SOURCE / "tests/promises"), str(SOURCE / "bindings/python")]
-import shardbus  # noqa: E402, F401
+sys.path.append(str(SOURCE / "tests/promises"))
 from caller import Caller, code, envelopes, error, message  # noqa: E402, F401
 
 MIB = 1 << 20
@@ -31,12 +32,6 @@ def sized(default, full):
 
 def port_of(address):
     return int(address.rpartition(":")[2])
-
-
-def peak(pid):
-    """Gives the highest resident memory of a process so far, in bytes."""
-    status = pathlib.Path(f"/proc/{pid}/status").read_text()
-    return (int(status.partition("VmHWM:")[2].split()[0]) << 10) // SHADOW
 
 
 def wait_for_descriptors(node, most):
@@ -80,33 +75,17 @@ class Client(Caller):
         wait_until(lambda: where()["owner"] == node, f"{entity} is at {node}")
 
 
-class Host:
-    """The application of host.cpp. `address` is its first line."""
-
-    def __init__(self, *arguments):
-        self.process = subprocess.Popen([BIN / "security_host", *arguments], text=True,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        env=environment())
-        self.address = None
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *error):
-        self.process.kill()
-        self.process.__exit__(*error)
-
-    def line(self):
-        return read_line(self.process.stdout, "security_host", 4 * PATIENCE)
+class Embedded(Host):
+    """The application of host.cpp."""
 
     def do(self, command, number=0):
-        print(command, number, file=self.process.stdin, flush=True)
-        return self.line()
+        self.write(f"{command} {number}")
+        return self.line(4 * PATIENCE)
 
     def end(self):
         """Lets main return, and gives the exit code."""
-        self.process.stdin.close()
-        return self.process.wait(PATIENCE)
+        self.terminate()
+        return self.wait()
 
 
 class Rig(contextlib.ExitStack):
@@ -146,9 +125,9 @@ class Rig(contextlib.ExitStack):
         """Starts an embedded node; with a seed, it is behind `proxies`."""
         listen, advertise, proxies = self.proxies() if seed else (None, None, {})
         joins = (listen, advertise, seed.address) if seed else ()
-        host = self.enter_context(Host(str(free_descriptors), *joins))
-        first_line = host.line()
-        host.address, host.proxies = listen or first_line, proxies
+        host = self.enter_context(Embedded(BIN / "security_host", str(free_descriptors), *joins))
+        host.ready()
+        host.address, host.proxies = listen or host.address, proxies
         return host
 
 

@@ -312,11 +312,11 @@ def test_h123_a_failed_handshake_is_reported_on_both_sides(keys, reason):
     files = (own.secret_file, server.public_file) if own else (None, None)
     with Daemon("--name", "a") if reason == "plain node" else keys.daemon("--name", "a") as node:
         address, began = node.ready().address, time.monotonic()
-        done = ctl(*flags_of(*files), "--timeout", f"{PATIENCE}s", "status", node=address)
+        # Whoever reported the refusal only at its timeout would outlast the test.
+        done = ctl(*flags_of(*files), "--timeout", "1h", "status", node=address)
         assert done.returncode == 1 and "not_authorised" in done.stderr, done.stderr
         with pytest.raises(shardbus.NotAuthorised) as raised:
-            shardbus.connect(address, timeout=PATIENCE, client_key=files[0], server_key=files[1])
-        assert time.monotonic() - began < PATIENCE
+            shardbus.connect(address, timeout=3600, client_key=files[0], server_key=files[1])
         with joiner(keys, node, own, *[server] if own else []) as refused:
             logged = refused.wait_for_line("join.not_authorised")
         for text in (done.stderr, str(raised.value), logged):
@@ -343,7 +343,7 @@ def test_h123_attempts_back_off(keys, program, wrong):
                 node.address, client_key=own.secret_file, server_key=server.public_file):
             node.wait_for_log("security.refused")
             began = time.monotonic()
-            wait_until(lambda: time.monotonic() > began + 6, "the period of measurement is over")
+            time.sleep(6)  # the interval that is measured
             attempts = keys.counted(node, "auth_failures")
             print(f"{program} with a wrong {wrong}: {attempts} attempts in 6 s")
             assert 2 <= attempts <= 10 + 4 * (time.monotonic() - began)

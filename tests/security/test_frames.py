@@ -30,7 +30,6 @@ from rig import (
     envelopes,
     fixture_rig,  # noqa: F401
     message,
-    peak,
     sized,
     wait_for_descriptors,
 )
@@ -77,7 +76,7 @@ def test_h067_a_thousand_claims_of_four_billion_elements_allocate_nothing(rig):
     refuse_at_once(connections, itertools.repeat((b"\xc1", "malformed")))  # pays for the buffers
     before = resident(node.process.pid)
     refuse_at_once(connections, itertools.cycle(bombs(0)))
-    assert peak(node.process.pid) - before < 20 * MIB
+    assert node.memory("VmHWM") - before < 20 * MIB
     assert rig.client(node).ask("counter", "c", "get") == 0
 
 
@@ -89,7 +88,7 @@ def test_h067_claims_with_a_megabyte_behind_them_cost_only_their_bytes(rig, coun
     before, cases = resident(node.process.pid), itertools.cycle(bombs(1_000_000))
     for first in range(0, count, 4):  # libzmq buffers every frame that is on its way
         refuse_at_once(connections[first:first + 4], cases)
-    assert peak(node.process.pid) - before < (64 if SANITIZED else 20) * MIB
+    assert node.memory("VmHWM") - before < (64 if SANITIZED else 20) * MIB
     assert rig.client(node).ask("counter", "c", "get") == 0
 
 
@@ -125,7 +124,7 @@ def test_batches_around_the_limit(rig):
 def test_an_endless_message_without_a_key_is_not_buffered(rig, tmp_path):
     keys = Keys(tmp_path)
     node = rig.node("a", *keys.options())
-    before = peak(node.process.pid)
+    before = node.memory("VmHWM")
     for port, mechanism in itertools.product(PORTS, (b"NULL\0", b"CURVE")):
         with tcp(node.fields[port]) as connection:
             with contextlib.suppress(ConnectionError):
@@ -133,6 +132,6 @@ def test_an_endless_message_without_a_key_is_not_buffered(rig, tmp_path):
                 for _ in range(500):
                     connection.sendall(frame(bytes(60_000), MORE))
             closed_by_other(connection)
-    assert peak(node.process.pid) - before < 8 * MIB
+    assert node.memory("VmHWM") - before < 8 * MIB
     with keys.peer(node.address) as client:
         client.call(1)

@@ -43,7 +43,7 @@ def holds(kind, body):
     return any(envelope[0] == kind for envelope in envelopes(body))
 
 
-class Cluster:
+class Trio:
     """Three nodes behind proxies; a coordinates."""
 
     def __init__(self, rig, edit=unchanged):
@@ -81,7 +81,7 @@ def test_tables_converge_when_half_of_all_gossip_is_lost(rig):
     def lose(body):
         return [body] if source.random() < 0.5 else lost.append(body) or []
 
-    cluster = Cluster(rig, lose)
+    cluster = Trio(rig, lose)
     cluster.move(7)
     cluster.assert_converges(7)
     assert len(lost) > 10
@@ -105,7 +105,7 @@ def test_tables_converge_whatever_happens_to_deltas(rig, fault):
             return [body, *deltas[:-6:-1]]
         return [body] if fault == "gaps" and source.random() < 0.5 else without_deltas(body)
 
-    cluster = Cluster(rig, edit)
+    cluster = Trio(rig, edit)
     cluster.move(7)
     cluster.assert_converges(7)
     assert len(deltas) >= 7
@@ -127,7 +127,7 @@ def test_a_late_joiner_gets_the_table_although_its_first_copy_is_lost(rig):
 
 
 def test_a_subscriber_that_never_reads_holds_up_nobody(rig):
-    cluster = Cluster(rig)
+    cluster = Trio(rig)
     proxy = cluster.nodes[0].proxies["gossip"]
     with RawPeer(cluster.nodes[0].fields["gossip"], zmq.SUB, SUBSCRIBE=b"", RCVHWM=1, RCVBUF=1024):
         wait_until(lambda: len(proxy.connections) == 3, "all have subscribed")

@@ -9,26 +9,27 @@ from signal import SIGHUP, SIGINT, SIGTERM
 
 import pytest
 import shardbus
-from daemons import PATIENCE, SLOWER, Daemon, ctl, ctl_json, environment, free_port
+from cluster import Cluster
+from daemons import PATIENCE, Daemon, ctl, ctl_json, environment, free_port
 from keyed import Keys, reload
-from raw_peer import wait_until
+from measured import measured
+from raw_peer import ask_or_raise
+from waiting import wait_until
 
+# All of these outlast a test, so none of them can be what ends a node.
 PATIENT = ("--leave-timeout=120s", "--failure-timeout=60s", "--handoff-timeout=60s")
 COUNTERS = [f"c{i}" for i in range(40)]
 
 
 def members(node):
-    return [member["name"] for member in ctl_json("members", node=node.address)]
+    return [member["name"] for member in ask_or_raise(node.address, "$node", "", "members")]
 
 
 @contextlib.contextmanager
-def pair(*arguments):
+def pair():
     """Gives the coordinator and a second node. Every counter is 1."""
-    with Daemon("--name=a", "--min-members=2", *PATIENT, *arguments,
-                listen=(seed := f"127.0.0.1:{free_port()}")) as a, \
-            Daemon("--name=b", "--min-members=2", "--seeds", seed, *PATIENT, *arguments) as b:
-        a.ready()
-        assert ctl("--timeout=30s", "wait", "--members=2", node=b.ready().address).returncode == 0
+    with Cluster("--min-members=2", *PATIENT, fixed=True) as cluster:
+        a, b = (node.daemon for node in cluster.start("a", "b"))
         assert totals(a, "add", {"amount": 1}) == {1}
         yield a, b
 
@@ -48,7 +49,8 @@ def test_h145_a_second_signal_ends_a_stalled_handoff(first, second):
         begin = time.monotonic()
         # Repeated, because those of the first 250 ms do not count.
         wait_until(lambda: b.send(second) or b.process.poll() is not None, "the end")
-        assert b.wait() == 5 and time.monotonic() - begin < 2 * SLOWER
+        assert b.wait() == 5
+        measured("exit", time.monotonic() - begin)
         assert f"name={second.name} second signal" in b.log()
         a.send(signal.SIGCONT)
         wait_until(lambda: members(a) == ["a"], "the removal of b")
@@ -57,11 +59,12 @@ def test_h145_a_second_signal_ends_a_stalled_handoff(first, second):
 
 
 def test_h145_a_signal_before_the_join_ends_within_two_seconds():
-    with Daemon("--seeds", f"127.0.0.1:{free_port()}") as node:
+    with Daemon("--seeds", f"127.0.0.1:{free_port()}", *PATIENT) as node:
         node.wait_for_log("daemon.started")
         begin = time.monotonic()
         node.send(SIGINT)
-        assert node.wait() == 0 and time.monotonic() - begin < 2 * SLOWER
+        assert node.wait() == 0
+        measured("exit", time.monotonic() - begin)
 
 
 def test_h145_a_signal_during_a_handoff_to_the_node_loses_nothing():

@@ -4,10 +4,10 @@ import json
 import pathlib
 import signal
 import subprocess
-import time
 
 import pytest
 from daemons import BIN, PATIENCE, Daemon, ctl, ctl_json
+from waiting import wait_until
 
 
 def contents(database, url):
@@ -57,10 +57,7 @@ def test_a_database_that_drops_updates_fails_the_run(database):
 def test_an_interrupted_run_removes_its_data(tmp_path):
     with subprocess.Popen([BIN / "shardbusctl", "bench", "durable", "--seconds=20",
                            f"--store=sqlite:{tmp_path}/db"]) as bench:
-        deadline = time.monotonic() + PATIENCE
-        while not list(tmp_path.glob("*_baseline")):
-            assert time.monotonic() < deadline
-            time.sleep(0.01)
+        wait_until(lambda: list(tmp_path.glob("*_baseline")), "the baseline runs")
         bench.terminate()
         assert bench.wait(PATIENCE) == 1
     assert not list(tmp_path.iterdir())

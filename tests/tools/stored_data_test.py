@@ -2,11 +2,11 @@
 
 import json
 import signal
-import time
 
 import pytest
 import shardbus
 from daemons import PATIENCE, Daemon, ctl, ctl_json
+from waiting import wait_until
 
 
 @shardbus.host("diary", shards=2, persistence="state")
@@ -58,13 +58,6 @@ def read(node, url):
         return result
 
     return both_ways
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 def test_state_and_pages_of_events(bus, read, node):
