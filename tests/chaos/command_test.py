@@ -18,11 +18,12 @@ def chaos(*arguments, **variables):
 
 @pytest.mark.parametrize("arguments, part", [
     (["--faults", "kil"], "unknown fault 'kil'; known: kill, worker"),
-    (["--nodes", "2"], "invalid choice: 2"),
-    (["--minute"], "expected one argument"),
-    (["--minutes", "0"], "0 is not above 0"),
-    (["--rounds", "-1"], "-1 is not above 0"),
-    (["--downing", "keep-everything-and-nothing"], "is not one of keep-majority")])
+    *(pytest.param(*case, marks=pytest.mark.full) for case in [
+        (["--nodes", "2"], "invalid choice: 2"),
+        (["--minute"], "expected one argument"),
+        (["--minutes", "0"], "0 is not above 0"),
+        (["--rounds", "-1"], "-1 is not above 0"),
+        (["--downing", "keep-everything-and-nothing"], "is not one of keep-majority")])])
 def test_wrong_usage_ends_with_2(arguments, part):
     done = chaos(*arguments)
     assert done.returncode == 2 and part in done.stderr, done.stderr
@@ -35,6 +36,7 @@ def test_what_cannot_run_here_ends_with_77_and_says_why(tmp_path):
     assert done.returncode == 77 and "drop, one-way: needs namespaces" in done.stdout
 
 
+@pytest.mark.full
 def test_a_short_run_without_namespaces_holds_and_tells_what_it_left_out():
     done = chaos("--no-namespaces", "--rounds", "2", "--round-seconds", "3", "--seed", "3",
                  "--faults", "kill,drop,rolling", "--json")

@@ -74,8 +74,8 @@ class Members(Cluster):
             self._hosts[f"{name}.test"] = host
         return member
 
-    def __getitem__(self, number):
-        return self.members[number - 1]
+    def __getitem__(self, key):
+        return self.members[key - 1] if isinstance(key, int) else super().__getitem__(key)
 
     def worker_command(self, member):
         return None

@@ -7,6 +7,7 @@ nodes take about five minutes.
 import os
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 import shardbus
 from cluster import PATIENT, Cluster
 
@@ -28,11 +29,12 @@ def add_to_all(address):
         return values
 
 
-def test_counters_keep_their_count_through_rolling_restarts():
+@pytest.mark.parametrize("restarts", [1, pytest.param(RESTARTS, marks=pytest.mark.full)])
+def test_counters_keep_their_count_through_rolling_restarts(restarts):
     flags = (*PATIENT, "--handoff-timeout", "60s", "--leave-timeout", "60s")
     with ThreadPoolExecutor(1) as pool, Cluster(*flags, fixed=True) as cluster:
         nodes = cluster.start(*NAMES)
-        for rounds in range(1, RESTARTS * len(nodes) + 1):
+        for rounds in range(1, restarts * len(nodes) + 1):
             gone, other = (nodes[number % len(nodes)] for number in (rounds - 1, rounds))
             adding = pool.submit(add_to_all, other.address)
             gone.restart(kill=False)

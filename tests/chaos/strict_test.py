@@ -144,6 +144,7 @@ def drain_and_refill(cluster, member):
         assert moved.returncode == 0, moved.stderr
 
 
+@pytest.mark.full
 def test_drains_and_moves_of_strict_shards_lose_nothing(tmp_path):
     with strict_cluster(3, tmp_path, flags=PATIENT) as cluster:
         begin_counters(cluster[1].address, COUNTERS)

@@ -13,6 +13,7 @@ def assert_only_requests_failed(browser):
     assert [text for text in browser.messages() if "Failed to load resource" not in text] == []
 
 
+@pytest.mark.full
 def test_an_idle_cluster_loses_its_coordinator_and_then_the_serving_node(browser):
     with three_nodes() as nodes:
         url = nodes["b"].fields["http"]

@@ -76,8 +76,8 @@ def records(path):
 
 
 @pytest.mark.parametrize("source, target", [
-    ("sqlite", "sqlite"), ("sqlite", "postgresql"), ("postgresql", "postgresql"),
-    pytest.param("postgresql", "sqlite", marks=pytest.mark.full)])
+    ("sqlite", "postgresql"), *(pytest.param(*case, marks=pytest.mark.full) for case in [
+        ("sqlite", "sqlite"), ("postgresql", "postgresql"), ("postgresql", "sqlite")])])
 def test_backup_wipe_restore(source, target, database, tmp_path):
     urls = {"sqlite": f"sqlite:{tmp_path}/store.db", "postgresql": database.url}
     archive = tmp_path / "archive"
@@ -135,6 +135,7 @@ def test_a_backup_under_load_loses_no_money_in_transit(start, database, tmp_path
     assert sum(balances.values()) == len(balances) * OPENING_BALANCE
 
 
+@pytest.mark.full
 def test_a_backup_takes_each_shard_from_the_database_that_serves_it(server, database, tmp_path,
                                                                     monkeypatch):
     monkeypatch.setenv("PGPASSWORD", server.password)

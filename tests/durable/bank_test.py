@@ -12,7 +12,8 @@ SHARDS = 32
 
 
 @pytest.mark.parametrize("accounts, transfers, senders, faults", [
-    pytest.param(50, 1000, 24, QUICK_FAULTS, id="small"),
+    pytest.param(20, 200, 8, QUICK_FAULTS, id="tiny"),
+    pytest.param(50, 1000, 24, QUICK_FAULTS, id="small", marks=pytest.mark.full),
     pytest.param(4, 10_000, 96, ALL_FAULTS, id="hot", marks=pytest.mark.full),
     pytest.param(1000, 100_000, 192, ALL_FAULTS * 3, id="large", marks=pytest.mark.full)])
 def test_bank_conserves_money_under_faults(start, database, accounts, transfers, senders, faults):

@@ -106,6 +106,7 @@ INSERT INTO shardbus.types (cluster, name, layout) SELECT cluster, 'custom', '4 
 """
 
 
+@pytest.mark.full
 def test_every_row_moves_and_bad_commands_change_nothing(start, several):
     cluster = start(1, *SHORT_LEASE)
     assert cluster[1].ask("counter", "a", "get") == 0
@@ -176,6 +177,7 @@ def test_a_rollback_keeps_later_writes_and_all_commands_see_both_databases(start
     assert node.counter("leases_lost") == 0
 
 
+@pytest.mark.full
 def test_a_stale_directory_neither_reads_nor_writes_the_old_database(start, several):
     cluster = start(1, *SHORT_LEASE, "--builtin-remember", "true")
     [name, newcomer] = ids(2, low=True)
@@ -284,6 +286,7 @@ def test_a_move_waits_for_nodes_and_notices_a_foreign_write(start, several, tmp_
     assert set(stored_states(several.first).values()) == {1}
 
 
+@pytest.mark.full
 def test_moved_shards_outlive_a_source_that_dies_after_the_cut_over(start, several):
     node = start(1, "--lease-time", "4s")[1]
     names = ids(20, low=True)
@@ -301,6 +304,7 @@ def test_moved_shards_outlive_a_source_that_dies_after_the_cut_over(start, sever
         several.second.server.start()
 
 
+@pytest.mark.full
 def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
     node = start(1, *SHORT_LEASE)[1]
     names = ids(50, low=True)
@@ -319,6 +323,7 @@ def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
     several.store("move", "counter", "--drop-source")
 
 
+@pytest.mark.full
 def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     names = ids(20, low=True) + ids(20, low=False)
@@ -340,6 +345,7 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     assert [cut["parent"] for cut in counter["shards"]] == [3, 200]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("split_first", [False, True])
 def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, split_first):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]

@@ -49,6 +49,7 @@ def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_pa
     assert ctl_json("state", "counter", names[0], "--store", f"sqlite:{restored}")["revision"] == 2
 
 
+@pytest.mark.full
 def test_one_of_three_databases_is_removed_under_writes(start, several, tmp_path):
     cluster = start(2, persistence="state")
     writers = Writers([f"counter-{number}" for number in range(200)])
@@ -100,6 +101,7 @@ def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
         several.second.server.start()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("rolled_back", [False, True])
 def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, rolled_back):
     node = start(1, *SHORT_LEASE)[1]
@@ -119,6 +121,7 @@ def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, r
     assert several.second.count("entities") == 50
 
 
+@pytest.mark.full
 def test_a_database_is_not_given_up_after_a_cut_over_that_the_directory_lacks(start, several):
     ask_all(start(1, *SHORT_LEASE)[1], ids(50, low=True), "add", ONE)
     several.add()
@@ -134,6 +137,7 @@ def test_a_database_is_not_given_up_after_a_cut_over_that_the_directory_lacks(st
         several.second.server.start()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("cut_over", [True, False])
 def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_over):
     node = start(1, *SHORT_LEASE)[1]
@@ -159,6 +163,7 @@ def test_a_lost_source_is_given_up_only_after_its_cut_over(start, several, cut_o
         several.second.server.start()
 
 
+@pytest.mark.full
 def test_a_lost_source_is_not_given_up_for_a_target_that_has_nothing(start, several):
     cluster = start(1, *SHORT_LEASE)
     ask_all(cluster[1], ids(50, low=True), "add", ONE)
@@ -176,6 +181,7 @@ def test_a_lost_source_is_not_given_up_for_a_target_that_has_nothing(start, seve
         several.second.server.start()
 
 
+@pytest.mark.full
 def test_a_database_that_is_lost_during_a_rollback_to_it_is_removed(start, several, tmp_path):
     node = start(1, *SHORT_LEASE)[1]
     names = ids(50, low=True)

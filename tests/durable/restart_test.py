@@ -55,6 +55,7 @@ def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, datab
         database.check_epochs("counter")
 
 
+@pytest.mark.full
 def test_bank_through_a_rolling_restart(start):
     cluster = start(3, *ROLLING, account_shards=16)
     bank = Bank(100)

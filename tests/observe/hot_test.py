@@ -24,6 +24,7 @@ def nodes():
         yield started
 
 
+@pytest.mark.full
 def test_the_top_five_of_zipf_are_named_within_a_point(nodes):
     ranks = range(1, 10_001)
     keys = random.Random(1).choices([f"k{rank}" for rank in ranks],
