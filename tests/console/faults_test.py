@@ -38,6 +38,7 @@ def test_an_idle_cluster_loses_its_coordinator_and_then_the_serving_node(browser
     assert_only_requests_failed(browser)
 
 
+@pytest.mark.full
 def test_a_node_outside_a_cluster_says_why_and_the_page_follows_its_restart(browser):
     http, seed = f"127.0.0.1:{free_port()}", f"tcp://127.0.0.1:{free_port()}"
     with Daemon("--http-listen", http, "--seeds", seed) as node:

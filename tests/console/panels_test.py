@@ -85,6 +85,7 @@ def test_the_hot_key_is_first_with_its_place_and_remedy(page, nodes):
     page.wait_for_text("#tile-key", "front-page")
 
 
+@pytest.mark.full
 def test_charts_show_the_busiest_beside_the_mean(page, nodes):
     place = where(nodes, b"front-page")
     page.wait_for_text("#node-chart", f"({place['owner']})")
@@ -99,6 +100,7 @@ def test_charts_show_the_busiest_beside_the_mean(page, nodes):
     assert "× the mean at " in page.text("#node-chart")
 
 
+@pytest.mark.full
 def test_the_map_shows_owner_and_load(page, nodes):
     place = where(nodes, b"front-page")
     page.find("#keys tbody tr:first-child .clip button").click()
@@ -131,6 +133,7 @@ def test_hostile_ids_stay_text_and_can_be_looked_up(page, nodes):
     assert not set(page.text("body")) & set("\x00\x1b\x85\u200b\u202e")
 
 
+@pytest.mark.full
 def test_lookup_activates_nothing(page, nodes):
     place = where(nodes, b"{ann}cart", "kv")
     page.look_up("kv", "{ann}cart")
@@ -143,11 +146,13 @@ def test_lookup_activates_nothing(page, nodes):
     page.wait_for_text("#lookup-message", "no node of the cluster hosts this type")
 
 
+@pytest.mark.full
 def test_store_health_of_every_member(page, nodes):
     for name in nodes:
         page.wait_for_row("#store", Node=name, State="available")
 
 
+@pytest.mark.full
 def test_a_move_is_shown_while_open_and_afterwards(page, nodes):
     may_finish = threading.Event()
 
@@ -183,6 +188,7 @@ def test_a_move_is_shown_while_open_and_afterwards(page, nodes):
             page.look_up("kv", "x")
 
 
+@pytest.mark.full
 def test_the_keyboard_reaches_and_works_every_control(page):
     page.find("#pause").send_keys(Keys.SPACE)
     assert page.text("#connection") == "Paused"
@@ -208,6 +214,7 @@ def test_the_keyboard_reaches_and_works_every_control(page):
     page.wait(lambda: page.facts().get("Id") == "front-page-2", "the lookup")
 
 
+@pytest.mark.full
 def test_focus_and_selection_survive_a_change_of_rank(page, nodes):
     button = page.find("#keys tbody tr:first-child .id button")
     page.run("arguments[0].focus(); getSelection().selectAllChildren(arguments[0])", button)
@@ -217,6 +224,7 @@ def test_focus_and_selection_survive_a_change_of_rank(page, nodes):
     assert page.run("return getSelection().toString()") == "front-page"
 
 
+@pytest.mark.full
 def test_both_themes_follow_the_system_or_the_choice(page):
     def is_dark():
         background, text = (sum(page.run(
@@ -236,6 +244,7 @@ def test_both_themes_follow_the_system_or_the_choice(page):
     assert is_dark()
 
 
+@pytest.mark.full
 def test_a_narrow_window_needs_no_sideways_scrolling(page):
     page.resize(360, 800)
     page.wait_for_row("#keys", Id="x" * 256)

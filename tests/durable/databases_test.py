@@ -19,7 +19,8 @@ from several import TABLES, contents, sql, stored_states, without_password
 from stored import BUILTIN_SHARDS
 
 
-@pytest.mark.parametrize("entities", [2000, pytest.param(100_000, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("entities", [2000, 100_000])
 def test_entities_move_under_writes_although_the_move_is_killed(start, several, entities):
     cluster = start(2, persistence="state")
     writers = Writers([f"counter-{number}" for number in range(entities)])
@@ -377,6 +378,7 @@ def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, sp
     assert set(ask_all(node, names, "get").values()) == {2}
 
 
+@pytest.mark.full
 def test_a_stored_split_is_completed_while_another_database_is_down(start, several):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     [name] = ids(1, low=False)

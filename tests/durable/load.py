@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 
 import shardbus
-from daemons import PATIENCE, SLOWER
+from daemons import PATIENCE
 from waiting import wait_until
 
 
@@ -17,14 +17,14 @@ class Load:
     """Each sender repeats `await step(client)`, which returns whether it succeeded.
 
     A sender stays with one node, so that an isolated node keeps getting requests. With `failover`
-    it knows them all.
+    it knows them all. With `rest`, it pauses for so many seconds after each step.
     """
 
-    def __init__(self, cluster, step, senders, failover=False):
+    def __init__(self, cluster, step, senders, failover=False, rest=0):
         addresses = [member.address for member in cluster.members]
         self._addresses = [addresses if failover else one for one in addresses]
         self._step = step
-        self._senders = senders
+        self._senders, self._rest = senders, rest
         self._stopping = False
         self.succeeded = 0
 
@@ -43,8 +43,7 @@ class Load:
         """Waits until this many more steps have succeeded."""
         goal = self.succeeded + steps
         while (seen := self.succeeded) < goal:
-            wait_until(lambda: self.succeeded > seen or self._running.done(), "the load advances",
-                       PATIENCE * SLOWER)
+            wait_until(lambda: self.succeeded > seen or self._running.done(), "the load advances")
             if self._running.done():
                 self._running.result()
 
@@ -59,3 +58,5 @@ class Load:
         while not self._stopping:
             if await self._step(client):
                 self.succeeded += 1
+            if self._rest:
+                await asyncio.sleep(self._rest)

@@ -156,7 +156,7 @@ def test_mv28_sqlite_serves_one_node(file):
         assert add(first) == 2
 
 
-@pytest.mark.parametrize("copied", [False, True])
+@pytest.mark.parametrize("copied", [pytest.param(False, marks=pytest.mark.full), True])
 def test_mv28_a_second_node_with_its_own_sqlite_file(file, copied):
     other = file.with_name("other.db")
     if copied:
@@ -169,8 +169,9 @@ def test_nodes_with_different_databases(server, database):
     assert server.password not in logs
 
 
-@pytest.mark.parametrize("first, second", [("state", "events"), ("state", "none"),
-                                           ("none", "state")])
+@pytest.mark.parametrize("first, second", [
+    ("state", "events"), pytest.param("state", "none", marks=pytest.mark.full),
+    pytest.param("none", "state", marks=pytest.mark.full)])
 def test_nodes_with_different_persistence(database, first, second):
     expect_mismatch(durable(database.url, first), durable(database.url, second), "persistence of")
 

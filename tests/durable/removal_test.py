@@ -74,6 +74,7 @@ def test_one_of_three_databases_is_removed_under_writes(start, several, tmp_path
         cluster.close()
 
 
+@pytest.mark.full
 def test_a_lost_database_without_shards_is_removed(start, several, tmp_path):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     names = ids(20, low=True)

@@ -64,20 +64,18 @@ def test_bank_through_a_rolling_restart(start):
     bank.audit(cluster)
 
 
-@pytest.mark.parametrize("how, shards", [
-    (signal.SIGKILL, 7),
-    pytest.param(signal.SIGKILL, 16, marks=pytest.mark.full),
-    pytest.param(signal.SIGTERM, 16, marks=pytest.mark.full),
-    pytest.param(signal.SIGTERM, 64, marks=pytest.mark.full)])
-def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards):
+@pytest.mark.parametrize("how, shards, accounts", [
+    (signal.SIGKILL, 7, 100), *(pytest.param(*case, 1000, marks=pytest.mark.full) for case in [
+        (signal.SIGKILL, 7), (signal.SIGKILL, 16), (signal.SIGTERM, 16), (signal.SIGTERM, 64)])])
+def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards, accounts):
     cluster = start(3, *SHORT_LEASE, account_shards=16)
-    bank = Bank(1000)
-    with Load(cluster, bank.transfer, senders=48) as load:
-        load.advance(300)
+    bank = Bank(accounts)
+    with Load(cluster, bank.transfer, senders=48 * accounts // 1000) as load:
+        load.advance(3 * accounts // 10)
         stop_all(cluster, how)
         cluster.account_shards = shards
         cluster.start_all()
-        load.advance(100)
+        load.advance(accounts // 10)
     assert len(cluster[1].owners("account")) == shards
     bank.audit(cluster)
 
@@ -98,7 +96,7 @@ def test_reminders_fire_once_after_a_full_restart_with_another_shard_count(start
     bank.audit(cluster)
 
 
-@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("store", ["sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def test_accepted_tells_survive_sigterm_of_a_single_node(database, tmp_path, store):
     url = f"sqlite:{tmp_path}/store.db" if store == "sqlite" else database.url
     flags = ("--store", url, "--builtin-persistence", "state", "--lease-time", "10m")

@@ -32,7 +32,8 @@ def entity_class(name):
     return Entity
 
 
-@pytest.mark.parametrize("name", ACCEPTED)
+@pytest.mark.parametrize("name", [
+    one if one == '",x="y"} 1' else pytest.param(one, marks=pytest.mark.full) for one in ACCEPTED])
 def test_a_cluster_name_comes_back_unchanged(name):
     http = f"127.0.0.1:{free_port()}"
     with Daemon("--cluster", name, "--http-listen", http) as node:

@@ -30,7 +30,9 @@ def test_promtool_accepts_the_rules_and_the_configuration():
     promtool("check", "config", FOLDER / "prometheus.yml")
 
 
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", [
+    pytest.param(name, marks=[] if name == "one hot key" else [pytest.mark.full])
+    for name in CASES])
 def test_exactly_the_expected_alerts_fire(name, tmp_path):
     case = CASES[name]
     check = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": f"{case.get('at', 11)}m",

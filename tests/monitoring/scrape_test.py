@@ -15,6 +15,7 @@ from http_cluster import fetch, three_nodes, traffic
 from raw_peer import wait_until
 from shipped import ALERTS, DASHBOARD, FOLDER, PANELS, RULES, promtool
 
+pytestmark = pytest.mark.full
 PATIENCE = 60
 VARIABLES = {"$cluster": "shop", "$node": ".*", "$type": ".*", "$__rate_interval": "1m"}
 

@@ -62,7 +62,7 @@ def downed_itself(node):
 IDS = [f"c{i}" for i in range(60)]
 
 
-@pytest.mark.parametrize("death_proof", ["yes", "no"])
+@pytest.mark.parametrize("death_proof", ["yes", pytest.param("no", marks=pytest.mark.full)])
 def test_survivors_keep_their_state_when_a_dead_node_has_a_stalled_name(cluster, dns, death_proof):
     for name in "abc":
         dns.set(f"{name}.test", "127.0.0.1")
@@ -86,7 +86,8 @@ def test_survivors_keep_their_state_when_a_dead_node_has_a_stalled_name(cluster,
     assert b.wait() == 0, "a stalled lookup must not hold up the exit"
 
 
-@pytest.mark.parametrize("answer", ["::1 127.0.0.1", "stall", ""])
+@pytest.mark.parametrize("answer", [
+    "::1 127.0.0.1", *(pytest.param(one, marks=pytest.mark.full) for one in ("stall", ""))])
 def test_the_younger_of_two_named_nodes_takes_over(cluster, dns, answer):
     dns.set("localhost", "::1 127.0.0.1")
     older, younger = (cluster.join("--advertise", "localhost") for _ in range(2))

@@ -85,6 +85,7 @@ def test_copies_and_neighbours_of_a_slow_key_get_their_own_advice():
     assert [key["remedy"] for key in keys if key["id"] == "{same}fast"] == ["cache"]
 
 
+@pytest.mark.full
 def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
     address = nodes[0].address
     where = ctl_json("where", "kv", "hot", node=address)

@@ -109,6 +109,7 @@ def test_export_resumes_after_a_refusing_or_failing_collector():
         assert scrape(node)("spans_exported_total") == 1
 
 
+@pytest.mark.full
 def test_a_silent_collector_costs_only_spans():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"

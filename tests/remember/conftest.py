@@ -1,13 +1,10 @@
-import pathlib
 import sys
 
 import pytest
+from daemons import SOURCE
+from postgres import Postgres
 
-ROOT = pathlib.Path(__file__).parents[2]
-sys.path += [str(ROOT / "tests/support"), str(ROOT / "tests/bindings/python")]
-sys.path.insert(0, str(ROOT / "bindings/python"))
-
-from postgres import Postgres  # noqa: E402
+sys.path.append(str(SOURCE / "tests/bindings/python"))
 
 
 @pytest.fixture(scope="session")

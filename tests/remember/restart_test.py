@@ -5,7 +5,6 @@ import time
 
 import pytest
 import shardbus
-from daemons import Daemon, free_port
 from durable_cluster import Cluster
 from raw_peer import wait_until
 from rooms import Room, rooms
@@ -108,10 +107,8 @@ def test_restarts_are_no_faster_than_the_rate(files):
 def test_entities_follow_their_shards(store):
     with Cluster(store) as cluster:
         activate(cluster.start(), "counter")
-        cluster.start().ctl("wait", "--members", "2")
-        first = cluster.nodes.pop(0)
-        first.send(signal.SIGTERM)
-        assert first.wait() == 0
+        cluster.start().wait()
+        assert cluster.first.stop() == 0
         cluster.wait_active("counter", IDS)
         assert cluster.ask("counter", IDS[0], "$passivate")
         cluster.restart(signal.SIGTERM).wait_active("counter", IDS[1:])
@@ -121,19 +118,15 @@ def test_entities_follow_their_shards(store):
 def test_h023_two_coordinators_die_in_turn(store):
     options = [*store, *STRICT, "--min-members", "3"]
     with Cluster(options) as cluster:
-        seed = f"tcp://127.0.0.1:{free_port()}"
-        nodes = [cluster.enter_context(Daemon(*options, "--seeds", seed, listen=listen))
-                 for listen in (seed, *["tcp://127.0.0.1:0"] * 3)]
-        by_name = {node.ready().fields["name"]: node for node in nodes}
-        cluster.node = nodes[0]
-        cluster.ctl("wait", "--members", "4")
+        cluster.fixed = True
+        for node in [cluster.define(name).start(wait=False) for name in "abcd"]:
+            cluster.node = node.start().daemon
+        cluster.wait()
         cluster.connect()
         activate(cluster, "counter")
         for _ in range(2):
-            coordinator = by_name.pop(cluster.ctl("status")["coordinator"])
-            coordinator.send(signal.SIGKILL)
-            coordinator.wait()
-            cluster.node = next(iter(by_name.values()))
+            cluster.coordinator().kill()
+            cluster.node = cluster.first.daemon
             cluster.connect()
             cluster.wait_active("counter", IDS)
 

@@ -14,7 +14,7 @@ IDS = [b"id-%d" % number for number in range(100_000)]
 
 
 def crash_and_return(cluster, type_name, ids=IDS):
-    count = len(cluster.nodes)
+    count = len(cluster.alive)
     if count > 1:
         cluster.ctl("wait", "--members", str(count))
     for start in range(0, len(ids), 2000):

@@ -59,7 +59,8 @@ def test_h113_every_mistake_is_named_in_one_pass(tmp_path):
 
 
 @pytest.mark.parametrize("flag", ["--max-handshakes", "--client-rate", "--max-memory-bytes"])
-@pytest.mark.parametrize("value", ["-1", "1e3", "5 s", "", "9" * 20])
+@pytest.mark.parametrize("value", [
+    "-1", *(pytest.param(one, marks=pytest.mark.full) for one in ("1e3", "5 s", "", "9" * 20))])
 def test_h113_a_limit_is_a_whole_number(flag, value):
     (line,) = refusal(f"{flag}={value}")
     assert line.startswith(f"flag {flag}: ") and "use number 0.." in line
@@ -107,7 +108,8 @@ def test_a_good_configuration_is_checked_printed_and_started(keys, tmp_path):
     assert TOKEN not in shown
 
 
-@pytest.mark.parametrize("option", FILE_OPTIONS)
+@pytest.mark.parametrize("option", [
+    FILE_OPTIONS[0], *(pytest.param(one, marks=pytest.mark.full) for one in FILE_OPTIONS[1:])])
 def test_a_secret_in_place_of_a_path_is_never_shown(option, keys, tmp_path):
     certificate = pathlib.Path(keys.node.secret_file).read_text()
     flag = "--" + option.replace("_", "-")

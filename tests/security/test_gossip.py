@@ -162,6 +162,7 @@ def test_an_owner_ignores_the_commands_of_an_older_term(rig):
     assert client.ask("counter", "c", "get") == 1
 
 
+@pytest.mark.full
 def test_nodes_subscribe_without_a_topic(rig):
     a = rig.proxied_node("a", edit=unchanged)
     rig.node("b", *PATIENT, seed=a)
@@ -179,7 +180,8 @@ def wait_for_gossip(connection):
         connection.recv(1)
 
 
-@pytest.mark.parametrize("size", [245, 246, 255, 256, 1_000_000])
+@pytest.mark.parametrize("size", [
+    256, *(pytest.param(one, marks=pytest.mark.full) for one in (245, 246, 255, 1_000_000))])
 def test_a_long_topic_does_no_harm(rig, size):
     node = rig.node("a", *QUICK)
     client = rig.client(node)

@@ -127,6 +127,7 @@ def test_a_benchmark_uses_the_keys_only_with_node(keys, node):
     assert keys.ctl_json(*short, "--layout=processes", "--nodes=1", node=None)["replies"] == 2000
 
 
+@pytest.mark.full
 def test_bench_curve_compares_two_clusters(tmp_path):
     done = ctl("--json", "bench", "curve", "--nodes=2", "--asks=5000", "--rounds=2",
                env=environment(TMPDIR=str(tmp_path)))

@@ -79,6 +79,7 @@ def test_a_node_without_descriptors_serves_its_sessions_and_recovers(rig):
     assert rig.client(joiner).ask("counter", "c", "add", ONE) == 3
 
 
+@pytest.mark.full
 def test_a_node_without_descriptors_does_not_spin(rig):
     node = rig.node("a", "--sessions", "10", preexec_fn=limit_descriptors(600))
     with contextlib.ExitStack() as crowd:
@@ -94,6 +95,7 @@ def test_shardbusd_refuses_to_start_with_almost_no_descriptors(free):
     assert done.returncode == 4 and "file descriptors" in done.stderr
 
 
+@pytest.mark.full
 def test_an_embedded_node_starts_or_reports_that_descriptors_are_exhausted(rig):
     outcomes = set()
     for free in (*range(24), *range(24, 200, 16)):
@@ -177,7 +179,8 @@ def test_stalled_and_refused_handshakes_hold_up_no_client_with_a_key(rig, tmp_pa
         newcomer.call("last")
 
 
-@pytest.mark.parametrize("how", ["stop", "destroy", "exit"])
+@pytest.mark.parametrize("how", [
+    "stop", *(pytest.param(one, marks=pytest.mark.full) for one in ("destroy", "exit"))])
 def test_a_node_stops_with_open_asks_and_an_unreachable_peer(rig, how):
     peer = rig.node("a", *PATIENT)
     host = rig.host(seed=peer)

@@ -40,7 +40,9 @@ def totals(node, method="get", payload=None):
                 for one in COUNTERS}
 
 
-@pytest.mark.parametrize("first, second", [(SIGINT, SIGINT), (SIGTERM, SIGTERM), (SIGTERM, SIGINT)])
+@pytest.mark.parametrize("first, second", [
+    pytest.param(SIGINT, SIGINT, marks=pytest.mark.full),
+    pytest.param(SIGTERM, SIGTERM, marks=pytest.mark.full), (SIGTERM, SIGINT)])
 def test_h145_a_second_signal_ends_a_stalled_handoff(first, second):
     with pair() as (a, b):
         a.send(signal.SIGSTOP)
@@ -67,6 +69,7 @@ def test_h145_a_signal_before_the_join_ends_within_two_seconds():
         measured("exit", time.monotonic() - begin)
 
 
+@pytest.mark.full
 def test_h145_a_signal_during_a_handoff_to_the_node_loses_nothing():
     with pair() as (a, b), Daemon("--name=c", "--seeds", a.address, *PATIENT) as c:
         assert ctl("--timeout=30s", "wait", "--members=3", node=c.ready().address).returncode == 0
@@ -86,6 +89,7 @@ def test_h145_a_signal_during_a_handoff_to_the_node_loses_nothing():
         assert totals(a) == {1}
 
 
+@pytest.mark.full
 def test_sighup_while_leaving_is_no_second_signal():
     with pair() as (a, b):
         a.send(signal.SIGSTOP)

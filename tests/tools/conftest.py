@@ -8,7 +8,8 @@ def database():
         yield server
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="module",
+                params=["sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def url(request, tmp_path_factory):
     if request.param == "sqlite":
         return f"sqlite:{tmp_path_factory.mktemp('store')}/my data.db"

@@ -1,5 +1,6 @@
 """Set-ups that would silently store less than their operator expects."""
 
+import pytest
 from daemons import Daemon, ctl
 from postgres import Postgres
 
@@ -19,6 +20,7 @@ def test_a_password_in_the_database_name_is_not_shown(database):
     assert done.returncode == 2 and "hidden" not in done.stderr
 
 
+@pytest.mark.full
 def test_a_commit_that_no_standby_confirmed_is_not_acknowledged():
     with Postgres() as database:
         url = database.url + "?options=-cstatement_timeout%3D700%20-cclient_min_messages%3Derror"

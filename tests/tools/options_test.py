@@ -39,7 +39,8 @@ def test_a_file_is_checked_without_opening_its_stores(tmp_path):
     assert list(tmp_path.iterdir()) == [file]
 
 
-@pytest.mark.parametrize("secret", SECRETS)
+@pytest.mark.parametrize("secret", [
+    SECRETS[0], *(pytest.param(one, marks=pytest.mark.full) for one in SECRETS[1:])])
 def test_no_output_has_the_password_wherever_the_url_is_put(secret, tmp_path):
     runs = [run_daemon("--print-config", *flags, secret) for flags in
             ([], ["--store"], ["--json", "--store"], ["--stor"], ["--remember-store"], ["--seeds"],

@@ -142,7 +142,7 @@ def test_mistakes(tmp_path):
 
 
 def test_an_outage_is_reported_and_a_node_stops_with_a_query_open(database):
-    with Daemon("--store", database.url, "--store-timeout=60s") as daemon:
+    with Daemon("--store", database.new_database(), "--store-timeout=60s") as daemon:
         address = daemon.ready().address
         assert ctl_json("store", "status", node=address)["available"]
         database.pause()
