@@ -84,9 +84,13 @@ class Members(Cluster):
         """Starts all nodes at once, and returns the cluster when it has settled."""
         with contextlib.ExitStack() as undo:
             undo.callback(self.close)
-            for wait in (False, True):
-                for member in self.members:
-                    member.start(wait)
+            # Shards then go straight to their owners. Rebalancing would cost five times the CPU.
+            usual, self.flags = self.flags, ["--min-members", str(len(self.members)), *self.flags]
+            for member in self.members:
+                member.start(wait=False)
+            self.flags = usual
+            for member in self.members:
+                member.start()
             self.wait_settled()
             undo.pop_all()
         return self

@@ -99,6 +99,7 @@ def test_the_younger_of_two_named_nodes_takes_over(cluster, dns, answer):
     assert not downed_itself(younger)
 
 
+@pytest.mark.full
 def test_nodes_join_although_the_first_record_of_each_is_dead(cluster, dns):
     dns.set("db.test", "127.0.0.9 127.0.0.1")
     first, second = (cluster.join("--advertise", "db.test") for _ in range(2))
@@ -135,6 +136,7 @@ def test_the_ipv6_wildcard_serves_both_families(cluster):
     cluster.wait_at(literal(node), 1)
 
 
+@pytest.mark.full
 @needs_ipv6
 def test_a_dual_stack_name_can_be_listen_address_and_first_seed(cluster, dns):
     dns.set("localhost", "::1 127.0.0.1")
@@ -144,6 +146,7 @@ def test_a_dual_stack_name_can_be_listen_address_and_first_seed(cluster, dns):
     cluster.wait_at(address, 2)
 
 
+@pytest.mark.full
 def test_wildcard_peer_ports_and_long_hosts_need_no_further_option(cluster, dns):
     first = cluster.join("--peer-listen", "0.0.0.0:0", "--gossip-listen", "*:0")
     assert first.fields["peer"].startswith("tcp://127.0.0.1:")

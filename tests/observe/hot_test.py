@@ -72,6 +72,7 @@ def test_each_kind_of_key_gets_its_remedy(nodes):
         "cold": "none"}
 
 
+@pytest.mark.full
 def test_copies_and_neighbours_of_a_slow_key_get_their_own_advice():
     with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
         split = shardbus.CommutativeKey(bus.entity("counter", "likes"), 2)

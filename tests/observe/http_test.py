@@ -10,7 +10,9 @@ import urllib.parse
 
 import pytest
 import shardbus
+from cluster import Cluster
 from daemons import PATIENCE, SOURCE, Daemon, ctl, ctl_json, free_port, run_daemon
+from http_cluster import HTTP
 from observed import api, cluster, fetch, scrape, worker
 from waiting import wait_until
 
@@ -109,8 +111,8 @@ def test_a_backlog_inside_a_worker_counts_as_queued():
 
 
 def test_handoffs_are_counted_on_both_sides():
-    with cluster(2) as nodes:
-        first, second = (scrape(one) for one in nodes)
+    with Cluster(*HTTP) as nodes:
+        first, second = (scrape(one.daemon) for one in nodes.start("n0", "n1"))
         assert first("type_handoffs_total", type="kv", direction="out") == 128
         assert second("type_handoffs_total", type="kv", direction="in") == 128
         assert second("type_shards", type="kv") == 128

@@ -8,13 +8,15 @@ import urllib.request
 
 from cluster import Cluster
 from daemons import PATIENCE, SOURCE, Process, environment
+from http_cluster import HTTP
 from prometheus_client.parser import text_string_to_metric_families
 
 
 @contextlib.contextmanager
 def cluster(size, *arguments):
     """Gives the daemons n0, n1 and so on."""
-    with Cluster("--http-listen", "127.0.0.1:0", *arguments) as nodes:
+    flags = (*HTTP, "--min-members", str(size), *arguments)
+    with Cluster(*flags, fixed=True) as nodes:
         yield [node.daemon for node in nodes.start(*(f"n{index}" for index in range(size)))]
 
 

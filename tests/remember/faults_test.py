@@ -27,7 +27,8 @@ def test_the_fixture_of_version_1_starts_its_entities(files, log):
         cluster.start().wait_active("counter", [b"alice", b"", b"\0\xff\n", b"x" * 256])
 
 
-@pytest.mark.parametrize("cut", [1, 18])  # store_test.cpp tries every offset
+@pytest.mark.parametrize("cut", [  # store_test.cpp tries every offset
+    1, pytest.param(18, marks=pytest.mark.full)])
 def test_h030_a_torn_tail_costs_one_id(files, tmp_path, cut):
     ids = [b"{tag}-%02d" % number for number in range(10)]
     with Cluster([*files, "--remember-mode", "strict"]) as cluster:
@@ -68,9 +69,10 @@ def starts(cluster, entity_id):
 
 
 @pytest.mark.parametrize("store, mode, policy", [
-    ("file", "strict", "fail-open"), ("file", "strict", "fail-closed"),
-    ("file", "write-behind", "fail-open"), ("file", "write-behind", "fail-closed"),
-    pytest.param("postgresql", "strict", "fail-closed", marks=pytest.mark.full)], indirect=["store"])
+    ("file", "strict", "fail-closed"), ("file", "write-behind", "fail-open"),
+    *(pytest.param(*case, marks=pytest.mark.full) for case in [
+        ("file", "strict", "fail-open"), ("file", "write-behind", "fail-closed"),
+        ("postgresql", "strict", "fail-closed")])], indirect=["store"])
 def test_an_outage(store, mode, policy, tmp_path, request):
     database = request.getfixturevalue("database") if "--store" in store else None
     with Cluster([*store, "--remember-mode", mode, "--remember-on-failure", policy]) as cluster:
@@ -97,6 +99,7 @@ def test_an_outage(store, mode, policy, tmp_path, request):
         cluster.restart().wait_active("counter", [*running, b"{a}new"])
 
 
+@pytest.mark.full
 def test_fail_open_outlasts_its_queue(files, tmp_path):
     ids = [b"%d" % number for number in range(30)]
     with Cluster([*files, "--remember-queue", "4"]) as cluster:

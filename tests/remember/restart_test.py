@@ -12,6 +12,13 @@ from rooms import Room, rooms
 IDS = [b"id-%d" % number for number in range(40)]
 STRICT = ["--remember-mode", "strict"]
 SHARED_STORES = ["file", pytest.param("postgresql", marks=pytest.mark.full)]
+STORES = ("file", "sqlite", "postgresql")
+CRASHES = {("file", "write-behind"), ("sqlite", "strict")}  # those of the default run
+
+
+def stores(default):
+    """Gives every store; all but one are left to the full run."""
+    return [pytest.param(one, marks=[] if one == default else [pytest.mark.full]) for one in STORES]
 
 
 def activate(cluster, type_name, ids=IDS):
@@ -20,7 +27,9 @@ def activate(cluster, type_name, ids=IDS):
         assert future.result()
 
 
-@pytest.mark.parametrize("mode", ["strict", "write-behind"])
+@pytest.mark.parametrize("store, mode", [
+    pytest.param(store, mode, marks=[] if (store, mode) in CRASHES else [pytest.mark.full])
+    for store in STORES for mode in ("strict", "write-behind")], indirect=["store"])
 def test_a_crash_keeps_all_but_the_passivated(store, mode):
     with Cluster([*store, "--remember-mode", mode]) as cluster:
         activate(cluster.start(), "counter", [b"gone", b"back"])
@@ -34,6 +43,7 @@ def test_a_crash_keeps_all_but_the_passivated(store, mode):
         assert cluster.ask("counter", b"gone", "$activate")
 
 
+@pytest.mark.parametrize("store", stores("file"), indirect=True)
 def test_a_node_stop_writes_its_queue_and_forgets_nothing(store):
     with Cluster([*store, "--remember-queue", "4"]) as cluster:
         activate(cluster.start(), "counter")
@@ -60,6 +70,7 @@ def test_failures_and_lost_workers_forget_nothing(files):
         cluster.restart().wait_active("room", IDS)
 
 
+@pytest.mark.full
 def test_entities_go_to_the_other_worker_of_their_node(files):
     with Cluster(files) as cluster:
         process = cluster.start().worker_process(Room)
@@ -71,7 +82,8 @@ def test_entities_go_to_the_other_worker_of_their_node(files):
         cluster.wait_active("room", IDS)
 
 
-@pytest.mark.parametrize("options, left", [({"idle_timeout": 0.05}, 0), ({"max_active": 5}, 5)])
+@pytest.mark.parametrize("options, left", [
+    pytest.param({"idle_timeout": 0.05}, 0, marks=pytest.mark.full), ({"max_active": 5}, 5)])
 def test_automatic_passivation_forgets(files, options, left):
     with Cluster(files, rooms(shards=1, **options)) as cluster:
         activate(cluster.start(), "room")
@@ -82,6 +94,7 @@ def test_automatic_passivation_forgets(files, options, left):
         cluster.wait_active("room", [*kept, b"new"])
 
 
+@pytest.mark.parametrize("store", stores("sqlite"), indirect=True)
 def test_a_changed_shard_count_neither_loses_nor_revives(store):
     with Cluster([*store, *STRICT], rooms(shards=16)) as cluster:
         activate(cluster.start(), "room")
@@ -114,6 +127,7 @@ def test_entities_follow_their_shards(store):
         cluster.restart(signal.SIGTERM).wait_active("counter", IDS[1:])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("store", SHARED_STORES, indirect=True)
 def test_h023_two_coordinators_die_in_turn(store):
     options = [*store, *STRICT, "--min-members", "3"]
@@ -131,6 +145,7 @@ def test_h023_two_coordinators_die_in_turn(store):
             cluster.wait_active("counter", IDS)
 
 
+@pytest.mark.full
 def test_h048_similar_ids_stay_apart(files, tmp_path):
     ids = [b"user:42", b"user/42", b"user_42", b"user%3A42", b"user 42", b"USER:42", b"user:42 ",
            b"../user", b".", b"~"]

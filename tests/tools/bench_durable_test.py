@@ -27,8 +27,9 @@ def users_data(database, url):
     return contents(database, url)
 
 
-@pytest.mark.parametrize(("flags", "baseline"), [("--persistence events --operation-ids", "fenced"),
-                                                 ("--hot-key --in-flight 1", "bare")])
+@pytest.mark.parametrize(("flags", "baseline"), [
+    ("--persistence events --operation-ids", "fenced"),
+    pytest.param("--hot-key --in-flight 1", "bare", marks=pytest.mark.full)])
 def test_a_run(database, url, users_data, flags, baseline):
     run = ctl_json("bench", "durable", "--store", url, "--seconds=0.1", *flags.split())
     assert run["stored"] == run["acknowledged"] > run["writes"] > 0
