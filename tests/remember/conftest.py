@@ -1,13 +1,10 @@
-import pathlib
 import sys
 
 import pytest
+from daemons import SOURCE
+from postgres import Postgres
 
-ROOT = pathlib.Path(__file__).parents[2]
-sys.path += [str(ROOT / "tests/support"), str(ROOT / "tests/bindings/python")]
-sys.path.insert(0, str(ROOT / "bindings/python"))
-
-from postgres import Postgres  # noqa: E402
+sys.path.append(str(SOURCE / "tests/bindings/python"))
 
 
 @pytest.fixture(scope="session")
@@ -21,7 +18,7 @@ def files(tmp_path):
     return ["--builtin-remember", "true", "--remember-store", f"file:{tmp_path}/ids"]
 
 
-@pytest.fixture(params=["file", "sqlite", "postgresql"])
+@pytest.fixture(params=["file", "sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def store(request, files, tmp_path):
     """The options of a broker that remembers its built-in types."""
     if request.param == "file":

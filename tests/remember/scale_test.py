@@ -3,16 +3,18 @@
 import resource
 import time
 
+import pytest
 from durable_cluster import Cluster
 from raw_peer import wait_until
 from restart_test import activate
 from rooms import rooms
 
+pytestmark = pytest.mark.full
 IDS = [b"id-%d" % number for number in range(100_000)]
 
 
 def crash_and_return(cluster, type_name, ids=IDS):
-    count = len(cluster.nodes)
+    count = len(cluster.alive)
     if count > 1:
         cluster.ctl("wait", "--members", str(count))
     for start in range(0, len(ids), 2000):
