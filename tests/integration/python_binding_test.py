@@ -287,7 +287,9 @@ def shop_command(form, node):
 
 def shop_process(form, node, folder):
     (folder / "shop.py").write_text(SHOP)
-    worker = node.attach(sys.executable, *shop_command(form, node), cwd=folder, ready=False)
+    # A test run that a script starts in the background inherits an ignored SIGINT.
+    worker = node.attach(sys.executable, *shop_command(form, node), cwd=folder, ready=False,
+                         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
     worker.wait_for_log("serving shop")
     return worker
 

@@ -1,5 +1,6 @@
 """Worker against a node that speaks the protocol."""
 
+from __future__ import annotations
 
 import contextlib
 import threading
