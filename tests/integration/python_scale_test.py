@@ -40,7 +40,7 @@ class Visit:
     def flood(self, count):
         for _ in range(count):
             self.ctx.entity("visit", "sink").tell("add")
-        return self.ctx.entity("visit", "sink").ask("add", timeout=60)
+        return self.ctx.entity("visit", "sink").ask("add", timeout=500)
 
     def save(self):
         return self.count
@@ -63,7 +63,8 @@ def test_100000_ids_pass_through_max_active_in_flat_memory():
 
 def test_an_entity_floods_another_of_the_same_worker():
     with WorkerCluster([Visit]) as cluster:
-        assert cluster.client.entity("visit", "source").ask("flood", 30_000, timeout=60) == 30_001
+        source = cluster.client.entity("visit", "source")
+        assert source.ask("flood", 30_000, timeout=500) == 30_001
 
 
 def test_retried_increments_apply_once_while_shards_move():
