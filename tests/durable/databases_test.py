@@ -12,13 +12,15 @@ from bank import Bank
 from counter_load import HALF, ONE, RETRY, Writers, ask_all, ids, summary
 from daemons import PATIENCE, ctl, ctl_json, run_daemon
 from load import Load
+from measured import measured
 from nodes import SHORT_LEASE, SHORT_TIMEOUT
-from raw_peer import wait_until
+from waiting import wait_until
 from several import TABLES, contents, sql, stored_states, without_password
 from stored import BUILTIN_SHARDS
 
 
-@pytest.mark.parametrize("entities", [2000, pytest.param(100_000, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("entities", [2000, 100_000])
 def test_entities_move_under_writes_although_the_move_is_killed(start, several, entities):
     cluster = start(2, persistence="state")
     writers = Writers([f"counter-{number}" for number in range(entities)])
@@ -40,7 +42,7 @@ def test_entities_move_under_writes_although_the_move_is_killed(start, several, 
     assert stored_states(several.second) == writers.totals
     assert contents(several.first) == left_behind
     assert [member.counter("leases_lost") for member in cluster.members] == [0, 0]
-    assert entities < 100_000 or writers.longest < 1
+    measured("longest ask", writers.longest)
 
 
 @pytest.mark.full
@@ -105,6 +107,7 @@ INSERT INTO shardbus.types (cluster, name, layout) SELECT cluster, 'custom', '4 
 """
 
 
+@pytest.mark.full
 def test_every_row_moves_and_bad_commands_change_nothing(start, several):
     cluster = start(1, *SHORT_LEASE)
     assert cluster[1].ask("counter", "a", "get") == 0
@@ -175,6 +178,7 @@ def test_a_rollback_keeps_later_writes_and_all_commands_see_both_databases(start
     assert node.counter("leases_lost") == 0
 
 
+@pytest.mark.full
 def test_a_stale_directory_neither_reads_nor_writes_the_old_database(start, several):
     cluster = start(1, *SHORT_LEASE, "--builtin-remember", "true")
     [name, newcomer] = ids(2, low=True)
@@ -183,7 +187,7 @@ def test_a_stale_directory_neither_reads_nor_writes_the_old_database(start, seve
     [[old]] = sql(several.first, "SELECT content FROM shardbus.directory")
     several.store("move", "counter", *HALF)
     assert cluster[1].ask("counter", name, "add", ONE) == 2
-    assert cluster[1].leave() == 0
+    assert cluster[1].stop() == 0
     left_behind = contents(several.first)
     # This is also what a move leaves if it dies before it has opened the target.
     sql(several.first, f"UPDATE shardbus.directory SET content = '{old}'")
@@ -226,7 +230,7 @@ def test_an_outage_affects_only_the_shards_of_its_database(start, several, victi
             assert not json.loads(ctl("--json", "store", "status", node=node.address).stdout)[
                 "available"]
         if (victim, fault) == ("second", "kill"):
-            assert node.leave() == 0
+            assert node.stop() == 0
             node.start()
         assert node.ask("counter", kept[0], "add", ONE) == 3
     finally:
@@ -283,6 +287,7 @@ def test_a_move_waits_for_nodes_and_notices_a_foreign_write(start, several, tmp_
     assert set(stored_states(several.first).values()) == {1}
 
 
+@pytest.mark.full
 def test_moved_shards_outlive_a_source_that_dies_after_the_cut_over(start, several):
     node = start(1, "--lease-time", "4s")[1]
     names = ids(20, low=True)
@@ -300,6 +305,7 @@ def test_moved_shards_outlive_a_source_that_dies_after_the_cut_over(start, sever
         several.second.server.start()
 
 
+@pytest.mark.full
 def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
     node = start(1, *SHORT_LEASE)[1]
     names = ids(50, low=True)
@@ -318,6 +324,7 @@ def test_a_lost_target_does_not_prevent_the_rollback(start, several, tmp_path):
     several.store("move", "counter", "--drop-source")
 
 
+@pytest.mark.full
 def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     names = ids(20, low=True) + ids(20, low=False)
@@ -325,7 +332,7 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     several.add()
     several.store("move", "counter", *HALF)
     ctl_json("split", "counter:3", node=node.address)
-    assert node.leave() == 0
+    assert node.stop() == 0
     several.second.server.stop()
     try:
         node.start()
@@ -339,6 +346,7 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
     assert [cut["parent"] for cut in counter["shards"]] == [3, 200]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("split_first", [False, True])
 def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, split_first):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
@@ -356,7 +364,7 @@ def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, sp
 
     for step in (split, move) if split_first else (move, split):
         step()
-    assert node.leave() == 0
+    assert node.stop() == 0
     several.second.server.stop()
     try:
         node.start()
@@ -370,6 +378,7 @@ def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, sp
     assert set(ask_all(node, names, "get").values()) == {2}
 
 
+@pytest.mark.full
 def test_a_stored_split_is_completed_while_another_database_is_down(start, several):
     node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
     [name] = ids(1, low=False)

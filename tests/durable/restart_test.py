@@ -10,7 +10,7 @@ from bank import Bank
 from daemons import PATIENCE, Daemon
 from load import Load
 from nodes import SHORT_LEASE
-from raw_peer import wait_until
+from waiting import wait_until
 
 # No lease expires during a test. The time that a leave takes depends on the database's speed.
 ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
@@ -19,15 +19,15 @@ ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
 def restart_one_by_one(cluster, load):
     for member in cluster.members:
         load.advance(200)
-        assert member.leave() == 0
+        assert member.stop() == 0
         member.start()
-        cluster.wait_whole()
+        cluster.wait_settled()
     load.advance(200)
 
 
 def stop_all(cluster, how):
     for member in cluster.members:
-        member.send(how, worker=False)
+        member.send(how, helpers=False)
     for member in cluster.members:
         assert member.daemon.wait() == (0 if how == signal.SIGTERM else -how)
         member.kill()
@@ -55,6 +55,7 @@ def test_a_retrying_client_counts_exactly_through_a_rolling_restart(start, datab
         database.check_epochs("counter")
 
 
+@pytest.mark.full
 def test_bank_through_a_rolling_restart(start):
     cluster = start(3, *ROLLING, account_shards=16)
     bank = Bank(100)
@@ -63,21 +64,19 @@ def test_bank_through_a_rolling_restart(start):
     bank.audit(cluster)
 
 
-@pytest.mark.parametrize("how, shards", [
-    (signal.SIGKILL, 7),
-    pytest.param(signal.SIGKILL, 16, marks=pytest.mark.full),
-    pytest.param(signal.SIGTERM, 16, marks=pytest.mark.full),
-    pytest.param(signal.SIGTERM, 64, marks=pytest.mark.full)])
-def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards):
+@pytest.mark.parametrize("how, shards, accounts", [
+    (signal.SIGKILL, 7, 100), *(pytest.param(*case, 1000, marks=pytest.mark.full) for case in [
+        (signal.SIGKILL, 7), (signal.SIGKILL, 16), (signal.SIGTERM, 16), (signal.SIGTERM, 64)])])
+def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards, accounts):
     cluster = start(3, *SHORT_LEASE, account_shards=16)
-    bank = Bank(1000)
-    with Load(cluster, bank.transfer, senders=48) as load:
-        load.advance(300)
+    bank = Bank(accounts)
+    with Load(cluster, bank.transfer, senders=48 * accounts // 1000) as load:
+        load.advance(3 * accounts // 10)
         stop_all(cluster, how)
         cluster.account_shards = shards
         cluster.start_all()
-        load.advance(100)
-    assert len(cluster.owners("account", cluster[1])) == shards
+        load.advance(accounts // 10)
+    assert len(cluster[1].owners("account")) == shards
     bank.audit(cluster)
 
 
@@ -97,7 +96,7 @@ def test_reminders_fire_once_after_a_full_restart_with_another_shard_count(start
     bank.audit(cluster)
 
 
-@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("store", ["sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def test_accepted_tells_survive_sigterm_of_a_single_node(database, tmp_path, store):
     url = f"sqlite:{tmp_path}/store.db" if store == "sqlite" else database.url
     flags = ("--store", url, "--builtin-persistence", "state", "--lease-time", "10m")
@@ -119,7 +118,7 @@ def test_remembered_entities_return_by_type_on_the_next_node_of_their_role(start
     cluster = start(1, "--builtin-remember", "true", "--remember-mode", "strict",
                     "--builtin-role", "data", "--roles", "data")
     first = cluster[1]
-    flags = cluster.flags_of(first)
+    flags = cluster.flags_of(first)[2:]  # all but its name
     without_role = [*flags[:flags.index("--roles")], "--store", cluster.database.url]
     first.ask("counter", "a", "add", {"amount": 3})
     first.ask("kv", "b", "set", "kept")
@@ -128,7 +127,7 @@ def test_remembered_entities_return_by_type_on_the_next_node_of_their_role(start
             return [(kind, one.id, one.node) for kind in ("counter", "kv")
                     for one in bus.control().entities(kind).entities]
 
-        assert first.leave() == 0
+        assert first.stop() == 0
         assert not active()
         with Daemon(*flags, "--seeds", router.address, "--name", "next") as second:
             second.ready()

@@ -2,15 +2,12 @@
 
 import asyncio
 import contextlib
-import sys
 import threading
 
 import pytest
-from daemons import SOURCE, Daemon, ctl
+import shardbus
+from daemons import Daemon, ctl
 from raw_peer import wait_until
-
-sys.path.insert(0, str(SOURCE / "bindings/python"))
-import shardbus  # noqa: E402
 
 
 @shardbus.host("left", shards=8)
@@ -112,6 +109,7 @@ def test_two_workers_ask_each_other_with_all_their_threads(stack):
     assert [ask.result() for ask in asks] == [[]] * 100
 
 
+@pytest.mark.full
 def test_more_nested_asks_than_the_worker_has_credit(stack):
     _, _, bus = start(stack, "--client-credit", "64")
     asks = calls(bus, 300, "left", "call_async", "left", "fan_out")
@@ -128,6 +126,7 @@ def test_a_backlog_keeps_its_order_and_delays_no_neighbour(stack):
     assert bus.entity("left", "busy").ask("get", timeout=30) == list(range(1500))
 
 
+@pytest.mark.full
 def test_stop_passes_on_a_backlog_that_would_outlast_the_handoff(stack):
     @shardbus.host("left", shards=8)
     class Slow(Left):
@@ -191,7 +190,7 @@ def test_a_handler_keeps_a_connection_between_messages(stack):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("how", ["drain", "stop"])
+@pytest.mark.parametrize("how", [pytest.param("drain", marks=pytest.mark.full), "stop"])
 def test_stuck_threads_cost_only_their_own_entities(stack, caplog, how):
     node, worker, bus = start(stack, "--handoff-timeout", "1500ms")
     idle = [bus.entity("left", f"idle-{n}") for n in range(16)]

@@ -14,7 +14,8 @@ import time
 import pytest
 import shardbus
 from daemons import BIN, PATIENCE, ctl, ctl_json, environment
-from observed import cluster, eventually, worker
+from observed import cluster, worker
+from waiting import wait_until
 
 
 @pytest.fixture
@@ -23,6 +24,7 @@ def nodes():
         yield started
 
 
+@pytest.mark.full
 def test_the_top_five_of_zipf_are_named_within_a_point(nodes):
     ranks = range(1, 10_001)
     keys = random.Random(1).choices([f"k{rank}" for rank in ranks],
@@ -70,6 +72,7 @@ def test_each_kind_of_key_gets_its_remedy(nodes):
         "cold": "none"}
 
 
+@pytest.mark.full
 def test_copies_and_neighbours_of_a_slow_key_get_their_own_advice():
     with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
         split = shardbus.CommutativeKey(bus.entity("counter", "likes"), 2)
@@ -83,6 +86,7 @@ def test_copies_and_neighbours_of_a_slow_key_get_their_own_advice():
     assert [key["remedy"] for key in keys if key["id"] == "{same}fast"] == ["cache"]
 
 
+@pytest.mark.full
 def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
     address = nodes[0].address
     where = ctl_json("where", "kv", "hot", node=address)
@@ -96,7 +100,7 @@ def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
     assert [(key["id"], key["node"]) for key in hot["keys"]] == [("hot", target)]
     assert hot["keys"][0]["share"] == pytest.approx(1)
     assert [shard["node"] for shard in hot["shards"]] == [target]
-    eventually(lambda: ctl_json("hot", node=address)["keys"] == [])
+    wait_until(lambda: ctl_json("hot", node=address)["keys"] == [])
     assert ctl("hot", node=address).stdout.startswith("0 messages/s")
 
 

@@ -43,7 +43,7 @@ def holds(kind, body):
     return any(envelope[0] == kind for envelope in envelopes(body))
 
 
-class Cluster:
+class Trio:
     """Three nodes behind proxies; a coordinates."""
 
     def __init__(self, rig, edit=unchanged):
@@ -81,7 +81,7 @@ def test_tables_converge_when_half_of_all_gossip_is_lost(rig):
     def lose(body):
         return [body] if source.random() < 0.5 else lost.append(body) or []
 
-    cluster = Cluster(rig, lose)
+    cluster = Trio(rig, lose)
     cluster.move(7)
     cluster.assert_converges(7)
     assert len(lost) > 10
@@ -105,7 +105,7 @@ def test_tables_converge_whatever_happens_to_deltas(rig, fault):
             return [body, *deltas[:-6:-1]]
         return [body] if fault == "gaps" and source.random() < 0.5 else without_deltas(body)
 
-    cluster = Cluster(rig, edit)
+    cluster = Trio(rig, edit)
     cluster.move(7)
     cluster.assert_converges(7)
     assert len(deltas) >= 7
@@ -127,7 +127,7 @@ def test_a_late_joiner_gets_the_table_although_its_first_copy_is_lost(rig):
 
 
 def test_a_subscriber_that_never_reads_holds_up_nobody(rig):
-    cluster = Cluster(rig)
+    cluster = Trio(rig)
     proxy = cluster.nodes[0].proxies["gossip"]
     with RawPeer(cluster.nodes[0].fields["gossip"], zmq.SUB, SUBSCRIBE=b"", RCVHWM=1, RCVBUF=1024):
         wait_until(lambda: len(proxy.connections) == 3, "all have subscribed")
@@ -162,6 +162,7 @@ def test_an_owner_ignores_the_commands_of_an_older_term(rig):
     assert client.ask("counter", "c", "get") == 1
 
 
+@pytest.mark.full
 def test_nodes_subscribe_without_a_topic(rig):
     a = rig.proxied_node("a", edit=unchanged)
     rig.node("b", *PATIENT, seed=a)
@@ -179,7 +180,8 @@ def wait_for_gossip(connection):
         connection.recv(1)
 
 
-@pytest.mark.parametrize("size", [245, 246, 255, 256, 1_000_000])
+@pytest.mark.parametrize("size", [
+    256, *(pytest.param(one, marks=pytest.mark.full) for one in (245, 246, 255, 1_000_000))])
 def test_a_long_topic_does_no_harm(rig, size):
     node = rig.node("a", *QUICK)
     client = rig.client(node)

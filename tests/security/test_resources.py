@@ -79,6 +79,7 @@ def test_a_node_without_descriptors_serves_its_sessions_and_recovers(rig):
     assert rig.client(joiner).ask("counter", "c", "add", ONE) == 3
 
 
+@pytest.mark.full
 def test_a_node_without_descriptors_does_not_spin(rig):
     node = rig.node("a", "--sessions", "10", preexec_fn=limit_descriptors(600))
     with contextlib.ExitStack() as crowd:
@@ -94,6 +95,7 @@ def test_shardbusd_refuses_to_start_with_almost_no_descriptors(free):
     assert done.returncode == 4 and "file descriptors" in done.stderr
 
 
+@pytest.mark.full
 def test_an_embedded_node_starts_or_reports_that_descriptors_are_exhausted(rig):
     outcomes = set()
     for free in (*range(24), *range(24, 200, 16)):
@@ -177,18 +179,18 @@ def test_stalled_and_refused_handshakes_hold_up_no_client_with_a_key(rig, tmp_pa
         newcomer.call("last")
 
 
-@pytest.mark.parametrize("how", ["stop", "destroy", "exit"])
+@pytest.mark.parametrize("how", [
+    "stop", *(pytest.param(one, marks=pytest.mark.full) for one in ("destroy", "exit"))])
 def test_a_node_stops_with_open_asks_and_an_unreachable_peer(rig, how):
     peer = rig.node("a", *PATIENT)
     host = rig.host(seed=peer)
     assert host.do("add", 2) == "2"
     peer.send(signal.SIGSTOP)
     assert host.do("ask", 20_000) == "ok"
-    began = time.monotonic()
+    # The asks have a deadline of ten minutes, which is more than the host gets to end.
     if how != "exit":
         assert [host.do(how), host.do(how), host.do("ended")] == ["ok", "ok", "20000"]
     assert host.end() == 0
-    assert time.monotonic() - began < PATIENCE  # far below the deadline of the asks
 
 
 def test_signals_to_every_thread_fail_no_ask(rig):

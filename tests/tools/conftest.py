@@ -1,12 +1,5 @@
-import pathlib
-import sys
-
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "bindings/python")]
-
-from postgres import Postgres  # noqa: E402
+from postgres import Postgres
 
 
 @pytest.fixture(scope="session")
@@ -15,7 +8,8 @@ def database():
         yield server
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="module",
+                params=["sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
 def url(request, tmp_path_factory):
     if request.param == "sqlite":
         return f"sqlite:{tmp_path_factory.mktemp('store')}/my data.db"

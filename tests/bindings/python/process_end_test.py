@@ -6,7 +6,7 @@ import sys
 import textwrap
 
 import pytest
-from conftest import ROOT
+from daemons import SOURCE
 from fake_broker import ASK, TELL, FakeBroker
 
 PRELUDE = """
@@ -41,7 +41,7 @@ def fixture_run(broker, tmp_path):
         script.write_text(before + PRELUDE + textwrap.dedent(body))
         done = subprocess.run(
             [sys.executable, "-Wignore::DeprecationWarning", script, broker.address, option],
-            env={**os.environ, "PYTHONPATH": str(ROOT / "bindings/python")},
+            env={**os.environ, "PYTHONPATH": str(SOURCE / "bindings/python")},
             capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == 0, done.stderr
         return done.stderr
@@ -69,7 +69,7 @@ def test_tells_that_cannot_be_sent_at_exit_are_reported(broker, run):
     assert line.startswith("the process exits with 3 tells undelivered")
 
 
-@pytest.mark.parametrize("route", ["any", "owners"])
+@pytest.mark.parametrize("route", ["any", pytest.param("owners", marks=pytest.mark.full)])
 def test_a_forked_child_reconnects_and_leaves_the_parent_alone(broker, run, route):
     assert run("""
         bus = shardbus.connect(ADDRESS, route=OPTION)
