@@ -96,13 +96,11 @@ def clients_at(cluster, *members):
 
 
 MINORITIES = {"youngest": (4, 5), "oldest": (1, 2)}
-DEFAULT = ("keep-majority", "oldest")  # the simulator has every policy in the default run
 
 
-@pytest.mark.parametrize("policy, minority", [
-    pytest.param(policy, minority, id=f"{policy}-{name}",
-                 marks=[] if (policy, name) == DEFAULT else [pytest.mark.full])
-    for policy in POLICIES for name, minority in MINORITIES.items()])
+@pytest.mark.full
+@pytest.mark.parametrize("minority", MINORITIES.values(), ids=MINORITIES)
+@pytest.mark.parametrize("policy", POLICIES)
 def test_three_of_five_go_on_and_all_agree_soon_after_healing(network, tmp_path, policy, minority):
     flags = downing_flags(policy, 5)
     with Ledgers(5, tmp_path, network, flags).start_all() as cluster:

@@ -5,9 +5,9 @@ import itertools
 import zlib
 
 import shardbus
-from members import pause
 from firewall import nft, reject
 from ledger_worker import SHARDS, TYPE, ballast
+from members import pause
 from waiting import wait_until
 
 PATIENCE = 30  # seconds for any one wait

@@ -14,9 +14,9 @@ from daemons import PATIENCE, ctl, ctl_json, run_daemon
 from load import Load
 from measured import measured
 from nodes import SHORT_LEASE, SHORT_TIMEOUT
-from waiting import wait_until
 from several import TABLES, contents, sql, stored_states, without_password
 from stored import BUILTIN_SHARDS
+from waiting import wait_until
 
 
 @pytest.mark.full

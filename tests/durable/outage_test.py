@@ -57,7 +57,7 @@ def check_outage(node, outage):
 
 
 @pytest.mark.parametrize("outage", [
-    killed, frozen, pytest.param(read_only, marks=pytest.mark.full)])
+    killed, *(pytest.param(one, marks=pytest.mark.full) for one in (frozen, read_only))])
 def test_mv42_database_outage(start, database, outage):
     node = start(1, *SHORT_TIMEOUT, "--log-level", "debug")[1].daemon
     assert database.server.password not in check_outage(node, outage(database))

@@ -92,6 +92,7 @@ def test_mv27_h128a_a_paused_owners_write_fails_after_a_takeover(start, database
     assert second.value == {"set": "second"} and second.epoch > first.epoch
 
 
+@pytest.mark.full
 def test_h128b_a_paused_owner_returns_under_a_higher_epoch(start, database):
     cluster = start(1, *SHORT_LEASE, *LONG_TIMEOUT, proxied=True)
     node = cluster[1]
@@ -149,6 +150,7 @@ def test_mv36_tells_keep_their_order_while_a_rival_holds_the_lease(rivals, datab
     assert [event.value["set"] for event in database.events("kv")] == values
 
 
+@pytest.mark.full
 def test_mv37_asks_that_wait_for_a_lease_end_at_their_deadline_and_never_run(rivals):
     holder, rival = rivals
     holder.ask("counter", "c", "add", ONE)
@@ -160,7 +162,7 @@ def test_mv37_asks_that_wait_for_a_lease_end_at_their_deadline_and_never_run(riv
     assert rival.ask("counter", "c", "get") == 1
 
 
-@pytest.mark.parametrize("lost", ["connection", "node"])
+@pytest.mark.parametrize("lost", ["connection", pytest.param("node", marks=pytest.mark.full)])
 def test_mv41_a_commit_whose_acknowledgement_is_lost_counts_once(start, database, lost):
     cluster = start(1, *LONG_LEASE, *LONG_TIMEOUT, proxied=True)
     node = cluster[1]

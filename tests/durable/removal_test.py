@@ -6,9 +6,9 @@ from daemons import ctl_json
 from load import Load
 from nodes import SHORT_LEASE, SHORT_TIMEOUT
 from postgres import Postgres
-from waiting import wait_until
 from several import sql, stored_states, without_password
 from stored import Database
+from waiting import wait_until
 
 
 def test_a_database_is_removed_once_nothing_depends_on_it(start, several, tmp_path):
