@@ -101,8 +101,8 @@ class Asker(threading.Thread):
             self._changed.notify_all()
         self.join()
         with self._changed:
-            assert self._changed.wait_for(lambda: not any(self._open.values()),
-                                          self._timeout + PATIENCE), f"asks never ended: {self._open}"
+            self._changed.wait_for(lambda: not any(self._open.values()), self._timeout + PATIENCE)
+            assert not any(self._open.values()), f"asks never ended: {self._open}"
             return list(self.answers)
 
     def so_far(self):

@@ -74,6 +74,8 @@ def parse():
                         help="messages a second of each of the six senders (default %(default)s)")
     parser.add_argument("--no-namespaces", action="store_true",
                         help="all nodes on loopback, without the faults that need namespaces")
+    parser.add_argument("--patient", action="store_true",
+                        help="for a busy machine: a graceful shutdown may take 50 s instead of 10")
     parser.add_argument("--json", action="store_true", help="print the report as JSON on stdout")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that held, too")
     options = parser.parse_args()
@@ -90,6 +92,7 @@ def repeat_command(options, number):
                f"--faults {','.join(options.faults)} --round-seconds {options.round_seconds:g} "
                f"--rate {options.rate:g} --first-round {number} --rounds 1 --keep")
     command += " --no-namespaces" if options.no_namespaces else ""
+    command += " --patient" if options.patient else ""
     return command + (f" --downing {options.downing}" if options.downing else "")
 
 

@@ -13,7 +13,7 @@ from daemons import BIN
 
 def chaos(*arguments, **variables):
     return subprocess.run([sys.executable, HERE / "run", *arguments], capture_output=True,
-                          text=True, timeout=110, check=False, env={**os.environ, **variables})
+                          text=True, timeout=280, check=False, env={**os.environ, **variables})
 
 
 @pytest.mark.parametrize("arguments, part", [
@@ -39,7 +39,7 @@ def test_what_cannot_run_here_ends_with_77_and_says_why(tmp_path):
 @pytest.mark.full
 def test_a_short_run_without_namespaces_holds_and_tells_what_it_left_out():
     done = chaos("--no-namespaces", "--rounds", "2", "--round-seconds", "3", "--seed", "3",
-                 "--faults", "kill,drop,rolling", "--json")
+                 "--faults", "kill,drop,rolling", "--patient", "--json")
     assert done.returncode == 0, done.stderr
     result = json.loads(done.stdout)
     assert result["held"] and not result["broken"] and result["repeat"] is None

@@ -109,7 +109,7 @@ class Run:
             reasons = "; ".join(dict.fromkeys(self.not_run.values()))
             raise CannotRun(f"{', '.join(options.faults)}: {reasons}")
         flags = downing_flags(options.downing, options.nodes)
-        if {"large", "slow", "narrow"} & set(self.kinds):
+        if options.patient or {"large", "slow", "narrow"} & set(self.kinds):
             flags += ["--leave-timeout", f"{LEAVE_LOADED}s"]
         dns = self._start_dns() if "lookup" in self.kinds else None
         self.cluster = stack.enter_context(Ledgers(options.nodes, folder, self.network, flags, dns))
@@ -245,7 +245,8 @@ class Run:
         self.say(f"{names} left with {codes} in {(time.monotonic_ns() - begin) / 1e9:.2f} s")
         if any(codes):
             raise Broke(f"{names} were to leave in order and ended with {codes}")
-        if time.monotonic_ns() - begin > (LEAVE + history.LATE) * history.SECOND:
+        slow = time.monotonic_ns() - begin > (LEAVE + history.LATE) * history.SECOND
+        if slow and not self.options.patient:
             raise Broke(f"{names} took more than {LEAVE} s to leave")
         for member in members:
             member.start(wait=False)

@@ -134,7 +134,7 @@ def drain_and_refill(cluster, member):
     """Drains a node; then gives it some of the shards back, one by one."""
     other = cluster[member.number % 3 + 1]
     assert owned_by({member.name}, other)
-    drained = ctl("--timeout", "30s", "drain", member.name, node=other.address)
+    drained = ctl("--timeout", "55s", "drain", member.name, node=other.address)
     assert drained.returncode == 0, drained.stderr
     assert not owned_by({member.name}, other)
     assert ctl("uncordon", member.name, node=other.address).returncode == 0

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.full
 
 def run_round(folder, step):
     options = argparse.Namespace(faults=[step.kind], nodes=3, seed=1, rate=RATE, downing=None,
-                                 no_namespaces=False)
+                                 no_namespaces=False, patient=False)
     with contextlib.ExitStack() as stack:
         stack.enter_context(unittest.mock.patch.dict(os.environ))
         try:

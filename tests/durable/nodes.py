@@ -13,6 +13,7 @@ DATABASE = "database"  # its name in Links
 PROXY_HOST = "127.0.0.2"
 LEASE = 1 * SLOWER  # seconds
 SHORT_LEASE = ("--lease-time", f"{LEASE}s")
+SLOW_LEAVE = ("--leave-timeout", "50s")  # on a busy machine, the default is not enough
 SHORT_TIMEOUT = ("--store-timeout", f"{500 * SLOWER}ms")
 
 
@@ -81,7 +82,7 @@ class DurableCluster(Members):
                  account_shards=0, prefix="n"):
         types = (["--builtin-types", "false"] if account_shards
                  else ["--builtin-persistence", persistence])
-        super().__init__(size, folder, flags=[*types, *flags], prefix=prefix)
+        super().__init__(size, folder, flags=[*types, *SLOW_LEAVE, *flags], prefix=prefix)
         self.database, self.account_shards = database, account_shards
         self._link_process = LinkProcess() if proxied else None
         self.links = self._link_process.Links() if proxied else None

@@ -12,8 +12,7 @@ from load import Load
 from nodes import SHORT_LEASE
 from waiting import wait_until
 
-# No lease expires during a test. The time that a leave takes depends on the database's speed.
-ROLLING = ("--lease-time", "10m", "--leave-timeout", "50s")
+ROLLING = ("--lease-time", "10m")  # no lease expires during a test
 
 
 def restart_one_by_one(cluster, load):

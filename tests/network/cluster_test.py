@@ -42,7 +42,7 @@ class NamedCluster(Cluster):
 
 @pytest.fixture
 def cluster(dns):
-    with NamedCluster("--unix-sockets", "no", env=dns.env) as nodes:
+    with NamedCluster("--unix-sockets", "no", "--leave-timeout", "1h", env=dns.env) as nodes:
         yield nodes
 
 

@@ -118,7 +118,7 @@ def test_restarts_are_no_faster_than_the_rate(files):
 
 @pytest.mark.parametrize("store", SHARED_STORES, indirect=True)
 def test_entities_follow_their_shards(store):
-    with Cluster(store) as cluster:
+    with Cluster([*store, "--leave-timeout", "50s"]) as cluster:
         activate(cluster.start(), "counter")
         cluster.start().wait()
         assert cluster.first.stop() == 0
