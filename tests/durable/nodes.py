@@ -82,7 +82,8 @@ class DurableCluster(Members):
                  account_shards=0, prefix="n"):
         types = (["--builtin-types", "false"] if account_shards
                  else ["--builtin-persistence", persistence])
-        super().__init__(size, folder, flags=[*types, *SLOW_LEAVE, *flags], prefix=prefix)
+        leave = () if "--leave-timeout" in flags else SLOW_LEAVE
+        super().__init__(size, folder, flags=[*types, *leave, *flags], prefix=prefix)
         self.database, self.account_shards = database, account_shards
         self._link_process = LinkProcess() if proxied else None
         self.links = self._link_process.Links() if proxied else None
