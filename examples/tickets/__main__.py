@@ -1,0 +1,88 @@
+"""The shop's command line."""
+
+import argparse
+import sys
+
+import shardbus
+
+from . import settings, values
+from .client import BoxOffice
+from .order import Line, OrderState, Status
+from .rejections import Rejected
+
+
+def row(text: str) -> dict[str, values.Money]:
+    """Reads a row such as A:10:49.50, which has the seats A1 to A10."""
+    name, count, price = text.split(":")
+    return {f"{name}{number}": values.money(price) for number in range(1, int(count) + 1)}
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m tickets", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    command = commands.add_parser("open", help="put a show on sale")
+    command.add_argument("show")
+    command.add_argument("starts", type=values.time, help="such as 2030-05-01T20:00")
+    command.add_argument("rows", type=row, nargs="+", metavar="ROW:SEATS:PRICE")
+    command.add_argument("--hold-seconds", type=float, default=600)
+    commands.add_parser("shows", help="list the shows")
+    commands.add_parser("seats", help="list the seats of a show").add_argument("show")
+    command = commands.add_parser("choose", help="hold seats of a show in a cart")
+    command.add_argument("cart")
+    command.add_argument("show")
+    command.add_argument("seats", nargs="+")
+    command = commands.add_parser("checkout", help="pay for a cart and wait for the result")
+    command.add_argument("cart")
+    command.add_argument("--card", default="visa", help='the card "declined" is declined')
+    commands.add_parser("order", help="print the order of a cart").add_argument("cart")
+    return parser.parse_args()
+
+
+def print_lines(lines: dict[str, Line]) -> None:
+    for show, line in lines.items():
+        print(show, *line.seats, values.format_money(line.price))
+
+
+def print_order(order: OrderState) -> int:
+    print_lines(order.lines)
+    print(order.status.value)
+    return 0 if order.status is Status.CONFIRMED else 1
+
+
+def run(office: BoxOffice, options: argparse.Namespace) -> int:
+    if options.command == "open":
+        prices = {seat: price for seats in options.rows for seat, price in seats.items()}
+        office.open_show(options.show, options.starts, prices, options.hold_seconds)
+    elif options.command == "shows":
+        for name, starts in office.shows().items():
+            print(starts, name)
+    elif options.command == "seats":
+        show = office.show(options.show)
+        taken = show.taken()
+        for seat, price in show.prices.items():
+            state = "sold" if seat in show.sold else "held" if seat in taken else "free"
+            print(seat, values.format_money(price), state)
+    elif options.command == "choose":
+        print_lines(office.choose(options.cart, options.show, options.seats).lines)
+    elif options.command == "checkout":
+        office.checkout(options.cart, options.card)
+        return print_order(office.wait_for_order(options.cart))
+    else:
+        return print_order(office.order(options.cart))
+    return 0
+
+
+def main() -> int:
+    options = parse_arguments()
+    try:
+        with shardbus.connect(settings.NODES, timeout=30) as bus:
+            return run(BoxOffice(bus), options)
+    except Rejected as rejected:
+        print(f"{rejected.name}: {rejected.detail}", file=sys.stderr)
+    except shardbus.ShardbusError as error:
+        print(f"error: {error}", file=sys.stderr)
+    return 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

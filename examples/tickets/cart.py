@@ -1,0 +1,60 @@
+"""A cart collects seats of one or more shows. It is used once, and its order gets the same id."""
+
+from dataclasses import dataclass, field
+
+import shardbus
+
+from .order import Line
+from .rejections import Rejected, rejections
+from .values import Money
+
+
+@dataclass
+class CartState:
+    lines: dict[str, Line] = field(default_factory=dict)  # by show
+    checked_out: bool = False
+
+
+@shardbus.host("cart", shards=32, persistence="state", idle_timeout=300)
+class Cart:
+    def __init__(self, ctx: shardbus.Context) -> None:
+        self.ctx = ctx
+        self.state = CartState()
+
+    async def choose(self, show: str, seats: list[str]) -> CartState:
+        """Holds these seats in place of any that the cart had for the show."""
+        if self.state.checked_out:
+            raise Rejected("checked_out", f"cart {self.ctx.id} is closed; use a new cart")
+        if not seats:
+            raise Rejected("no_seats", "choose at least one seat")
+        seats = sorted(set(seats))
+        self.state.lines[show] = Line(seats, await self._hold(show, seats))
+        return self.state
+
+    async def checkout(self, card: str) -> None:
+        """Places the order. A second checkout does nothing."""
+        if self.state.checked_out:
+            return
+        if not self.state.lines:
+            raise Rejected("no_seats", f"cart {self.ctx.id} is empty")
+        # Renewing the holds gives the payment time, and charges nobody for seats that are gone.
+        for show, line in self.state.lines.items():
+            await self._hold(show, line.seats)
+        self.state.checked_out = True
+        # The tell is committed together with the flag, so the order is placed exactly once.
+        order = self.ctx.entity("order", self.ctx.id)
+        order.tell("place", {"lines": self.state.lines, "card": card})
+
+    async def _hold(self, show: str, seats: list[str]) -> Money:
+        # An ask is not part of the cart's commit. A hold that a crash leaves behind just expires.
+        with rejections():
+            price: Money = await self.ctx.entity("show", show).ask_async(
+                "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30,
+                retry=shardbus.RetryPolicy())
+        return price
+
+    def save(self) -> CartState:
+        return self.state
+
+    def load(self, state: CartState) -> None:
+        self.state = state

@@ -1,0 +1,130 @@
+"""An order takes the payment and then buys the seats, or gives the money back.
+
+Each step is a stored message that is committed with the state before it, so the order goes on
+after any crash. A step that was interrupted runs again, including its call to the payment service.
+"""
+
+import logging
+from dataclasses import dataclass, field
+from enum import Enum
+
+import shardbus
+
+from . import payments
+from .values import Money
+
+FIRST_RETRY_SECONDS = 0.2
+LONGEST_RETRY_SECONDS = 30
+
+log = logging.getLogger(__name__)
+
+
+class Status(Enum):
+    NOT_PLACED = "not placed"
+    CHARGING = "charging"
+    BUYING = "buying"
+    REFUNDING = "refunding"
+    CONFIRMED = "confirmed"
+    DECLINED = "declined"
+    REFUNDED = "refunded"
+
+
+@dataclass
+class Line:
+    seats: list[str]
+    price: Money
+
+
+@dataclass
+class OrderState:
+    status: Status = Status.NOT_PLACED
+    lines: dict[str, Line] = field(default_factory=dict)  # by show
+    card: str = ""  # a token of the payment service
+    charge: int = 0  # its id at the payment service
+    sold: dict[str, bool] = field(default_factory=dict)  # the answer of each show
+    retries: int = 0
+
+    @property
+    def total(self) -> Money:
+        return sum(line.price for line in self.lines.values())
+
+    @property
+    def finished(self) -> bool:
+        return self.status in (Status.CONFIRMED, Status.DECLINED, Status.REFUNDED)
+
+
+@shardbus.host("order", shards=32, persistence="state", idle_timeout=300, slow_handler=None)
+class Order:
+    def __init__(self, ctx: shardbus.Context) -> None:
+        self.ctx = ctx
+        self.state = OrderState()
+
+    def place(self, lines: dict[str, Line], card: str) -> None:
+        self.state = OrderState(Status.CHARGING, lines, card)
+        self._continue_with("charge")
+
+    async def charge(self) -> None:
+        try:
+            self.state.charge = await self.ctx.blocking(
+                payments.charge, self._key("charge"), self.ctx.id, self.state.card,
+                self.state.total)
+        except payments.NoAnswer as error:
+            # The card may have been charged, so giving up is not an option.
+            self._retry("charge", error)
+        except payments.Declined:
+            self.state.status = Status.DECLINED
+            self._release_seats()
+        else:
+            self.state.status = Status.BUYING
+            for show, line in self.state.lines.items():
+                sale = {"order": self.ctx.id, "seats": line.seats}
+                self.ctx.entity("show", show).tell("sell", sale)
+
+    def settle(self, show: str, sold: bool) -> None:
+        """Takes a show's answer to `sell`. The buyer gets all seats of the order, or none."""
+        self.state.sold[show] = sold
+        if len(self.state.sold) < len(self.state.lines):
+            return
+        if all(self.state.sold.values()):
+            self.state.status = Status.CONFIRMED
+        else:
+            self.state.status = Status.REFUNDING
+            self._release_seats()
+            self._continue_with("refund")
+
+    async def refund(self) -> None:
+        try:
+            await self.ctx.blocking(payments.refund, self._key("refund"), self.state.charge)
+        except payments.NoAnswer as error:
+            self._retry("refund", error)
+        else:
+            self.state.status = Status.REFUNDED
+
+    @shardbus.read_only
+    def get(self) -> OrderState:
+        return self.state
+
+    def _release_seats(self) -> None:
+        for show in self.state.lines:
+            self.ctx.entity("show", show).tell("release", {"order": self.ctx.id})
+
+    def _continue_with(self, step: str) -> None:
+        self.ctx.entity("order", self.ctx.id).tell(step)
+
+    def _key(self, step: str) -> str:
+        """Returns an idempotency key that is the same in every attempt of the step."""
+        return f"{self.ctx.id}/{step}"
+
+    def _retry(self, step: str, error: Exception) -> None:
+        """Runs the step again later. Raising would make its message a dead letter."""
+        delay = min(FIRST_RETRY_SECONDS * 2 ** self.state.retries, LONGEST_RETRY_SECONDS)
+        log.warning("order %s: %s failed (%s); next try in %g s", self.ctx.id, step, error, delay)
+        if delay < LONGEST_RETRY_SECONDS:
+            self.state.retries += 1
+        self.ctx.set_reminder("retry", delay, step)
+
+    def save(self) -> OrderState:
+        return self.state
+
+    def load(self, state: OrderState) -> None:
+        self.state = state

@@ -1,0 +1,131 @@
+"""A stand-in for a payment provider, which fails on purpose. It knows nothing of shardbus.
+
+POST /charges {"reference", "card", "amount"} and POST /refunds {"charge"} answer {"id"}. A request
+that repeats an Idempotency-Key gets the first answer. The card "declined" gets status 402.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import random
+import sqlite3
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from enum import Enum
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any, NamedTuple
+
+from . import settings
+
+
+class Fault(Enum):
+    ERROR = "answers 503 and does nothing"
+    SLOW = "acts, and answers after the caller has given up"
+    LOST_RESPONSE = "acts, and closes the connection without an answer"
+
+
+class Entry(NamedTuple):
+    id: int
+    kind: str  # "charge", "decline" or "refund"
+    reference: str
+    amount: int
+
+
+class Ledger:
+    def __init__(self, path: str) -> None:
+        self._lock = threading.Lock()
+        self._db = sqlite3.connect(path, check_same_thread=False)
+        self._db.execute("CREATE TABLE IF NOT EXISTS ledger "
+                         "(id INTEGER PRIMARY KEY, kind, reference, amount, key UNIQUE)")
+
+    def record(self, key: str | None, kind: str, reference: str, amount: int) -> Entry:
+        """Adds an entry, unless there is one with this key."""
+        with self._lock, self._db:
+            known = self._select("key = ?", key)
+            if known:
+                return known[0]
+            added = self._db.execute("INSERT INTO ledger VALUES (NULL, ?, ?, ?, ?)",
+                                     (kind, reference, amount, key))
+            return self._select("id = ?", added.lastrowid)[0]
+
+    def charge(self, charge_id: int) -> Entry | None:
+        with self._lock:
+            return next(iter(self._select("kind = 'charge' AND id = ?", charge_id)), None)
+
+    def entries(self) -> list[Entry]:
+        with self._lock:
+            return self._select("1")
+
+    def _select(self, condition: str, *values: object) -> list[Entry]:
+        query = f"SELECT id, kind, reference, amount FROM ledger WHERE {condition} ORDER BY id"
+        return [Entry(*row) for row in self._db.execute(query, values)]
+
+
+class PaymentService(ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def __init__(self, address: str, ledger: Ledger, next_fault: Callable[[], Fault | None]):
+        host, _, port = address.rpartition(":")
+        super().__init__((host, int(port)), Handler)
+        self.ledger = ledger
+        self.next_fault = next_fault
+
+    def apply(self, path: str, key: str | None, request: dict[str, Any]) -> Entry | None:
+        if path == "/charges":
+            kind = "decline" if request["card"] == "declined" else "charge"
+            return self.ledger.record(key, kind, request["reference"], request["amount"])
+        if path == "/refunds" and (charge := self.ledger.charge(request["charge"])):
+            return self.ledger.record(key, "refund", charge.reference, charge.amount)
+        return None
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: PaymentService
+
+    def do_POST(self) -> None:
+        try:
+            request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        except (TypeError, ValueError):
+            return self._answer(HTTPStatus.BAD_REQUEST)
+        fault = self.server.next_fault()
+        if fault is Fault.ERROR:
+            return self._answer(HTTPStatus.SERVICE_UNAVAILABLE)
+        entry = self.server.apply(self.path, self.headers["Idempotency-Key"], request)
+        if fault is Fault.LOST_RESPONSE:
+            return None
+        if fault is Fault.SLOW:
+            time.sleep(1.5 * settings.PAYMENT_TIMEOUT)
+        if entry is None:
+            return self._answer(HTTPStatus.NOT_FOUND)
+        declined = entry.kind == "decline"
+        return self._answer(HTTPStatus.PAYMENT_REQUIRED if declined else HTTPStatus.OK, id=entry.id)
+
+    def _answer(self, status: HTTPStatus, **body: int) -> None:
+        with suppress(ConnectionError):  # the caller has given up
+            self.send_response_only(status)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("ledger", help="the SQLite file of the ledger")
+    parser.add_argument("--failure-rate", type=float, default=0.3, help="default: %(default)s")
+    parser.add_argument("--seed", type=int, help="repeats a sequence of failures")
+    options = parser.parse_args()
+    chance = random.Random(options.seed)
+
+    def next_fault() -> Fault | None:
+        return chance.choice(list(Fault)) if chance.random() < options.failure_rate else None
+
+    with suppress(KeyboardInterrupt):
+        PaymentService(settings.PAYMENTS, Ledger(options.ledger), next_fault).serve_forever()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,7 @@
+"""Settings of all programs, from the environment."""
+
+import os
+
+NODES = os.environ.get("SHARDBUS_NODE", "tcp://127.0.0.1:7400")  # separated by commas
+PAYMENTS = os.environ.get("TICKETS_PAYMENTS", "127.0.0.1:8400")
+PAYMENT_TIMEOUT = float(os.environ.get("TICKETS_PAYMENT_TIMEOUT", "2"))  # seconds

@@ -1,0 +1,93 @@
+"""A show owns its seats. It handles one message at a time, so no seat can go to two buyers."""
+
+from dataclasses import dataclass, field
+
+import shardbus
+
+from .catalog import CATALOG_ID
+from .rejections import Rejected
+from .values import Money, Time
+
+
+@dataclass
+class Hold:
+    seats: list[str]
+    number: int
+
+
+@dataclass
+class ShowState:
+    starts: Time = ""
+    hold_seconds: float = 0
+    prices: dict[str, Money] = field(default_factory=dict)  # by seat
+    holds: dict[str, Hold] = field(default_factory=dict)  # by cart
+    sold: dict[str, str] = field(default_factory=dict)  # the order of each sold seat
+    holds_made: int = 0
+
+    def taken(self, cart: str = "") -> set[str]:
+        """Returns the seats that are sold, or held for any other cart than this one."""
+        others = (hold.seats for holder, hold in self.holds.items() if holder != cart)
+        return set(self.sold).union(*others)
+
+
+@shardbus.host("show", shards=32, persistence="state", idle_timeout=300)
+class Show:
+    def __init__(self, ctx: shardbus.Context) -> None:
+        self.ctx = ctx
+        self.state = ShowState()
+
+    def open(self, starts: Time, prices: dict[str, Money], hold_seconds: float) -> None:
+        if self.state.prices:
+            raise Rejected("show_exists", f"{self.ctx.id} is already on sale")
+        if not prices or not hold_seconds > 0:
+            raise Rejected("invalid_show", "a show needs seats and a positive hold time")
+        self.state = ShowState(starts, hold_seconds, prices)
+        self.ctx.entity("catalog", CATALOG_ID).tell("add", {"show": self.ctx.id, "starts": starts})
+
+    def hold(self, cart: str, seats: list[str]) -> Money:
+        """Replaces the cart's hold and returns the price. It is safe to repeat."""
+        state = self.get()
+        if unknown := set(seats) - set(state.prices):
+            raise Rejected("no_such_seat", " ".join(sorted(unknown)))
+        if taken := set(seats) & state.taken(cart):
+            raise Rejected("seat_taken", " ".join(sorted(taken)))
+        state.holds_made += 1
+        state.holds[cart] = Hold(seats, state.holds_made)
+        self.ctx.set_reminder(cart, state.hold_seconds, "expire",
+                              {"cart": cart, "number": state.holds_made})
+        return sum(state.prices[seat] for seat in seats)
+
+    def expire(self, cart: str, number: int) -> None:
+        # The reminder of an earlier hold may have been on its way when that hold was replaced.
+        hold = self.state.holds.get(cart)
+        if hold and hold.number == number:
+            del self.state.holds[cart]
+
+    def sell(self, order: str, seats: list[str]) -> None:
+        """Sells to a paid order. If its hold has expired, the seats may still be free."""
+        available = self.state.taken(order).isdisjoint(seats)
+        if available:
+            self.state.sold.update(dict.fromkeys(seats, order))
+        self._end_hold(order)
+        self.ctx.entity("order", order).tell("settle", {"show": self.ctx.id, "sold": available})
+
+    def release(self, order: str) -> None:
+        """Frees all that a failed order has held or bought."""
+        self._end_hold(order)
+        self.state.sold = {seat: owner for seat, owner in self.state.sold.items() if owner != order}
+
+    @shardbus.read_only
+    def get(self) -> ShowState:
+        if not self.state.prices:
+            raise Rejected("no_such_show", self.ctx.id)
+        return self.state
+
+    def _end_hold(self, cart: str) -> None:
+        self.state.holds.pop(cart, None)
+        self.ctx.cancel_reminder(cart)
+
+    def save(self) -> ShowState:
+        return self.state
+
+    def load(self, state: ShowState) -> None:
+        self.state = state
