@@ -12,7 +12,6 @@ import random
 import sqlite3
 import threading
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
 from http import HTTPStatus
@@ -68,11 +67,14 @@ class Ledger:
 class PaymentService(ThreadingHTTPServer):
     request_queue_size = 128
 
-    def __init__(self, address: str, ledger: Ledger, next_fault: Callable[[], Fault | None]):
+    def __init__(self, address: str, ledger: Ledger, failure_rate: float = 0) -> None:
         host, _, port = address.rpartition(":")
         super().__init__((host, int(port)), Handler)
         self.ledger = ledger
-        self.next_fault = next_fault
+        self.failure_rate = failure_rate
+
+    def fault(self, request: dict[str, Any]) -> Fault | None:
+        return random.choice(list(Fault)) if random.random() < self.failure_rate else None
 
     def apply(self, path: str, key: str | None, request: dict[str, Any]) -> Entry | None:
         if path == "/charges":
@@ -91,7 +93,7 @@ class Handler(BaseHTTPRequestHandler):
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         except (TypeError, ValueError):
             return self._answer(HTTPStatus.BAD_REQUEST)
-        fault = self.server.next_fault()
+        fault = self.server.fault(request)
         if fault is Fault.ERROR:
             return self._answer(HTTPStatus.SERVICE_UNAVAILABLE)
         entry = self.server.apply(self.path, self.headers["Idempotency-Key"], request)
@@ -116,15 +118,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("ledger", help="the SQLite file of the ledger")
     parser.add_argument("--failure-rate", type=float, default=0.3, help="default: %(default)s")
-    parser.add_argument("--seed", type=int, help="repeats a sequence of failures")
     options = parser.parse_args()
-    chance = random.Random(options.seed)
-
-    def next_fault() -> Fault | None:
-        return chance.choice(list(Fault)) if chance.random() < options.failure_rate else None
-
+    service = PaymentService(settings.PAYMENTS, Ledger(options.ledger), options.failure_rate)
     with suppress(KeyboardInterrupt):
-        PaymentService(settings.PAYMENTS, Ledger(options.ledger), next_fault).serve_forever()
+        service.serve_forever()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,47 @@
+"""Runs the console blocks of the ticket shop's README in a shell, on ports of the test's own."""
+
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+
+import pytest
+from daemons import BIN, PATIENCE, SLOWER, SOURCE, environment
+from ports import free_address, free_port
+from postgres import Postgres
+
+README = (SOURCE / "examples/tickets/README.md").read_text()
+ON_SQLITE, ON_POSTGRESQL = re.findall(r"```console\n(.*?)```", README, re.S)
+
+
+def check_transcript(transcript, folder, **variables):
+    lines = transcript.splitlines()
+    script = "\n".join(line[2:] for line in lines if line.startswith("$ "))
+    env = environment(PATH=f"{BIN}:{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}",
+                      PYTHONPATH=f"{SOURCE}/bindings/python:{SOURCE}/examples",
+                      TICKETS_PAYMENTS=f"127.0.0.1:{free_port()}", **variables)
+    with subprocess.Popen(["bash", "-c", script], cwd=folder, env=env, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          start_new_session=True) as shell:
+        try:
+            output = shell.communicate(timeout=8 * PATIENCE * SLOWER)[0]
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(shell.pid, signal.SIGKILL)
+    assert output.splitlines() == [line for line in lines if not line.startswith("$ ")]
+
+
+def test_the_commands_for_sqlite(tmp_path):
+    address = free_address()
+    check_transcript(ON_SQLITE, tmp_path, SHARDBUS_LISTEN=address, SHARDBUS_NODE=address)
+
+
+@pytest.mark.full
+def test_the_commands_for_postgresql(tmp_path):
+    ports = {port: str(free_port()) for port in ("7400", "7410", "7420")}
+    transcript = re.sub(r"\b74\d0\b", lambda port: ports[port[0]], ON_POSTGRESQL)
+    with Postgres() as database:
+        check_transcript(transcript, tmp_path, DATABASE=database.url)
