@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import shardbus
-from shardbus.error_table import InvalidArgument
+from shardbus.error_table import InvalidArgument, UnknownOutcome
 
 _PREFIX = "rejected: "
 
@@ -26,8 +26,11 @@ class Rejected(shardbus.Refusal):
 def rejections() -> Iterator[None]:
     try:
         yield
-    except InvalidArgument as error:
-        if not error.text.startswith(_PREFIX):
+    except (InvalidArgument, UnknownOutcome) as error:
+        # After an attempt that was interrupted, a retry policy reports the next attempt's refusal
+        # as UnknownOutcome, with the refusal at the end of its text.
+        _, found, rejection = error.text.partition(_PREFIX)
+        if not found:
             raise
-        name, _, detail = error.text.removeprefix(_PREFIX).partition(": ")
+        name, _, detail = rejection.partition(": ")
         raise Rejected(name, detail) from None

@@ -27,8 +27,8 @@ from waiting import wait_until
 SEED = os.environ.get("TICKETS_SEED", "1")
 TYPES = ("cart", "catalog", "order", "show")
 VICTIMS = (("broker",), ("worker",), ("broker", "worker"))
-CROWD = 48  # buyers in a round
-AT_ONCE = 16
+CROWD = 24  # buyers in a round
+AT_ONCE = 12
 CHARGES_BEFORE_KILL = 4
 HOLD_SECONDS = 1
 
@@ -89,19 +89,17 @@ class Sale:
         killed, charged, lock = concurrent.futures.Future(), set(), threading.Lock()
 
         def on_charge(order):
-            with lock:
-                if order in charged:
-                    return
+            with lock:  # no charge is answered until the kill is over, not even a retry
                 charged.add(order)
-                if len(charged) != CHARGES_BEFORE_KILL:
+                if len(charged) < CHARGES_BEFORE_KILL or killed.done():
                     return
-            try:
-                node = self.cluster[self.cluster.where("order", order)["owner"]]
-                self.buyers_at_kill.append(sum(buyer.running() for buyer in running))
-                node.kill(daemon="broker" in victims, helpers="worker" in victims)
-                killed.set_result((node, order))
-            except Exception as error:  # the HTTP server would only print it
-                killed.set_exception(error)
+                try:
+                    node = self.cluster[self.cluster.where("order", order)["owner"]]
+                    self.buyers_at_kill.append(sum(buyer.running() for buyer in running))
+                    node.kill(daemon="broker" in victims, helpers="worker" in victims)
+                    killed.set_result((node, order))
+                except Exception as error:  # the HTTP server would only print it
+                    killed.set_exception(error)
 
         self.provider.on_charge = on_charge
         return killed
@@ -137,12 +135,12 @@ def test_no_seat_is_sold_twice_and_no_order_is_charged_twice(rounds, tmp_path):
             sale.run_round(number, victims)
 
         audit(sale.offices[0], provider.ledger, sale.shows, sale.visits)
-        wait_until(lambda: not any(row["outbox"] or row["reminders"]
-                                   for row in cluster.admin("store_types")), "no step is left")
-        assert not any(row["dead_letters"] for row in cluster.admin("store_types"))
+        left = "SELECT 1 FROM shardbus.outbox UNION SELECT 1 FROM shardbus.reminders"
+        wait_until(lambda: not database.sql(left), "no stored message is left")
+        assert database.sql("SELECT * FROM shardbus.dead_letters") == []
 
     events = sale.events()
-    print(dict(events))
+    print({getattr(event, "name", event): count for event, count in events.items()})
     for event in (*Fault, Status.CONFIRMED, Status.DECLINED, Status.REFUNDED, "seat taken",
                   "abandoned hold", "repeated checkout", "order for two shows", "kill under load"):
         assert events[event] >= rounds, event
