@@ -1,20 +1,30 @@
 # The compatibility gate: see README.md.
 
-# Built like a user's program, from the public headers and the shared library.
-add_executable(compat_api v0_1/api.cpp)
-target_link_libraries(compat_api PRIVATE shardbus_flags shardbus::shardbus)
-target_compile_options(compat_api PRIVATE -O0)
-shardbus_command_test(compat api COMMAND compat_api NEEDS compat_api)
+# Built like users' programs, from the public headers and the shared libraries.
+function(compat_program name source)
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE shardbus_flags ${ARGN})
+  target_compile_options(${name} PRIVATE -O0)
+  # clang-tidy checks what the compilation database lists, and frozen files cannot follow its rules.
+  set_target_properties(${name} PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+endfunction()
+compat_program(compat_api v0_1/api.cpp shardbus::shardbus)
+compat_program(compat_api_0_2 v0_2/api.cpp shardbus::http)
+compat_program(compat_c_0_2 v0_2/api.c shardbus::shardbus)
+shardbus_command_test(compat api COMMAND compat_api)
 
-set(programs shardbusd shardbusctl)
-foreach(name IN ITEMS ctl daemon python wire)
-  shardbus_python_test(compat ${name} SCRIPT v0_1/${name}_test.py NEEDS ${programs})
-endforeach()
-shardbus_python_test(compat bench SCRIPT v0_1/bench_test.py NEEDS ${programs} shardbus-floor)
-shardbus_python_test(compat help_defaults SCRIPT help_defaults_test.py NEEDS shardbusctl)
-shardbus_python_test(compat frozen SCRIPT frozen_test.py)
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(compat v0_1 SCRIPT frozen_test.py help_defaults_test.py v0_1/ctl_test.py
+                     v0_1/daemon_test.py v0_1/python_test.py v0_1/wire_test.py COST 15)
+shardbus_python_test(compat v0_2 SCRIPT names_test.py native_test.py v0_2/ctl_test.py
+                     v0_2/daemon_test.py v0_2/http_test.py v0_2/python_test.py
+                     NEEDS compat_api_0_2 compat_c_0_2 COST 15)
+shardbus_python_test(compat languages SCRIPT languages_test.py)
 
-# The first of these to run builds the released broker, hence the long timeout.
-foreach(name IN ITEMS mixed_versions upgrade)
-  shardbus_python_test(compat ${name} FULL SCRIPT ${name}_test.py TIMEOUT 1800 NEEDS ${programs})
+shardbus_python_test(compat bench FULL SCRIPT v0_1/bench_test.py v0_2/bench_test.py
+                     NEEDS shardbus-floor)
+shardbus_python_test(compat databases FULL SCRIPT v0_2/databases_test.py)
+# Each has its own process, because it imports a released Python package.
+foreach(name IN ITEMS mixed_versions upgrade durable_upgrade)
+  shardbus_python_test(compat ${name} FULL SCRIPT ${name}_test.py)
 endforeach()

@@ -14,18 +14,27 @@ from daemons import Daemon, ctl, environment, read_line  # noqa: E402
 
 def run_frozen(script, **variables):
     done = subprocess.run(
-        [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", HERE / script],
-        env={**os.environ, **variables}, capture_output=True, text=True, timeout=300)
+        [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider",
+         HERE.parent / script],
+        env={**os.environ, **variables}, capture_output=True, text=True, timeout=1200)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_released_python_package_against_the_current_broker():
-    run_frozen("python_test.py", COMPAT_PACKAGE=released.package())
+@pytest.mark.parametrize("release, folder", [("0.1.0", "v0_1"), ("0.2.0", "v0_2")])
+def test_released_python_package_against_the_current_broker(release, folder):
+    run_frozen(f"{folder}/python_test.py", COMPAT_PACKAGE=released.package(release))
 
 
-@pytest.mark.parametrize("script", ["python_test.py", "ctl_test.py"])
-def test_current_clients_against_the_released_broker(script):
-    run_frozen(script, COMPAT_SHARDBUSD=released.shardbusd())
+def test_other_released_packages_against_the_current_broker():
+    run_frozen("languages_test.py", COMPAT_SOURCE=released.source("0.2.0"))
+
+
+@pytest.mark.parametrize("release, script", [
+    ("0.1.0", "v0_1/python_test.py"), ("0.1.0", "v0_1/ctl_test.py"),
+    ("0.2.0", "v0_2/python_test.py"), ("0.2.0", "v0_2/ctl_test.py"), ("0.2.0", "languages_test.py"),
+])
+def test_current_clients_against_the_released_broker(release, script):
+    run_frozen(script, COMPAT_SHARDBUSD=released.shardbusd(release))
 
 
 def test_operation_ids_are_refused_while_a_released_broker_is_a_member():

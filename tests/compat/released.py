@@ -1,19 +1,25 @@
-"""Provides the source and the broker of release 0.1.0, cached between test runs."""
+"""Provides the source and the broker of each release, cached between test runs."""
 
 import contextlib
 import fcntl
+import importlib
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 
-COMMIT = "7f0f6a10776a824ed2263612a6c311dbe0182507"
+COMMITS = {
+    "0.1.0": "7f0f6a10776a824ed2263612a6c311dbe0182507",
+    "0.2.0": "0637e4f05b9ee751dd507b22116011af8205324a",
+}
+OLDEST = "0.1.0"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CMAKE_OPTIONS = (
     "-GNinja",
     "-DCMAKE_BUILD_TYPE=Debug",
-    # The release builds with -Werror; -w keeps it building when compilers gain warnings.
+    # Releases build with -Werror; -w keeps them building when compilers gain warnings.
     "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -DNDEBUG -w",
     "-DCMAKE_BUILD_RPATH_USE_ORIGIN=ON",
     "-DSHARDBUS_PROFILE_GUIDED=OFF",
@@ -32,50 +38,59 @@ def _run(*command, remedy):
 
 
 @contextlib.contextmanager
-def _locked_cache():
+def _locked_cache(release):
     """Tests that run in parallel share the cache, so only one of them fills it."""
     home = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    cache = home.resolve() / "shardbus" / f"release-{COMMIT[:7]}"
+    cache = home.resolve() / "shardbus" / f"release-{COMMITS[release][:7]}"
     cache.mkdir(parents=True, exist_ok=True)
     with open(cache / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield cache
 
 
-def source():
+def source(release=OLDEST):
     """Returns the released source tree."""
-    with _locked_cache() as cache:
+    with _locked_cache(release) as cache:
         if not (cache / "source").exists():
             with tempfile.TemporaryDirectory(dir=cache) as scratch:
                 archive = f"{scratch}/source.tar"
-                _run("git", "-C", ROOT, "archive", "--prefix=source/", "-o", archive, COMMIT,
-                     remedy=f"Cannot read commit {COMMIT[:7]} (release 0.1.0). Run the tests in a "
+                _run("git", "-C", ROOT, "archive", "--prefix=source/", "-o", archive,
+                     COMMITS[release],
+                     remedy=f"Cannot read the commit of release {release}. Run the tests in a "
                             "full git clone; in a shallow one, run `git fetch --unshallow`.")
                 _run("tar", "-xf", archive, "-C", scratch,
-                     remedy=f"Cannot unpack release 0.1.0. Check the free space in {cache}.")
+                     remedy=f"Cannot unpack release {release}. Check the free space in {cache}.")
                 os.rename(f"{scratch}/source", cache / "source")
         return cache / "source"
 
 
-def package():
+def package(release=OLDEST):
     """Returns the folder that holds the released Python package."""
-    return source() / "bindings/python"
+    return source(release) / "bindings/python"
 
 
-def shardbusd():
+def import_package(release):
+    sys.path.insert(0, str(package(release)))
+    module = importlib.import_module("shardbus")
+    assert pathlib.Path(module.__file__).is_relative_to(package(release)), (
+        "another version of the package is already imported; run this file in its own process")
+    return module
+
+
+def shardbusd(release=OLDEST):
     """Returns the released broker, building it if necessary."""
-    if existing := os.environ.get("COMPAT_OLD_BUILD"):
+    variable = "COMPAT_OLD_BUILD_" + "_".join(release.split(".")[:2])
+    override = f"set {variable} to a build folder of {COMMITS[release][:7]}"
+    if existing := os.environ.get(variable):
         program = pathlib.Path(existing).resolve() / "bin/shardbusd"
-        _run(program, "--version",
-             remedy=f"Set COMPAT_OLD_BUILD to a build folder of {COMMIT[:7]}, or unset it.")
+        _run(program, "--version", remedy=f"Either {override}, or unset it.")
         return program
-    tree = source()
-    with _locked_cache() as cache:
+    tree = source(release)
+    with _locked_cache(release) as cache:
         build = cache / "build"
         if not (build / "complete").exists():
             shutil.rmtree(build, ignore_errors=True)
-            remedy = ("Cannot build release 0.1.0. Fix the cause below, or set COMPAT_OLD_BUILD "
-                      f"to a build folder of {COMMIT[:7]}.")
+            remedy = f"Cannot build release {release}. Fix the cause below, or {override}."
             _run("cmake", "-S", tree, "-B", build, *CMAKE_OPTIONS, remedy=remedy)
             _run("cmake", "--build", build, "--target", "shardbusd", "--parallel", "2",
                  remedy=remedy)

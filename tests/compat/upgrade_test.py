@@ -7,15 +7,12 @@ check: no ask fails, and each reply is the number of increments sent to its coun
 
 import concurrent.futures
 import contextlib
-import importlib
-import pathlib
-import random
-import socket
 import sys
 import threading
 
 import pytest
 import released
+from addresses import free_addresses
 from v0_1.harness import HERE, PATIENCE, SHARDBUSD, background, start_broker, wait_until
 
 NAMES = "abc"
@@ -24,21 +21,7 @@ COUNTERS = 100  # per entity type and client
 
 @pytest.fixture(scope="module")
 def shardbus():
-    sys.path.insert(0, str(released.package()))
-    module = importlib.import_module("shardbus")
-    assert pathlib.Path(module.__file__).is_relative_to(released.package()), (
-        "another version of the package is already imported; run this file in its own process")
-    return module
-
-
-def free_addresses():
-    """Picks three consecutive ports per broker, below the range that the kernel hands out."""
-    for first in random.sample(range(10000, 32000), 100):
-        with contextlib.ExitStack() as held, contextlib.suppress(OSError):
-            for port in range(first, first + 3 * len(NAMES)):
-                held.enter_context(socket.create_server(("127.0.0.1", port)))
-            return {name: f"tcp://127.0.0.1:{first + 3 * i}" for i, name in enumerate(NAMES)}
-    raise RuntimeError("no free ports between 10000 and 32000")
+    return released.import_package("0.1.0")
 
 
 class Load:
@@ -99,8 +82,8 @@ def move_shards_to(name, broker, shardbus, load):
 # The oldest broker coordinates, so the order decides when and how often that role moves.
 @pytest.mark.parametrize("order", ["abc", "cba"])
 def test_rolling_upgrade_loses_and_repeats_nothing(shardbus, order):
-    old = released.shardbusd()
-    addresses = free_addresses()
+    old = released.shardbusd("0.1.0")
+    addresses = free_addresses(NAMES)
     seeds = ",".join(addresses.values())
     loads = [Load(shardbus, "first"), Load(shardbus, "second")]
     with contextlib.ExitStack() as stack:
@@ -112,7 +95,7 @@ def test_rolling_upgrade_loses_and_repeats_nothing(shardbus, order):
         brokers = {name: start(name, old) for name in NAMES}
         worker = stack.enter_context(background(
             sys.executable, "-m", "shardbus", "worker", "entities:Tally", cwd=HERE,
-            env={"PYTHONPATH": released.package(), "SHARDBUS_NODE": seeds}))
+            env={"PYTHONPATH": released.package("0.1.0"), "SHARDBUS_NODE": seeds}))
         wait_for_rebalance(brokers["a"])
         for name in order:
             left, right = (brokers[other] for other in NAMES if other != name)

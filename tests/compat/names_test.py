@@ -1,0 +1,33 @@
+"""Compares the names of the Python package and the command lines with those of 0.2.0."""
+
+import importlib
+
+import names
+import pytest
+from listers import command_line, python
+from v0_1.harness import BIN, PACKAGE
+from v0_2.support import HERE
+
+
+def test_python(monkeypatch):
+    monkeypatch.syspath_prepend(PACKAGE)
+    listing = python.listing(importlib.import_module("shardbus"))
+    breaches = names.breaches(HERE / "python.txt", listing)
+    assert not breaches, "\n".join(breaches)
+
+
+def test_command_lines():
+    breaches = names.breaches(HERE / "command_line.txt", command_line.listing(BIN))
+    assert not breaches, "\n".join(breaches)
+
+
+@pytest.mark.parametrize("later, expected", [
+    ({"ask": ["0:method", "!method", "1:retry"], "tell": ["!method"]}, []),
+    ({"ask": ["0:method", "method=None"]}, []),
+    ({"request": ["0:method", "!method"]}, ["ask is gone"]),
+    ({"ask": ["1:method", "!method"]}, ["ask has lost 0:method"]),
+    ({"ask": ["0:method", "!method", "!retry"]}, ["ask now requires retry"]),
+])
+def test_only_additions_are_allowed(tmp_path, later, expected):
+    names.write(tmp_path / "names.txt", {"ask": ["0:method", "!method"]})
+    assert names.breaches(tmp_path / "names.txt", later) == expected
