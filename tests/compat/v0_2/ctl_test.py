@@ -174,7 +174,8 @@ def test_spread(pair):
 
 def test_partitions(pair):
     first = pair[0]
-    check(first, "split counter:17 --dry-run", "split --dry-run")
+    first.ctl("activate", "counter", "cart")
+    check(first, f"split counter:{shardbus.shard_of(b'cart', 256)} --dry-run", "split --dry-run")
     check_shape(check(first, "split counter:17 --deadline 1m --actor ada"), {"to": 256})
     check(first, "isolate counter cart")
     check(first, "partitions --type counter")
