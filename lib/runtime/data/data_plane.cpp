@@ -295,7 +295,12 @@ void DataPlane::retire(std::string_view why) {
   context_.strict_right->set(Time{});  // also for handlers that the pool still has
   abandoned_ = true;
   entities_.moves.drop_all(why);  // first: what has not begun has not happened
-  for (const NodeInfo& node : links_.nodes()) topology_.on_gone(node.key, why);
+  {
+    // Without its peers, routes and regions release what waited for a fence. It must not run here.
+    const Raised queue_only(context_.in_user_code);
+    for (const NodeInfo& node : links_.nodes()) topology_.on_gone(node.key, why);
+    entities_.moves.drop_all(why);
+  }
   abandon(Errc::not_ready, why);
   // Their next frame would tell them, too; a worker that has work sends none for a while.
   front_.end_sessions(why);

@@ -44,6 +44,22 @@ TEST_F(DataPlaneTest, WhatWaitsForAnOwnerMayBeAskedAgainOfTheNextIncarnation) {
   EXPECT_EQ(outcome.error, Errc::not_ready);
 }
 
+TEST_F(DataPlaneTest, ARetiredPlaneDoesNotHandleWhatWaitedForAFence) {
+  std::vector<std::string> notes;
+  Outcome outcome;
+  pass(a_, [&] {
+    a_.host_type("log", [&](const Context&) { return std::make_unique<Recorder>(notes); });
+    a_.owner("log", key_of(2));
+    EXPECT_EQ(a_.plane->tell({"log", "id", "note", "sent"}), Errc::ok);
+    a_.own("log", 2);
+    a_.ask({"log", "id", "note", "held"}, 1s, outcome);
+  });
+  pass(a_, [&] { a_.plane->retire("a newer incarnation is known"); });
+  EXPECT_EQ(notes, std::vector<std::string>{});
+  EXPECT_EQ(outcome.times, 1);
+  EXPECT_FALSE(outcome.error == Errc::ok || error_info(outcome.error).may_have_happened);
+}
+
 // What a callback sends waits until it has returned; what comes then is behind it.
 TEST_F(DataPlaneTest, AMessageDoesNotOvertakeWhatACallbackSent) {
   std::vector<std::string> notes;
