@@ -166,9 +166,11 @@ int Election::rank() const {
 }
 
 // Whether a member cannot repeat this term, because it repeated a higher one or gave its repeat of
-// this one to somebody else: then only a new term can win it.
+// this one to somebody else: then only a new term can win it. The same holds if somebody else has
+// made a member set in this term, because one of ours could sort before it.
 bool Election::contested() const {
-  return max_term_ > vote_.term ||
+  const Stamp& stamp = view_.set.stamp;
+  return max_term_ > vote_.term || (stamp.term == vote_.term && stamp.claimant != config_.self) ||
          std::any_of(peers_.begin(), peers_.end(), [this](const auto& peer) {
            return peer.second.vote.term == vote_.term && peer.second.vote.claimant != config_.self;
          });
