@@ -224,6 +224,9 @@ Region::Inflow* Region::inflow_of(NodeKey from, Generation generation, std::uint
       rare_.hit(Mark::stream_too_old);
       return nullptr;
     }
+    // An owner from the other side of a split brain may hear of a newer generation here first. The
+    // table would come too late, because the stream is sent only once.
+    if (index == 0 && state_ == RegionState::owner) on_table({from, generation}, out);
     // The head implies PREPARE; anything else without it is a leftover of a broken link.
     if (index != 0 || state_ == RegionState::owner) {
       ++counters_.stream_gaps;

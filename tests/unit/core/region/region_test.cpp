@@ -111,6 +111,22 @@ TEST_F(TwoRegions, AnOwnerTakesWhatWentRoundBehindItsFence) {
   EXPECT_EQ(delivered(kEast), (std::vector<std::string>{"first", "second"}));
 }
 
+// Both have owned the shard, on the two sides of a split brain, and east's side has won.
+TEST_F(TwoRegions, AnOutdatedOwnerTakesAStreamThatComesBeforeTheTable) {
+  on(kWest, [](Region& region, auto& out) { region.rehome(generation(1), {}, out); });
+  on(kEast, [](Region& region, auto& out) {
+    region.rehome(generation(2), {}, out);
+    region.begin(generation(3), kWest, out);
+  });
+  settle();
+  on(kWest, [](Region& region, auto& out) {
+    region.on_table({kEast, generation(2)}, out);
+    EXPECT_TRUE(region.serves());
+    EXPECT_EQ(region.generation(), generation(3));
+    EXPECT_EQ(region.counters().fenced, 1U);
+  });
+}
+
 // East has given the shard to west and is about to get it back, so it holds a message that came
 // directly. Then the fence of a client arrives, whose messages the other node has proxied.
 class ClientFence : public testing::Test {
