@@ -118,7 +118,8 @@ const downing::Side& ControlPlane::side() const {
 }
 
 ClusterSide ControlPlane::heard_side() const {
-  return parts_->liveness.heard_side();
+  // A node that has left hears nobody any more. Its last side could outrank those that stayed.
+  return parts_->outbox.stopped() ? ClusterSide{} : parts_->liveness.heard_side();
 }
 
 ClusterSide ControlPlane::possible_side() const {

@@ -171,7 +171,10 @@ void Driver::apply(control::ControlOutput& output) {
         port_.run([table = table_](DataPlane& plane) { plane.on_table(*table); });
       },
       [](control::Event&) {},  // only observed
-      [this](control::LeaveDone&) { port_.on_left(); },
+      [this](control::LeaveDone&) {
+        synced_.side_due = {};  // no later step would withdraw it
+        port_.on_left();
+      },
       [this](control::DownSelf& o) {
         removed_ = true;
         removal_reason_ = std::move(o.reason);

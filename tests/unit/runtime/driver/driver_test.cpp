@@ -80,6 +80,25 @@ TEST_F(DriverTest, LeavingBeforeTheStartEndsAtOnce) {
   EXPECT_EQ(left_, 1);
 }
 
+TEST_F(DriverTest, ANodeThatHasLeftSpeaksForNoSideOfTheCluster) {
+  const auto members_told = [this] {
+    std::string who;
+    wire::encode_empty(who, wire::Kind::who);
+    pass(node_, [&] { node_.plane->front().on_frame(1, false, who); });
+    const Envelopes answers(std::exchange(node_.wire.front[1], {}));
+    wire::Here here;
+    EXPECT_EQ(wire::decode(answers.all.at(0), here), Errc::ok);
+    return here.side.members.size();
+  };
+  driver_.start(now_, true);
+  run_for(2s);
+  EXPECT_EQ(members_told(), 1U);
+  driver_.leave(now_);
+  for (int i = 0; i < 1000 && left_ == 0; ++i) run_for(10ms);
+  ASSERT_EQ(left_, 1);
+  EXPECT_EQ(members_told(), 0U);
+}
+
 TEST_F(DriverTest, OnlyConnectedNodesAreProbed) {
   meet_seed();
   driver_.on_link_lost(now_, key_of(3));
