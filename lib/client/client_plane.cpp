@@ -212,7 +212,10 @@ Errc ClientPlane::submit(wire::Message& message, std::uint64_t slot, Time deadli
 // goes through the node greeted first. Invariant: a way that was used has a session, for the loss
 // of the session ends the way.
 bool ClientPlane::open_way(core::Route& route) {
-  if (route.may_send() && sessions_.ready(route.via())) return true;
+  // A node that has said goodbye soon passes nothing on. Messages wait for its session to end.
+  const bool direct = route.stamp().known();
+  if (route.may_send() && (direct ? sessions_.ready(route.via()) : sessions_.stays(route.via())))
+    return true;
   if (route.fence_id() != 0 || route.used()) return false;
   const NodeKey home = sessions_.any();
   if (home == kNoNode) return false;

@@ -404,6 +404,22 @@ std::vector<std::string> ClientSessions::take_from_leavers(
   std::vector<std::string> taken;
   for (auto& [node, session] : by_node_) {
     if (!session->leaving) continue;
+    flush(*session);
+    for (const std::string& frame : std::exchange(session->blocked, {})) {
+      std::string kept;
+      std::string_view rest = frame;
+      wire::Envelope envelope;
+      while (!rest.empty() && wire::next_envelope(rest, envelope) == Errc::ok) {
+        if (!wire::is_counted(envelope.kind) || !wanted(envelope.message)) {
+          kept += envelope.raw;
+          continue;
+        }
+        session->receipts.on_unsent(envelope.kind == wire::Kind::tell);
+        session->receipts.on_taken_back(envelope.kind == wire::Kind::tell);
+        taken.emplace_back(envelope.raw);
+      }
+      if (!kept.empty()) session->blocked.push_back(std::move(kept));
+    }
     for (Waiting& waiting : std::exchange(session->waiting, {})) {
       if (wire::is_counted(waiting.kind) && wanted(wire::own_envelope(waiting.envelope).message)) {
         session->receipts.on_taken_back(waiting.kind == wire::Kind::tell);

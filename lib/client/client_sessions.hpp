@@ -79,6 +79,11 @@ class ClientSessions {
   // Whoever else has a session here is no member any more: it is gone, unless it answers now.
   void doubt_all_but(const std::vector<NodeInfo>& members);
   [[nodiscard]] bool ready(NodeKey node) { return find_ready(node) != nullptr; }
+  // It has a session, and has not said goodbye.
+  [[nodiscard]] bool stays(NodeKey node) {
+    const Session* const session = find_ready(node);
+    return session != nullptr && !session->leaving;
+  }
   [[nodiscard]] bool any_ready() const { return !by_node_.empty(); }
   // Any ready session whose node stays, the oldest first; kNoNode if there is none.
   [[nodiscard]] NodeKey any() const;
@@ -122,7 +127,7 @@ class ClientSessions {
   void flush();
   // When it is due again, for what the last one held back.
   [[nodiscard]] Time next_flush() const { return next_flush_; }
-  // Takes back the wanted messages that still wait for the credit of a leaving node, in order.
+  // Takes back the wanted messages that still wait to be sent to a leaving node, in order.
   std::vector<std::string> take_from_leavers(
       const std::function<bool(const wire::Message&)>& wanted);
   // Says that this client is gone; returns what was not sent.

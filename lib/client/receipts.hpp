@@ -26,6 +26,11 @@ class Receipts {
     accepted_.tells -= tell ? 1 : 0;
   }
   void on_sent(bool tell) { sent_.add(tell); }
+  // One that `on_sent` counted, but the socket has not taken.
+  void on_unsent(bool tell) {
+    --sent_.messages;
+    sent_.tells -= tell ? 1 : 0;
+  }
   // `behind_all`: the socket has taken everything that `on_sent` counted.
   void on_ping(bool behind_all) { pings_.push_back(behind_all ? sent_ : confirmed_); }
   void on_pong() {

@@ -521,6 +521,35 @@ TEST_P(ClientPlaneTest, UnroutedTellsThatWaitForALeavingNodeGoFirstToTheNext) {
   EXPECT_EQ(plane_.pending_tells(), 3U);
 }
 
+TEST_P(ClientPlaneTest, UnroutedTellsThatTheSocketOfALeavingNodeRefusedGoFirstToTheNext) {
+  greet("a", a_);
+  greet("b", b_);
+  port_.full = true;
+  EXPECT_EQ(tell("one"), Errc::ok);
+  std::string goodbye;
+  wire::encode_empty(goodbye, wire::Kind::goodbye);
+  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), goodbye); });
+  port_.full = false;
+  EXPECT_EQ(tell("two"), Errc::ok);
+  EXPECT_THAT(sent("a"), IsEmpty());
+  EXPECT_THAT(sent("b"), ElementsAre("one", "two"));
+  EXPECT_EQ(plane_.pending_tells(), 2U);
+}
+
+TEST_F(SmartClient, NothingNewGoesThroughANodeThatHasSaidGoodbye) {
+  table(node_key("node-c", 1), 2);
+  EXPECT_EQ(tell("one"), Errc::ok);
+  EXPECT_THAT(sent("a"), ElementsAre("one"));
+  std::string goodbye;
+  wire::encode_empty(goodbye, wire::Kind::goodbye);
+  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), goodbye); });
+  EXPECT_EQ(tell("two"), Errc::ok);
+  EXPECT_THAT(sent("a"), IsEmpty());
+  EXPECT_THAT(sent("b"), IsEmpty());
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("a")); });
+  EXPECT_THAT(sent("b"), ElementsAre("two"));
+}
+
 TEST_P(ClientPlaneTest, AFlushWaitsOnlyForEarlierMessages) {
   EXPECT_EQ(tell("early"), Errc::ok);
   ClientPlane::FlushPoint point;
