@@ -41,6 +41,7 @@ struct Node {
   Time judged{};           // when it looked last; of this machine's clock
   bool leaving = false;    // was told to; a late control loop may not know yet
   std::optional<runtime::Shutdown> shutdown;
+  Time left_at{};                             // when that began
   std::deque<std::function<void()>> inbox;    // what arrives while it stands still
   std::deque<std::function<void()>> unread;   // frames that a held process does not read
   std::deque<std::function<void()>> unheard;  // gossip for a control loop that is late

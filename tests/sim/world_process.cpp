@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 
 constexpr Duration kRestartAfterLeave = 2s;
 constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
+// Peers close their links to a node that has left, so no answer reaches it later.
+constexpr Duration kPeersClose = 3s;
 constexpr int kDurablePasses = 100;
 constexpr int kFullPasses = 100;
 // A pass that takes longer is a pause to the others.
@@ -334,6 +336,7 @@ void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
     node.process->pass(here(node), [&] { advanced = shutdown.step(here(node), node.data()); });
     if (shutdown.closed()) node.process->messenger->calling = false;
   }
+  if (config_.long_queues && now() - node.left_at >= kPeersClose) ledger_.gave_up_answers(now());
   if (!shutdown.done()) return;
   const NodeKey key = node.info.key;
   node.process->messenger->plane = nullptr;
