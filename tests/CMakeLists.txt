@@ -106,13 +106,24 @@ function(shardbus_test label name)
   shardbus_register_test(${label} ${name} $<TARGET_FILE:${target}> ${arg_ARGS})
 endfunction()
 
-# shardbus_python_test(<label> <name> SCRIPT f.py ... [ARGS ...])
+# shardbus_python_test(<label> <name> SCRIPT f.py ... [REST glob] [ARGS ...])
 #
 # Runs pytest files in one process. They find programs in SHARDBUS_BIN_DIR and files in
 # SHARDBUS_SOURCE_DIR, and also need the targets in SHARDBUS_SCRIPT_NEEDS, which a folder sets for
 # all its scripts. Without --full, tests/run leaves out the cases with pytest.mark.full.
+# REST: the files that match and that no earlier test of the folder has named.
 function(shardbus_python_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags}" COST "SCRIPT;ARGS;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags}" "COST;REST" "SCRIPT;ARGS;NEEDS")
+  if(arg_REST)
+    file(GLOB rest CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${arg_REST})
+    get_directory_property(named SHARDBUS_NAMED_SCRIPTS)
+    list(REMOVE_ITEM rest ${named} "")
+    list(APPEND arg_SCRIPT ${rest})
+  endif()
+  if(NOT arg_SCRIPT)
+    message(FATAL_ERROR "${label}.${name} has no script, so pytest would run the whole folder")
+  endif()
+  set_property(DIRECTORY APPEND PROPERTY SHARDBUS_NAMED_SCRIPTS ${arg_SCRIPT})
   list(APPEND arg_NEEDS ${SHARDBUS_SCRIPT_NEEDS})
   shardbus_register_test(${label} ${name} ${SHARDBUS_PYTHON} -m pytest -q -p no:cacheprovider
                          --junitxml=${SHARDBUS_TEST_REPORTS}/${label}.${name}.xml ${arg_SCRIPT}

@@ -1,43 +1,26 @@
-# Real ZeroMQ on loopback, and real processes; every port is 0.
+# Real ZeroMQ on loopback, and real processes.
 
-set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(integration raw_client SCRIPT raw_client_test.py)
-shardbus_python_test(integration malformed SCRIPT malformed_test.py COST 20)
-shardbus_python_test(integration malformed_peer SCRIPT malformed_peer_test.py)
-shardbus_python_test(integration flood SCRIPT flood_test.py)
-shardbus_python_test(integration recovery SCRIPT recovery_test.py COST 15)
-shardbus_python_test(integration python_binding SCRIPT python_binding_test.py COST 20)
-shardbus_python_test(integration worker_leave SCRIPT worker_leave_test.py COST 20)
-shardbus_python_test(integration python_owners SCRIPT python_owners_test.py)
-shardbus_python_test(integration python_lifecycle SCRIPT python_lifecycle_test.py)
-shardbus_python_test(integration python_control SCRIPT python_control_test.py)
-shardbus_python_test(integration python_scale SCRIPT python_scale_test.py FULL)
-shardbus_python_test(integration daemon SCRIPT daemon_test.py COST 85)
-shardbus_python_test(integration placement SCRIPT placement_test.py)
-shardbus_python_test(integration ctl SCRIPT ctl_test.py NEEDS shardbus-floor COST 65)
-shardbus_python_test(integration operate SCRIPT operate_test.py COST 30)
-shardbus_python_test(integration peers SCRIPT peers_test.py COST 45)
-set(quickstart SCRIPT quickstart_test.py NEEDS shardbus-quickstart-driver example_host)
-shardbus_python_test(integration quickstart ${quickstart} ARGS -m "not alone and not full" COST 30)
-# They measure how fast a cluster recovers, on the two cores that there are.
-shardbus_python_test(integration quickstart_recovery ${quickstart} ARGS -m "alone and not full")
-shardbus_python_test(integration quickstart_full ${quickstart} ARGS -m full FULL)
+file(GLOB_RECURSE cases CONFIGURE_DEPENDS *_test.cpp)
+shardbus_test(integration library SOURCES ${cases} COST 70)
 
-shardbus_python_test(integration readme SCRIPT readme_test.py
-                     NEEDS shardbus-quickstart-driver example_host COST 20)
-shardbus_python_test(integration ctl_control SCRIPT ctl_control_test.py)
 add_executable(custom_node control/custom_node.cpp)
 target_link_libraries(custom_node PRIVATE shardbus_flags shardbus::shardbus)
 shardbus_compile_as_test(custom_node)
-shardbus_python_test(integration custom_worker SCRIPT custom_worker_test.py NEEDS custom_node)
-shardbus_python_test(integration large_input SCRIPT large_input_test.py)
-shardbus_python_test(integration pause SCRIPT pause_test.py COST 15)
-shardbus_python_test(integration bench_options SCRIPT bench_options_test.py NEEDS shardbus-floor)
-shardbus_python_test(integration python_worker SCRIPT python_worker_test.py)
-
 shardbus_test_host(lifecycle_host lifecycle/host.cpp)
-shardbus_python_test(integration lifecycle SCRIPT lifecycle_test.py
-                     NEEDS lifecycle_host COST 60)
-shardbus_python_test(integration compile_errors SCRIPT compile_errors_test.py)
-file(GLOB_RECURSE cases CONFIGURE_DEPENDS *_test.cpp)
-shardbus_test(integration library SOURCES ${cases} COST 60)
+
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+set(quickstart shardbus-quickstart-driver example_host)
+shardbus_python_test(integration daemon SCRIPT daemon_test.py COST 50)
+shardbus_python_test(integration ctl SCRIPT bench_options_test.py ctl_test.py ctl_control_test.py
+                     NEEDS shardbus-floor COST 60)
+shardbus_python_test(integration operate SCRIPT operate_test.py pause_test.py peers_test.py
+                     placement_test.py recovery_test.py COST 70)
+shardbus_python_test(integration quickstart SCRIPT quickstart_test.py readme_test.py NEEDS
+                     ${quickstart} COST 40)
+shardbus_python_test(integration lifecycle SCRIPT custom_worker_test.py lifecycle_test.py
+                     worker_leave_test.py NEEDS custom_node lifecycle_host COST 40)
+shardbus_python_test(integration compile_errors SCRIPT compile_errors_test.py FULL BUSY)
+shardbus_python_test(integration python_scale SCRIPT python_scale_test.py FULL)
+shardbus_python_test(integration timings SCRIPT timings_test.py NEEDS ${quickstart} FULL ALONE)
+shardbus_python_test(integration python REST python_*_test.py COST 40)
+shardbus_python_test(integration input REST *_test.py COST 40)

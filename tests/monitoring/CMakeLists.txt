@@ -2,6 +2,5 @@
 shardbus_python_test(monitoring rules SCRIPT rules_test.py)
 if(SHARDBUS_BUILD_TOOLS AND SHARDBUS_HTTP)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-  shardbus_python_test(monitoring scrape SCRIPT scrape_test.py COST 15)
-  shardbus_python_test(monitoring labels SCRIPT labels_test.py)
+  shardbus_python_test(monitoring scrape SCRIPT labels_test.py scrape_test.py)
 endif()

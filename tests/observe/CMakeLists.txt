@@ -8,6 +8,4 @@ shardbus_compile_as_test(observe_embedded)
 shardbus_command_test(observe embedded COMMAND observe_embedded)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(observe http SCRIPT http_test.py)
-shardbus_python_test(observe hot SCRIPT hot_test.py ARGS -s COST 15)
-shardbus_python_test(observe otlp SCRIPT otlp_test.py)
+shardbus_python_test(observe programs REST *_test.py COST 25 ARGS -s)

@@ -5,16 +5,11 @@ shardbus_test(security library SOURCES embedded_test.cpp guard_test.cpp rules_te
 shardbus_test_host(security_host host.cpp)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl security_host)
-foreach(part IN ITEMS authentication access rotation limits audit_log frames sessions flow gossip
-                      resources)
-  shardbus_python_test(security ${part} SCRIPT test_${part}.py ARGS -m "not full")
-  shardbus_python_test(security ${part}_full SCRIPT test_${part}.py ARGS -s -m full
-                       FULL)
-endforeach()
-set(parts diagnosis signals case_index)
+shardbus_python_test(security keys SCRIPT test_authentication.py test_access.py test_rotation.py
+                     test_audit_log.py COST 25)
+set(with_http test_daemon_options.py test_keygen.py test_http_token.py)
 if(SHARDBUS_HTTP)
-  list(APPEND parts daemon_options keygen http_token)
+  shardbus_python_test(security daemon SCRIPT ${with_http} COST 15)
 endif()
-foreach(part IN LISTS parts)
-  shardbus_python_test(security ${part} SCRIPT test_${part}.py)
-endforeach()
+set_property(DIRECTORY APPEND PROPERTY SHARDBUS_NAMED_SCRIPTS ${with_http})
+shardbus_python_test(security peers REST test_*.py COST 35)

@@ -247,7 +247,7 @@ std::string draw_if_random(std::string seed) {
   if (seed != "random") return seed;
   std::random_device device;
   seed = std::to_string(std::uniform_int_distribution<std::uint64_t>(1, kRandomSeedMax)(device));
-  std::cerr << "first seed: " << seed << '\n';
+  std::cerr << "note: first seed " << seed << '\n';
   return seed;
 }
 
