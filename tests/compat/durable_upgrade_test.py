@@ -13,7 +13,7 @@ import time
 
 import pytest
 import released
-from addresses import free_addresses
+from ports import free_address
 from v0_1.harness import PATIENCE, SHARDBUSD, background, start_broker, wait_until
 from v0_2.support import HERE
 
@@ -112,7 +112,7 @@ def wait_for_empty_outboxes(broker):
 # The oldest broker coordinates, so the order decides when and how often that role moves.
 @pytest.mark.parametrize("order", ["abc", "cba"])
 def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order):
-    addresses = free_addresses(NAMES)
+    addresses = {name: free_address() for name in NAMES}
     seeds = ",".join(addresses.values())
     flags = ("--store", new_database(), "--builtin-persistence", "state", "--seeds", seeds,
              "--leave-timeout", f"{PATIENCE}s")

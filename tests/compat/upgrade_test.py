@@ -12,7 +12,7 @@ import threading
 
 import pytest
 import released
-from addresses import free_addresses
+from ports import free_address
 from v0_1.harness import HERE, PATIENCE, SHARDBUSD, background, start_broker, wait_until
 
 NAMES = "abc"
@@ -83,7 +83,7 @@ def move_shards_to(name, broker, shardbus, load):
 @pytest.mark.parametrize("order", ["abc", "cba"])
 def test_rolling_upgrade_loses_and_repeats_nothing(shardbus, order):
     old = released.shardbusd("0.1.0")
-    addresses = free_addresses(NAMES)
+    addresses = {name: free_address() for name in NAMES}
     seeds = ",".join(addresses.values())
     loads = [Load(shardbus, "first"), Load(shardbus, "second")]
     with contextlib.ExitStack() as stack:
