@@ -6,3 +6,5 @@ if(SHARDBUS_TOML)
   target_compile_definitions(shardbus_access_file PRIVATE SHARDBUS_WITH_TOML)
   target_include_directories(shardbus_access_file SYSTEM PRIVATE ${SHARDBUS_TOML_INCLUDE_DIR})
 endif()
+# With a precompiled header, GCC 12 reports false bounds errors where an error text is moved.
+target_compile_options(shardbus_security PRIVATE -Wno-array-bounds)

@@ -80,11 +80,10 @@ Result<std::shared_ptr<const access::Policy>> load_policy(const NodeSecurity& se
 Result<NodeCredentials> load_credentials(const NodeSecurity& security) {
   if (security.node_key.empty()) {
     if (!security.require_auth && security.access_file.empty()) return NodeCredentials{};
-    std::string text = security.require_auth ? "require_auth is on" : "access_file is set";
-    text +=
-        ", but node_key is not; `shardbusctl keygen --cluster FOLDER` writes the "
-        "keys and an access file";
-    return Status(Errc::invalid_argument, std::move(text));
+    return Status(Errc::invalid_argument,
+                  std::string(security.require_auth ? "require_auth is on" : "access_file is set") +
+                      ", but node_key is not; `shardbusctl keygen --cluster FOLDER` writes the "
+                      "keys and an access file");
   }
   Result<KeyPair> own = load_own_keys("node_key", security.node_key);
   auto policy = load_policy(security, own ? own->public_key : "");
