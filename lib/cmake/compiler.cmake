@@ -33,7 +33,9 @@ function(shardbus_precompile target set)
   endif()
   set(owner shardbus_${set}_headers)
   if(NOT TARGET ${owner})
-    add_library(${owner} OBJECT ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/precompiled.cpp)
+    # CMake precompiles a header only for a target that has a source.
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cxx CONTENT "")
+    add_library(${owner} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cxx)
     target_link_libraries(${owner} PRIVATE shardbus_flags ${arg_LIBS})
     target_compile_options(${owner} PRIVATE ${arg_OPTIONS})
     target_precompile_headers(${owner} PRIVATE <algorithm> <chrono> <condition_variable> <deque>

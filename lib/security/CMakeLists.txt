@@ -7,4 +7,4 @@ if(SHARDBUS_TOML)
   target_include_directories(shardbus_access_file SYSTEM PRIVATE ${SHARDBUS_TOML_INCLUDE_DIR})
 endif()
 # With a precompiled header, GCC 12 reports false bounds errors where an error text is moved.
-target_compile_options(shardbus_security PRIVATE -Wno-array-bounds)
+set_target_properties(shardbus_security PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

@@ -15,12 +15,12 @@ set_target_properties(shardbus-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_B
 target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CLI11
                       nlohmann_json::nlohmann_json)
 
-# Left to --full: all but the first block of seeds, the policies (sampled below), minimising, the two
-# broken rules that take dozens of seeds to show, the longer loads, and most failovers.
+# Left to --full: all but the first block of seeds, the policies (sampled below), minimising, the
+# two broken rules that take dozens of seeds to show, the longer loads, and most failovers.
 string(JOIN : long_cases Blocks/Seeds.Hold/1 Blocks/Seeds.Hold/2 Blocks/Seeds.Hold/3
        Blocks/Seeds.Hold/4 Blocks/Seeds.Hold/5 Blocks/Seeds.Hold/6 Blocks/Seeds.Hold/7
-       Blocks/Seeds.Hold/8 Blocks/Seeds.Hold/9 Beside/Policies.* Minimise.* */answer_unchecked */timer_lost
-       LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
+       Blocks/Seeds.Hold/8 Blocks/Seeds.Hold/9 Beside/Policies.* Minimise.* */answer_unchecked
+       */timer_lost LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
        Seeds/Failover.*)
 shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 60
               ARGS --gtest_filter=-${long_cases})
