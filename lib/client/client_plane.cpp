@@ -483,6 +483,7 @@ void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>
   for (Type& type : types_) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       act(type, i, type.shards[i].route.on_way_lost(node));
+      if (!type.shards[i].held.empty()) release(type, i);
     }
   }
   anew_ = anew_ || !sessions_.any_ready();

@@ -550,6 +550,18 @@ TEST_F(SmartClient, NothingNewGoesThroughANodeThatHasSaidGoodbye) {
   EXPECT_THAT(sent("b"), ElementsAre("two"));
 }
 
+TEST_F(SmartClient, WhatWaitedForALeavingNodeGoesOnAlsoIfItsShardHasNoOwner) {
+  table(kNoNode, 2);
+  EXPECT_EQ(tell("one"), Errc::ok);
+  EXPECT_THAT(sent("a"), ElementsAre("one"));
+  std::string goodbye;
+  wire::encode_empty(goodbye, wire::Kind::goodbye);
+  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), goodbye); });
+  EXPECT_EQ(tell("two"), Errc::ok);
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("a")); });
+  EXPECT_THAT(sent("b"), ElementsAre("two"));
+}
+
 TEST_P(ClientPlaneTest, AFlushWaitsOnlyForEarlierMessages) {
   EXPECT_EQ(tell("early"), Errc::ok);
   ClientPlane::FlushPoint point;
