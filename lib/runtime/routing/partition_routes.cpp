@@ -52,7 +52,7 @@ void PartitionRoutes::step() {
 
 bool PartitionRoutes::advance(Type& type, Flush& flush) {
   for (const ShardId id : std::exchange(flush.unfenced, {}))
-    (fence(type, id, flush.entry) ? flush.fenced : flush.unfenced).push_back(id);
+    (fence(type, id, flush) ? flush.fenced : flush.unfenced).push_back(id);
   const auto through = [&](ShardId id) {
     const core::Route& route = type.shards[id.value].route;
     if (flush.entry.owner == kNoNode) return route.fence_id() == 0 || !linked(route.via());
@@ -61,8 +61,9 @@ bool PartitionRoutes::advance(Type& type, Flush& flush) {
   return flush.unfenced.empty() && std::ranges::all_of(flush.fenced, through);
 }
 
-// False: the route is not ready for that yet. `entry`: where it must lead, or empty.
-bool PartitionRoutes::fence(Type& type, ShardId id, const TableEntry& entry) {
+// False: the route is not ready for that yet, or needs another fence.
+bool PartitionRoutes::fence(Type& type, ShardId id, Flush& flush) {
+  const TableEntry& entry = flush.entry;  // where it must lead, or empty
   Shard& shard = type.shards[id.value];
   core::Route& route = shard.route;
   // A table may name an owner that died before this node joined. Nothing was sent there.
@@ -74,10 +75,14 @@ bool PartitionRoutes::fence(Type& type, ShardId id, const TableEntry& entry) {
   }
   if (!route.may_send() || route.via() != entry.owner || route.generation() != entry.generation)
     return false;
-  // A former owner has forwarded its clients' messages, perhaps through other former owners.
   shard.proxies = true;
-  router_.act(type, id, route.flush(shard.region.takes() ? context_.self() : entry.owner));
-  return true;
+  // A former owner has forwarded its clients' messages, perhaps through other former owners. Its
+  // own have gone straight to the owner, so it fences one way after the other.
+  const bool region_first = entry.owner != context_.self() && shard.region.takes() &&
+                            std::ranges::count(flush.fenced_region, id) == 0;
+  if (region_first) flush.fenced_region.push_back(id);
+  router_.act(type, id, route.flush(region_first ? context_.self() : entry.owner));
+  return !region_first;
 }
 
 }  // namespace shardbus::runtime

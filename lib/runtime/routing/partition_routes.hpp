@@ -34,12 +34,13 @@ class PartitionRoutes {
     TableEntry entry;
     std::vector<ShardId> unfenced;
     std::vector<ShardId> fenced{};
+    std::vector<ShardId> fenced_region{};  // of `unfenced`: the first of their two fences is out
     Time asked{};
     bool open = false;
   };
 
   bool advance(Type& type, Flush& flush);
-  bool fence(Type& type, ShardId id, const TableEntry& entry);
+  bool fence(Type& type, ShardId id, Flush& flush);
   [[nodiscard]] bool linked(NodeKey node) const {
     return node == context_.self() || links_.takes(node);
   }

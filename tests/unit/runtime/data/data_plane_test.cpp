@@ -60,6 +60,37 @@ TEST_F(DataPlaneTest, ARetiredPlaneDoesNotHandleWhatWaitedForAFence) {
   EXPECT_FALSE(outcome.error == Errc::ok || error_info(outcome.error).may_have_happened);
 }
 
+// A fence that follows the forwarded messages can pass those that the node itself has sent.
+TEST_F(DataPlaneTest, AFormerOwnerFencesBothOfItsWaysBeforeASplit) {
+  const ShardName shard{"log", ShardId{0}};
+  const TableEntry entry{key_of(2), TestNode::generation(2)};
+  connect();
+  pass(b_, [&] { b_.host("log"); });
+  pass(a_, [&] {
+    a_.host("log");
+    a_.own("log");
+    a_.plane->on_region_command(key_of(1), BeginHandoff{shard, entry.generation, entry.owner});
+  });
+  exchange();
+  pass(a_, [&] { a_.owner("log", entry.owner, 2); });
+  a_.listener.control.clear();
+  const PartitionCommand prepare{PartitionCommand::Step::prepare,
+                                 TestNode::generation(3),
+                                 {"log", kShards, {}},
+                                 {shard.shard},
+                                 entry};
+  pass(a_, [&] { a_.plane->on_region_command(key_of(1), prepare); });
+  for (const wire::Kind way : {wire::Kind::stream_fence, wire::Kind::fence}) {
+    EXPECT_TRUE(a_.listener.control.empty());
+    ASSERT_EQ(a_.wire.link.size(), 1U);
+    EXPECT_EQ(Envelopes({a_.wire.link.front().second}).of(way).size(), 1U);
+    move(a_, b_);
+    move(b_, a_);
+  }
+  ASSERT_EQ(a_.listener.control.size(), 1U);
+  EXPECT_TRUE(std::holds_alternative<PartitionAnswer>(a_.listener.control.front()));
+}
+
 // What a callback sends waits until it has returned; what comes then is behind it.
 TEST_F(DataPlaneTest, AMessageDoesNotOvertakeWhatACallbackSent) {
   std::vector<std::string> notes;
