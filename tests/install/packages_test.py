@@ -127,6 +127,6 @@ def test_an_ordinary_installation_has_no_files_of_the_service(tmp_path):
 
 def test_shell_scripts_pass_shellcheck():
     scripts = [path for path in PACKAGING.rglob("*")
-               if path.is_file() and path.read_bytes().startswith(b"#!")]
+               if path.is_file() and path.suffix != ".py" and path.read_bytes().startswith(b"#!")]
     assert len(scripts) >= 5
     run("shellcheck", *scripts)
