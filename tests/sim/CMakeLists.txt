@@ -22,7 +22,7 @@ string(JOIN : long_cases Blocks/Seeds.Hold/1 Blocks/Seeds.Hold/2 Blocks/Seeds.Ho
        Blocks/Seeds.Hold/8 Blocks/Seeds.Hold/9 Beside/Policies.* Minimise.* */answer_unchecked
        */timer_lost LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
        Seeds/Failover.*)
-shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 60
+shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 140
               ARGS --gtest_filter=-${long_cases})
 shardbus_command_test(sim cases_full COMMAND sim_cases --gtest_filter=${long_cases} FULL BUSY)
 shardbus_command_test(sim failover BUSY COMMAND sim_cases
