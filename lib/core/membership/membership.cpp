@@ -171,7 +171,7 @@ bool Membership::advance_states(const Wishes& wishes, std::vector<Output>& out) 
       members.erase(members.begin() + static_cast<std::ptrdiff_t>(i));
       set_.left.push_back(key);
       if (set_.left.size() > kLeftMax) set_.left.erase(set_.left.begin());
-      what = "remove " + what + " (exiting)";
+      what.insert(0, "remove ").append(" (exiting)");
     } else {
       members[i].state = state;
       what += std::string(" ") + shardbus::to_text(state);
