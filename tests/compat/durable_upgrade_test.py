@@ -100,6 +100,14 @@ def wait_for_shards_on(name, broker):
     wait_until(lambda: name in owners(), f"{name} to own shards")
 
 
+def move_counters_to(name, broker, loads):
+    """Forces handoffs to an upgraded broker: a cluster of mixed versions does not rebalance."""
+    broker.ctl("wait", "--members", len(NAMES), *TYPES)
+    for shard in {load.shardbus.shard_of(one.encode(), 256)
+                  for load in loads for one in load.ids[:4]}:
+        broker.ctl("move", f"counter:{shard}", name)
+
+
 def wait_for_empty_outboxes(broker):
     def empty():
         types = broker.ctl("store", "status")["types"]
@@ -137,6 +145,8 @@ def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order):
                 brokers[name].process.terminate()
                 assert brokers[name].process.wait(2 * PATIENCE) == 0
                 brokers[name] = start(name, SHARDBUSD)
+                if name != order[-1]:
+                    move_counters_to(name, brokers[name], loads)
                 wait_for_shards_on(name, brokers[name])
                 wait_for_rounds()
         for broker in brokers.values():
