@@ -1,5 +1,5 @@
-# Benchmarks. As tests they run for a blink, so that they cannot rot; for numbers run the program by
-# hand from a release build.
+# Benchmarks. They take long to compile, so only --full builds them. It runs each briefly, so that
+# they cannot rot; for numbers run the program by hand from a release build.
 
 add_executable(bench_wire wire_bench.cpp)
 target_include_directories(bench_wire PRIVATE ${PROJECT_SOURCE_DIR}/tests)
@@ -16,11 +16,11 @@ shardbus_precompile(bench_planes optimised)
 add_executable(bench_path path/main.cpp)
 target_link_libraries(bench_path PRIVATE bench_planes)
 shardbus_compile_quickly(bench_path)
-shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any)
+shardbus_command_test(bench path COMMAND bench_path --asks 2000 --path any FULL)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it was recorded
   shardbus_command_test(bench instructions NEEDS bench_path
                         COMMAND ${SHARDBUS_PYTHON} instructions.py $<TARGET_FILE:bench_path>
-                        BUSY COST 20)
+                        FULL BUSY COST 20)
   set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
@@ -29,11 +29,11 @@ add_executable(bench_memory memory_bench.cpp)
 target_link_libraries(bench_memory PRIVATE bench_planes)
 shardbus_compile_quickly(bench_memory)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  shardbus_command_test(bench memory COMMAND bench_memory --entities 100000 --limit 140)
+  shardbus_command_test(bench memory COMMAND bench_memory --entities 100000 --limit 140 FULL)
   add_executable(bench_churn churn_bench.cpp)
   target_link_libraries(bench_churn PRIVATE shardbus::shardbus shardbus_flags)
   shardbus_compile_quickly(bench_churn)
-  shardbus_command_test(bench churn COMMAND bench_churn 1000000 0 BUSY)
+  shardbus_command_test(bench churn COMMAND bench_churn 1000000 0 FULL BUSY)
   shardbus_command_test(bench churn_ten_million COMMAND bench_churn 10000000 0 FULL)
 endif()
 
@@ -44,7 +44,9 @@ if(TARGET shardbus_tools)
   set_target_properties(shardbus-floor PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
   target_include_directories(shardbus-floor PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(shardbus-floor PRIVATE shardbus_flags shardbus_tools PkgConfig::libzmq)
-  shardbus_command_test(bench floor COMMAND shardbus-floor --asks 2000 --batched --follow)
+  shardbus_command_test(bench floor COMMAND shardbus-floor --asks 2000 --batched --follow FULL)
+  shardbus_python_test(bench floor_options SCRIPT floor_test.py FULL
+                       NEEDS shardbusd shardbusctl shardbus-floor)
   shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
 endif()
 

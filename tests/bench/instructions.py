@@ -81,7 +81,7 @@ def main():
     parser.add_argument("--record", action="store_true", help="write instructions.json anew")
     options = parser.parse_args()
     if shutil.which("valgrind") is None:
-        sys.exit("valgrind is not installed; `tests/run bench` installs it")
+        sys.exit("valgrind is not installed; `tests/run --full bench` installs it")
     tools = toolchain(options.program)
     recorded = json.loads(RECORD.read_text(encoding="utf-8")) if RECORD.exists() else {}
     if not options.record and recorded.get("toolchain") != tools:

@@ -1,5 +1,10 @@
-# Every run replays the corpus. tests/run --full also fuzzes, with libFuzzer. That needs clang,
-# which need not be the compiler of everything else, so each is built by a command of its own.
+# The corpus is replayed under the sanitizers, which see what a parser does wrong, and by --full.
+# tests/run --full also fuzzes, with libFuzzer. That needs clang, which need not be the compiler of
+# everything else, so each is built by a command of its own.
+
+if(NOT SHARDBUS_SANITIZER)
+  set(replay_when FULL)
+endif()
 
 set(SHARDBUS_FUZZ_COMPILER clang++ CACHE STRING "A compiler that has libFuzzer")
 
@@ -23,7 +28,7 @@ function(shardbus_fuzz name)
   add_executable(replay_${name} ${sources} $<TARGET_OBJECTS:fuzz_replay>)
   shardbus_test_settings(replay_${name})
   shardbus_compile_as_test(replay_${name})
-  shardbus_command_test(fuzz ${name}_corpus NEEDS replay_${name}
+  shardbus_command_test(fuzz ${name}_corpus ${replay_when} NEEDS replay_${name}
                         COMMAND ${run} --program $<TARGET_FILE:replay_${name}> replay ${name})
 
   set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fuzz_${name})

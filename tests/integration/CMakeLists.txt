@@ -12,7 +12,7 @@ set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 set(quickstart shardbus-quickstart-driver example_host)
 shardbus_python_test(integration daemon SCRIPT daemon_test.py COST 50)
 shardbus_python_test(integration ctl SCRIPT bench_options_test.py ctl_test.py ctl_control_test.py
-                     NEEDS shardbus-floor COST 60)
+                     COST 60)
 shardbus_python_test(integration operate SCRIPT operate_test.py pause_test.py peers_test.py
                      placement_test.py recovery_test.py COST 70)
 shardbus_python_test(integration quickstart SCRIPT quickstart_test.py readme_test.py NEEDS

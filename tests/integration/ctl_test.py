@@ -469,18 +469,6 @@ def test_bench_leaves_a_cluster_alone_that_it_cannot_measure(name):
     assert done.returncode == 2 and "a cluster that it starts itself" in done.stderr, done.stderr
 
 
-def test_bench_throughput_is_held_against_bare_zeromq():
-    result = ctl_json("bench", "throughput", "--asks", "5000", "--entities", "50", "--window", "32",
-                      "--layout", "processes", "--rounds", "2", "--floor")
-    assert result["asks"] == result["replies"] == 10000 and result["rounds"] == 2
-    assert result["asks_per_s"] * result["wall_ms"] / 1000 == pytest.approx(5000, rel=0.02)
-    for name in ("rate", "cpu", "p50", "p99"):
-        ratio = f"{name}_ratio_to_floor"
-        both = result[f"{ratio}_min"], result[f"{ratio}_max"]
-        assert 0 < both[0] <= both[1] and result[ratio] == pytest.approx(sum(both) / 2, abs=0.002)
-    assert result["floor_asks_per_s"] > 0 and result["floor_cpu_us"] > 0
-
-
 @pytest.mark.parametrize("arguments", [
     pytest.param(["--layout", "processes", "--busy", "1"], marks=pytest.mark.full),
     ["--layout", "local", "--spacing", "fixed"]])

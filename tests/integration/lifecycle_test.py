@@ -90,6 +90,7 @@ def two(backend):
         yield cluster
 
 
+@pytest.mark.parametrize("backend", ["inline", "pool", "worker"], indirect=True)
 def test_a_waiting_handler_blocks_its_entity_and_no_other(one):
     slow = one.new()
     first, second = send(slow, add=1, sleep_ms=400), send(slow, "add", amount=1)

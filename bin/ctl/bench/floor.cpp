@@ -28,7 +28,7 @@ Figures measure_floor(std::uint32_t servers, std::uint64_t asks, std::uint64_t w
   const std::string program = shardbus_tools::beside_this_program("shardbus-floor");
   if (::access(program.c_str(), X_OK) != 0) {
     fail(Exit::failed, program + " cannot be run: " + std::strerror(errno) +
-                           "; `tests/run bench` builds it in the source tree; it is not installed");
+                           "; it is not installed, and `tests/run --full bench.floor` builds it");
   }
   std::vector<std::string> words{program,     "--json",
                                  "--servers", std::to_string(servers),
