@@ -191,6 +191,7 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
         type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::handoff; }));
     view.move_limit = std::min(before, most - std::min(most, open));
   }
+  if (view.move_limit == 0) allow_one_stranded(type, view);
   apply_plan(now, name, type, view, totals);
   if (durable) return;
   std::size_t used = 0;
@@ -198,6 +199,26 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
     if (!view.fixed[i] && type.shards[i].op.kind == OpKind::handoff) ++used;
   }
   budget = before > used ? before - used : 0;
+}
+
+// A shard is stranded when its owner has no host for it any more. The moves that fill the limit may
+// wait for handlers that wait for it, so one such shard of each type may always move.
+void Coordinator::allow_one_stranded(const Type& type, PlacementSnapshot& view) const {
+  const auto lost_host = [&](NodeKey key) {
+    const Peer* owner = find(key);
+    return owner != nullptr && !owner->dead && find_hosted(owner->hosts, view.type) == nullptr;
+  };
+  const auto leaves_it = [&](const Shard& shard) {
+    return shard.op.kind == OpKind::handoff && lost_host(shard.op.from);
+  };
+  if (std::ranges::any_of(type.shards, leaves_it)) return;
+  std::vector<bool> others = view.fixed;
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    if (view.fixed[i] || view.owners[i] == kNoNode) continue;
+    others[i] = !lost_host(view.owners[i]);
+    if (!others[i]) view.move_limit = 1;
+  }
+  if (view.move_limit > 0) view.fixed = std::move(others);
 }
 
 PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const Type& type,
