@@ -25,7 +25,7 @@ set(SHARDBUS_TEST_ENVIRONMENT
 #   NEEDS ...   targets that tests/run builds first
 #   FULL        only with tests/run --full
 #   BUSY        it only computes, so it runs at a low priority and does not delay real clusters
-#   ALONE       it measures speed, so nothing runs beside it. Only for FULL
+#   ALONE       it measures speed or needs all cores, so nothing runs beside it. Only for FULL
 #   COST s      about how long it takes, if above 10 s. ctest starts the longest tests first, and
 #               has no timings of its own in a new build folder
 set(test_flags FULL BUSY ALONE)

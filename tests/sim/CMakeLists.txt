@@ -43,7 +43,11 @@ shardbus_seeds(splits_two_sides --splits --seed 1130 --seeds 1)
 shardbus_seeds(splits_foreign_route --splits --durable --seed 2987 --seeds 1)
 
 # Each run draws other seeds, and prints them.
-shardbus_seeds(new_seeds --seed random --seeds 3000 FULL)
-shardbus_seeds(new_seeds_durable --seed random --seeds 3000 --durable FULL)
-shardbus_seeds(new_seeds_splits --seed random --seeds 3000 --splits FULL)
-shardbus_seeds(new_seeds_durable_splits --seed random --seeds 3000 --splits --durable FULL)
+function(shardbus_new_seeds name)
+  shardbus_command_test(sim ${name} FULL ALONE
+                        COMMAND shardbus-sim --seed random --seeds 3000 ${ARGN})
+endfunction()
+shardbus_new_seeds(new_seeds)
+shardbus_new_seeds(new_seeds_durable --durable)
+shardbus_new_seeds(new_seeds_splits --splits)
+shardbus_new_seeds(new_seeds_durable_splits --splits --durable)

@@ -30,7 +30,7 @@ PATIENT = ("--failure-timeout", "60s", "--stable-after", "60s")
 
 def patiently(words):
     """Gives shardbusctl time for a busy machine, unless the test sets a timeout."""
-    return words if "--timeout" in words else ("--timeout", f"{PATIENCE}s", *words)
+    return words if "--timeout" in words else ("--timeout", f"{PATIENCE * SLOWER}s", *words)
 
 
 class Node:

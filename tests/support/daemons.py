@@ -117,7 +117,8 @@ class Process:
         """Waits for a log line with this text in it."""
         with self._changed:
             found = self._changed.wait_for(
-                lambda: self._ended or any(text in line for line in self._log), PATIENCE)
+                lambda: self._ended or any(text in line for line in self._log),
+                PATIENCE * SLOWER)
             assert found and any(text in line for line in self._log), "\n".join(self._log)
 
     def wait_for_line(self, *texts, start=0):
@@ -126,7 +127,7 @@ class Process:
             return next((line for line in self._log[start:] if any(t in line for t in texts)), None)
 
         with self._changed:
-            self._changed.wait_for(lambda: self._ended or find(), PATIENCE)
+            self._changed.wait_for(lambda: self._ended or find(), PATIENCE * SLOWER)
             assert find(), f"no line with {texts} in:\n" + "\n".join(self._log)
             return find()
 
@@ -149,7 +150,7 @@ class Process:
     def terminate(self):
         self.process.terminate()
 
-    def wait(self, patience=PATIENCE):
+    def wait(self, patience=PATIENCE * SLOWER):
         """Gives the exit code."""
         return self.process.wait(patience)
 
@@ -183,7 +184,7 @@ def ctl(*arguments, node=None, env=None, **run):
     """Runs shardbusctl."""
     where = ["--node", node] if node else []
     return subprocess.run([BIN / "shardbusctl", *where, *arguments], capture_output=True,
-                          text=True, timeout=PATIENCE * 2, check=False,
+                          text=True, timeout=PATIENCE * SLOWER * 2, check=False,
                           env=env or environment(), **run)
 
 

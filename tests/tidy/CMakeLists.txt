@@ -10,7 +10,7 @@ foreach(rule IN ITEMS layers sizes format places errors peers python headers cla
   shardbus_command_test(tidy ${rule} BUSY COMMAND ${SHARDBUS_PYTHON} check_${rule}.py)
 endforeach()
 foreach(rule IN ITEMS headers clang_tidy)
-  shardbus_command_test(tidy ${rule}_all FULL BUSY
+  shardbus_command_test(tidy ${rule}_all FULL ALONE
                         COMMAND ${SHARDBUS_PYTHON} check_${rule}.py --all)
 endforeach()
 shardbus_python_test(tidy languages SCRIPT languages_test.py BUSY COST 100)
@@ -18,3 +18,6 @@ shardbus_python_test(tidy checks BUSY SCRIPT count_cases_test.py docs_test.py li
                      tidy_test.py version_test.py)
 # Whichever comes first installs the linters.
 set_tests_properties(tidy.python tidy.checks PROPERTIES RESOURCE_LOCK linters COST 20)
+# These check the whole tree when their rules change, or when the history lacks the linted commit.
+set_tests_properties(tidy.clang_tidy tidy.clang_tidy_all tidy.headers tidy.languages
+                     PROPERTIES TIMEOUT 7200)
