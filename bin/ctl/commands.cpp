@@ -77,6 +77,7 @@ struct EntityArguments {
   std::string type, id, method, json = "null";
   milliseconds timeout{5000};
   std::string operation;
+  bool iso_times = false;
 };
 
 void add_entity(CLI::App& command, EntityArguments& arguments) {
@@ -169,6 +170,7 @@ void add_ask(CLI::App& app, const Globals& globals) {
   auto arguments = std::make_shared<EntityArguments>();
   CLI::App& command = add_command(app, "ask", "Send a message and print the reply as JSON.");
   add_message(command, *arguments);
+  command.add_flag("--iso-times", arguments->iso_times, "Print times as RFC 3339 strings.");
   on_parsed(command, arguments, [&globals](const EntityArguments& given) {
     const std::string payload = payload_of(given);
     Session session(globals);
@@ -176,7 +178,8 @@ void add_ask(CLI::App& app, const Globals& globals) {
     const auto answer =
         session.try_ask({given.type, given.id, given.method, payload}, globals.timeout);
     if (!answer) refuse_ask(given, answer.error());
-    const Json& reply = *answer;
+    Json reply = *answer;
+    if (given.iso_times) write_times_as_text(reply);
     print_json(globals.json ? Json{{"reply", reply}} : reply);
   });
 }

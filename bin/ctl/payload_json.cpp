@@ -5,6 +5,8 @@
 #include <bit>
 #include <cctype>
 #include <cmath>
+#include <cstdio>
+#include <ctime>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -311,7 +313,42 @@ Json read(const msgpack::object& object) {
   }
 }
 
+// Nothing, unless `bytes` are one of MessagePack's three forms of a timestamp.
+std::optional<std::string> time_text(std::string_view bytes) {
+  const auto number = [](std::string_view part) {
+    std::uint64_t value = 0;
+    for (const char byte : part) value = value << 8 | static_cast<unsigned char>(byte);
+    return value;
+  };
+  if (bytes.size() != 4 && bytes.size() != 8 && bytes.size() != 12) return {};
+  const bool wide = bytes.size() == 12;
+  const std::uint64_t low = number(bytes.substr(wide ? 4 : 0));
+  const std::uint64_t nanoseconds = wide ? number(bytes.substr(0, 4)) : low >> 34;
+  const auto seconds = static_cast<std::time_t>(wide ? low : low & ((std::uint64_t{1} << 34) - 1));
+  std::tm utc{};
+  if (nanoseconds > 999'999'999 || gmtime_r(&seconds, &utc) == nullptr) return {};
+  if (utc.tm_year < -1900 || utc.tm_year > 9999 - 1900) return {};
+  std::array<char, 96> text{};
+  std::snprintf(text.data(), text.size(), "%04d-%02d-%02dT%02d:%02d:%02d.%09u", utc.tm_year + 1900,
+                utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
+                static_cast<unsigned>(nanoseconds));
+  std::string time = text.data();
+  time.erase(time.find_last_not_of('0') + 1);
+  if (time.back() == '.') time.pop_back();
+  return time + "Z";
+}
+
 }  // namespace
+
+void write_times_as_text(Json& value) {
+  if (value.is_object() && value.size() == 1 && value.contains("$ext")) {
+    const Json& extension = value["$ext"];
+    if (extension[0] != -1) return;
+    if (auto text = time_text(from_hex(extension[1]).value_or(""))) value = std::move(*text);
+  } else if (value.is_structured()) {
+    for (Json& item : value) write_times_as_text(item);
+  }
+}
 
 Result<std::string> json_to_msgpack(std::string_view text) {
   Builder builder;

@@ -25,5 +25,7 @@ inline constexpr std::size_t kMaxDepth = 32;
 shardbus::Result<std::string> json_to_msgpack(std::string_view text);
 // An empty payload is null. Errors: decode_failed where the bytes are not one msgpack value.
 shardbus::Result<Json> msgpack_to_json(std::string_view payload);
+// Replaces each timestamp of the years 0 to 9999 with an RFC 3339 string in UTC.
+void write_times_as_text(Json& value);
 
 }  // namespace shardbusctl

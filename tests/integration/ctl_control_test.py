@@ -34,6 +34,17 @@ def test_an_operation_is_applied_once(node):
     assert ctl_json("ask", "counter", "op", "get", node=node) == {"reply": 5}
 
 
+def test_times_are_printed_as_text_on_request(node):
+    times = [{"$ext": [-1, data]} for data in (
+        "6b85b928", "1d5353006b85b928", "00000001ffffffffffffffff",
+        "000000007fffffffffffffff", "00")]
+    ctl_json("ask", "kv", "times", "set", json.dumps({"at": times}), node=node)
+    assert ctl_json("ask", "kv", "times", "get", node=node) == {"reply": {"at": times}}
+    assert ctl_json("ask", "kv", "times", "get", "--iso-times", node=node)["reply"]["at"] == [
+        "2027-03-01T18:30:00Z", "2027-03-01T18:30:00.123Z", "1969-12-31T23:59:59.000000001Z",
+        *times[3:]]
+
+
 def test_listed_ids_are_distinct_and_can_be_pasted_into_a_shell(node):
     ids = sorted([b"user:42", b"user/42", b"user 42", b"user:42 ", b"~", b"it's", b"$HOME",
                   b"\x1b[2J\n", b"\xff", "größer".encode()])
