@@ -3,4 +3,5 @@ shardbus_module(wire STANDARD 23
   HOT fields.cpp message_codec.cpp
   SOURCES control_codec.cpp cursor.cpp handoff_codec.cpp routing_codec.cpp session_codec.cpp
   diagnosis.cpp durable_codec.cpp headers.cpp lifecycle_codec.cpp text.cpp transfer_codec.cpp
-  busy_codec.cpp partition_codec.cpp pressure_codec.cpp trace_context.cpp worker_codec.cpp)
+  busy_codec.cpp partition_codec.cpp pressure_codec.cpp trace_context.cpp value_hash.cpp
+  worker_codec.cpp)

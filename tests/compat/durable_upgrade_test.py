@@ -160,3 +160,23 @@ def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order):
         assert [worker.poll() for worker in workers] == [None, None]
     print(sum(2 * load.rounds * IDS for load in loads), "writes checked;",
           sum(load.repeats for load in loads), "attempts were repeated")
+
+
+def test_a_repeat_is_recognised_by_a_broker_of_the_other_version(shardbus, new_database):
+    addresses = {"old": free_address(), "new": free_address()}
+    seeds = ",".join(addresses.values())
+    flags = ("--store", new_database(), "--builtin-persistence", "state", "--seeds", seeds)
+    programs = {"old": released.shardbusd(RELEASE), "new": SHARDBUSD}
+    with contextlib.ExitStack() as stack:
+        brokers = [stack.enter_context(start_broker(name, *flags, program=programs[name],
+                                                    listen=addresses[name])) for name in programs]
+        brokers[1].ctl("wait", "--members", 2, "--type", "counter")
+        counter = stack.enter_context(
+            shardbus.connect(seeds, timeout=PATIENCE)).entity("counter", "c")
+        shard = shardbus.shard_of(b"c", 256)
+        for count, name in enumerate(["new", "old", "new"], 1):
+            brokers[1].ctl("move", f"counter:{shard}", name)
+            wait_until(lambda name=name: brokers[1].ctl("where", "counter", "c")["owner"] == name,
+                       f"the shard to reach {name}")
+            for step in range(1, count + 1):
+                assert counter.ask("add", {"amount": 1, "by": "ann"}, PATIENCE, f"{step}") == step

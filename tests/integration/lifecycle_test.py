@@ -258,6 +258,14 @@ def test_an_operation_runs_once(one):  # B1
     assert ask(one.new(), add=7, operation="x") == 7
 
 
+def test_a_repeat_may_have_its_keys_in_another_order(one):
+    entity = one.new()
+    assert ask(entity, add=2, sleep_ms=1, operation="x") == 2
+    assert ask(entity, sleep_ms=1, add=2, operation="x") == 2
+    with pytest.raises(shardbus.OperationConflict):
+        ask(entity, add=1, sleep_ms=2, operation="x")
+
+
 def test_a_singleton_starts_by_itself_and_is_kept_alive(two):
     starts, single = two.client.entity("plain", "starts"), two.client.entity("single", "one")
     wait_until(lambda: ask(starts) >= 1)

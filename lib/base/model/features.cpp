@@ -30,6 +30,7 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
   features.emplace_back(kHealingFeature);
   features.emplace_back(kPartitionsFeature);
   features.emplace_back(kLoadFeature);
+  features.emplace_back(kValuesFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

@@ -18,6 +18,8 @@ inline constexpr std::string_view kHealingFeature = "healing";
 inline constexpr std::string_view kPartitionsFeature = "partitions";
 // The node reports its busy time, and as coordinator places by it.
 inline constexpr std::string_view kLoadFeature = "load";
+// The node matches the repeat of an operation by its value, not only by its bytes.
+inline constexpr std::string_view kValuesFeature = "values";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

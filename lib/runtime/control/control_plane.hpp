@@ -73,6 +73,8 @@ class ControlPlane {
   // This node with the members heard in the last second, and with all that may be alive.
   [[nodiscard]] ClusterSide heard_side() const;
   [[nodiscard]] ClusterSide possible_side() const;
+  // Whether the last digest of another member lacks the feature.
+  [[nodiscard]] bool member_lacks(std::string_view feature) const;
   [[nodiscard]] Time joined_at() const;  // kNever: not a member yet
   [[nodiscard]] const Vote& vote() const;
   [[nodiscard]] Authority authority() const;

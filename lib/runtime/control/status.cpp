@@ -126,6 +126,13 @@ ClusterSide ControlPlane::possible_side() const {
   return parts_->liveness.possible_side();
 }
 
+bool ControlPlane::member_lacks(std::string_view feature) const {
+  return std::ranges::any_of(members().members, [&](const Member& member) {
+    const Digest* heard = parts_->directory.digest_of(member.node.key);
+    return heard != nullptr && std::ranges::count(heard->traits.features, feature) == 0;
+  });
+}
+
 bool ControlPlane::wants_busy() const {
   return parts_->loads.wanted();
 }

@@ -128,6 +128,7 @@ class DataPlane {
   void set_cluster_id(std::uint64_t id) { context_.cluster_id = id; }
   void set_side(ClusterSide side) { context_.side = std::move(side); }
   void set_agreed_members(std::vector<NodeKey> keys) { context_.agreed_members = std::move(keys); }
+  void set_fingerprints(FingerprintBy by) { context_.fingerprints = by; }
   // Until when handlers of strict types may start.
   void set_strict_until(Time until);
   void set_known_types(std::vector<HostedType> types);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "base/model/features.hpp"
 #include "base/model/text.hpp"
 #include "base/overloaded.hpp"
 #include "runtime/data/data_plane.hpp"
@@ -116,6 +117,7 @@ void Driver::step(Time now) {
   if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
   sync_members();
+  sync_fingerprints();
   sync_side(now);
   sync_lease();
   measure(now);
@@ -238,6 +240,16 @@ void Driver::sync_members() {
     if (member.state < MemberState::down) keys.push_back(member.node.key);
   }
   port_.run([keys = std::move(keys)](DataPlane& plane) { plane.set_agreed_members(keys); });
+}
+
+// An older member may get the shard, and must then recognise the repeats of what ran here.
+void Driver::sync_fingerprints() {
+  if (std::ranges::count(config_.traits.features, kValuesFeature) == 0) return;
+  const bool by_bytes = control_->member_lacks(kValuesFeature);
+  if (std::exchange(synced_.by_bytes, by_bytes) == by_bytes) return;
+  port_.run([by_bytes](DataPlane& plane) {
+    plane.set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
+  });
 }
 
 void Driver::sync_side(Time now) {

@@ -76,6 +76,7 @@ class Driver {
     std::vector<HostedType> known_types;
     Stamp agreed;
     ClusterSide side;
+    bool by_bytes = false;
     Time side_due{};
     Time busy_due{};
     Time strict_until{};
@@ -90,6 +91,7 @@ class Driver {
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
   void sync_members();
+  void sync_fingerprints();
   void sync_side(Time now);
   void sync_lease();
   void measure(Time now);

@@ -1,6 +1,7 @@
 #include "runtime/durable/calls.hpp"
 
 #include "core/delivery/refusals.hpp"
+#include "runtime/entity/fingerprint.hpp"
 
 namespace shardbus::runtime {
 
@@ -57,7 +58,7 @@ bool Calls::begin(Record& record, Letter& letter) {
   if (!call->is_tell && !open_slot(record, letter, call)) return false;
   if (headers.operation) {
     call->operation = *headers.operation;
-    call->fingerprint = fingerprint_of(letter.message());
+    call->fingerprint = fingerprint_of(letter.message(), context_.fingerprints);
     call->record = record.weak_from_this();
     record.operations->set(call->operation, {OperationIndex::State::open, call});
   }
@@ -84,8 +85,8 @@ bool Calls::open_slot(const Record& record, const Letter& letter, const Call& ca
 void Calls::repeat(Record& record, const Letter& letter, std::string_view operation) {
   const OperationIndex::Entry& first = record.operations->find(operation);
   const ReplyAddress caller = letter.reply_address(context_.self());
-  if (fingerprint_of(letter.message()) !=
-      (first.call ? first.call->fingerprint : first.stored.fingerprint)) {
+  if (!has_fingerprint(letter.message(),
+                       first.call ? first.call->fingerprint : first.stored.fingerprint)) {
     return asks_.answer(caller, {Errc::operation_conflict, conflict_text(operation), {}});
   }
   context_.count(Count::operations_repeated);

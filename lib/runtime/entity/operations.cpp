@@ -1,7 +1,7 @@
 #include "runtime/entity/operations.hpp"
 
-#include "base/hash.hpp"
 #include "core/delivery/refusals.hpp"
+#include "runtime/entity/fingerprint.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
@@ -14,12 +14,6 @@ core::OperationKey operation_key(const EntityShard& shard, const wire::Message& 
 }
 
 }  // namespace
-
-std::uint64_t fingerprint_of(const wire::Message& message) {
-  const std::uint64_t call = fnv1a64_add(fnv1a64(message.method), static_cast<char>(message.kind));
-  return fnv1a64(message.payload.empty() ? pack_nothing() : message.payload, call) &
-         kMaxWireInteger;
-}
 
 std::string conflict_text(std::string_view operation) {
   return "operation \"" + std::string(operation) +
@@ -41,13 +35,12 @@ bool Operations::is_repeat(const EntityShard& shard, const Letter& letter) {
 bool Operations::begin(const EntityShard& shard, Letter& letter) {
   OfType& type = of(shard);
   core::OperationKey key = operation_key(shard, letter.message());
-  const std::uint64_t fingerprint = fingerprint_of(letter.message());
   const Caller caller{letter.reply_address(context_.self()), letter.kept.deadline()};
   const auto* const finished = type.finished.find(key);
   const auto running = type.pending.find(key);
   if (finished != nullptr || running != type.pending.end()) {
-    if (fingerprint !=
-        (finished != nullptr ? finished->fingerprint : running->second->fingerprint)) {
+    const auto first = finished != nullptr ? finished->fingerprint : running->second->fingerprint;
+    if (!has_fingerprint(letter.message(), first)) {
       const std::string text = conflict_text(std::get<2>(key));
       asks_.answer(caller.address, {Errc::operation_conflict, text, {}});
       return false;
@@ -68,6 +61,7 @@ bool Operations::begin(const EntityShard& shard, Letter& letter) {
     }
     return false;
   }
+  const std::uint64_t fingerprint = fingerprint_of(letter.message(), context_.fingerprints);
   if (!caller.address.valid()) {
     type.finished.record(std::move(key), {fingerprint, context_.now, Errc::ok, {}});
     return true;

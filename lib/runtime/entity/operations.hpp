@@ -11,8 +11,6 @@
 
 namespace shardbus::runtime {
 
-// It is stored, and travels between nodes, so it must never change.
-std::uint64_t fingerprint_of(const wire::Message& message);
 std::string conflict_text(std::string_view operation);
 
 class Operations {

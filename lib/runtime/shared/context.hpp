@@ -186,6 +186,9 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "memory_refusals",
     };
 
+// What identifies the message of an operation id. Release 0.2.0 knows only `bytes`.
+enum class FingerprintBy : std::uint8_t { value, bytes };
+
 struct DataContext {
   DataConfig config;
   WirePort* wire = nullptr;
@@ -207,6 +210,7 @@ struct DataContext {
   bool in_user_code = false;  // or in the entity runtime: messages for entities are only queued
   bool long_mailbox = false;  // a message was queued beyond mailbox_messages; see PressureGauge
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
+  FingerprintBy fingerprints = FingerprintBy::value;  // `bytes` while a member needs that
   Marks rare;
   NodeMeters meters;
 
