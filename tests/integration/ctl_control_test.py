@@ -38,9 +38,9 @@ def test_times_are_printed_as_text_on_request(node):
     times = [{"$ext": [-1, data]} for data in (
         "6b85b928", "1d5353006b85b928", "00000001ffffffffffffffff",
         "000000007fffffffffffffff", "00")]
-    ctl_json("ask", "kv", "times", "set", json.dumps({"at": times}), node=node)
-    assert ctl_json("ask", "kv", "times", "get", node=node) == {"reply": {"at": times}}
-    assert ctl_json("ask", "kv", "times", "get", "--iso-times", node=node)["reply"]["at"] == [
+    echo = ("ask", "echo", "times", "echo", json.dumps({"at": times}))
+    assert ctl_json(*echo, node=node) == {"reply": {"at": times}}
+    assert ctl_json(*echo, "--iso-times", node=node)["reply"]["at"] == [
         "2027-03-01T18:30:00Z", "2027-03-01T18:30:00.123Z", "1969-12-31T23:59:59.000000001Z",
         *times[3:]]
 
