@@ -3,7 +3,7 @@
 
 # Raise it when a public struct or vtable changes, so that programs linked against the older library
 # keep loading that one.
-set(SHARDBUS_SOVERSION 6)
+set(SHARDBUS_SOVERSION 7)
 
 file(GLOB module_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/core/*/CMakeLists.txt

@@ -32,16 +32,15 @@ struct Booked {
   MSGPACK_DEFINE_MAP(change);
 };
 
-class Account {
- public:
+struct Account {
   using StoredEvent = Booked;
-  void apply(const Booked& event) { balance_ += event.change; }
+  void apply(const Booked& event) { state += event.change; }
 
   void handle(const Deposit& deposit, Context& context) { context.emit(Booked{deposit.amount}); }
 
   // The event and the tell are committed together, and the receiver applies the tell once.
   shardbus::Result<void> handle(const Transfer& transfer, Context& context) {
-    if (transfer.amount > balance_)
+    if (transfer.amount > state)
       return shardbus::Status(shardbus::Errc::invalid_argument, "the balance is too low");
     context.emit(Booked{-std::int64_t{transfer.amount}});
     context.entity("account", transfer.to).tell("deposit", Deposit{transfer.amount}).check();
@@ -54,14 +53,10 @@ class Account {
                          "transfer", schedule.transfer);
   }
 
-  std::int64_t handle(const Balance&) const { return balance_; }
+  std::int64_t handle(const Balance&) const { return state; }
 
-  // Snapshots, so that recovery does not replay every event.
-  std::int64_t save() const { return balance_; }
-  void load(std::int64_t balance) { balance_ = balance; }
-
- private:
-  std::int64_t balance_ = 0;
+  // The balance. It is also the snapshot, so that a recovery does not replay every event.
+  std::int64_t state = 0;
 };
 
 int main(int count, char** words) try {

@@ -12,6 +12,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <variant>
 
 namespace shardbus::detail {
 
@@ -64,6 +65,10 @@ class ViewFinder : public msgpack::packer<ViewSink> {
   template <class T>
   void visit(const std::shared_ptr<T>& value) {
     if (value) visit(*value);
+  }
+  template <class... T>
+  void visit(const std::variant<T...>& value) {
+    std::visit([this](const auto& held) { this->visit(held); }, value);
   }
   template <class First, class Second>
   void visit(const std::pair<First, Second>& pair) {

@@ -4,7 +4,7 @@
 // map). A struct without fields is an empty map: `struct Get {};`, with or without
 // MSGPACK_DEFINE_MAP(). A nil or empty payload gives a value-initialised message, so that
 // `ask("get")` of a language without the type works. Floats stay floats. Limits: 64 Ki elements per
-// array or map, depth 32.
+// array or map, depth 32. lib/docs/values.md lists the further types, such as times and variants.
 #pragma once
 
 #include <exception>
@@ -20,6 +20,7 @@
 #include "shardbus/export.hpp"
 #include "shardbus/packer.hpp"
 #include "shardbus/status.hpp"
+#include "shardbus/values/variant.hpp"
 
 // msgpack-cxx cannot expand MSGPACK_DEFINE_MAP() without fields; for whoever includes this it can.
 // With fields it stays what it is there.
@@ -39,13 +40,6 @@ namespace detail {
 // What a small message needs; malloc merges all that is free for a block of 1 KiB or more.
 constexpr std::size_t kUnpackZone = 512;
 
-// A message that has a name and nothing else.
-template <class T>
-concept FieldlessMessage = std::is_empty_v<T> && std::is_aggregate_v<T> &&
-    !requires(const T& value, msgpack::packer<msgpack::sbuffer>& packer) {
-  value.msgpack_pack(packer);
-};
-
 // What `pack` fills on this thread, also while its static objects are destroyed.
 SHARDBUS_EXPORT msgpack::sbuffer& pack_buffer();
 
@@ -60,9 +54,9 @@ class SHARDBUS_EXPORT OwnPackBuffer {
 };
 
 // The first value of `payload`. It points into `zone`, and with `in_place` also into `payload`.
-// `saved` lifts the limits above. Throws msgpack::unpack_error.
+// A StoredScope lifts the limits above. Throws msgpack::unpack_error.
 SHARDBUS_EXPORT msgpack::object payload_tree(msgpack::zone& zone, std::string_view payload,
-                                             bool in_place, bool saved);
+                                             bool in_place);
 
 // Turns the floats that have whole values into integers. False: there are none.
 SHARDBUS_EXPORT bool round_whole_floats(msgpack::object& object);
@@ -73,7 +67,8 @@ SHARDBUS_EXPORT std::string shown(std::string_view payload);
 }  // namespace detail
 
 // Packs `value`; the buffer is reused per thread and valid until the next call on this thread by
-// the same handler, callback, or caller.
+// the same handler, callback, or caller. Throws std::invalid_argument for a value that has no
+// form, such as a duration of 300 years.
 template <class T>
 std::string_view pack(const T& value) {
   msgpack::sbuffer& buffer = detail::pack_buffer();
@@ -114,16 +109,15 @@ void convert(msgpack::object& object, T& value) {
 }
 
 // Views in the value point into `zone`, which is made only if there is something to decode, and
-// with `decode_in_place` also into `payload`. `Saved`: an entity wrote it, so whatever could be
-// packed must load.
-template <class T, bool Saved = false>
+// with `decode_in_place` also into `payload`.
+template <class T>
 Result<T> unpack_into(std::optional<msgpack::zone>& zone, std::string_view payload,
                       msgpack::unpack_reference_func in_place = nullptr) {
   T value{};
-  if (payload.empty() || payload == pack_nothing()) return value;
+  if (payload.empty() || (payload == pack_nothing() && !ModelVariant<T>)) return value;
   try {
     zone.emplace(kUnpackZone);
-    msgpack::object object = payload_tree(*zone, payload, in_place != nullptr, Saved);
+    msgpack::object object = payload_tree(*zone, payload, in_place != nullptr);
     if constexpr (detail::FieldlessMessage<T>) {
       if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     } else {

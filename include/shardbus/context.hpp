@@ -10,8 +10,15 @@
 
 #include "shardbus/awaitables.hpp"
 #include "shardbus/entity_ref.hpp"
+#include "shardbus/values/stored.hpp"
 
 namespace shardbus {
+
+// The C++ type of an event that Context::emit was given.
+struct EmittedType {
+  std::string_view name;  // qualified; in static storage
+  bool is_own = false;    // a struct or enum of the application
+};
 
 // What a handler may see and use. Valid until the handler ends, except `entity()` results.
 //
@@ -83,10 +90,11 @@ class SHARDBUS_EXPORT Context {
   // and hooks. What they change is committed when the handler ends, and discarded if it fails ---
 
   // Passes `event` to the entity's `apply`, and stores it under Persistence::events. Not in a
-  // read-only handler.
+  // read-only handler. Throws ResultError for an event that the entity cannot apply.
   template <class E>
   void emit(const E& event) const {
-    emit_bytes(std::string(pack(event)));
+    constexpr EmittedType kType{detail::cpp_name<E>(), detail::Named<E> || std::is_enum_v<E>};
+    emit_typed(kType, std::string(detail::pack_stored(event)));
   }
   void emit_bytes(std::string event) const;
   // How many events or changes of state the entity has had. An erase counts as one.
@@ -115,6 +123,7 @@ class SHARDBUS_EXPORT Context {
   }
 
  private:
+  void emit_typed(EmittedType type, std::string event) const;
   void add_reminder(std::string_view name, milliseconds delay, bool periodic,
                     std::string_view method, std::string_view payload) const;
   void add_timer(std::string_view name, milliseconds delay, bool periodic, std::string_view method,

@@ -16,8 +16,8 @@ class Store;
 // What is stored for each entity of a type. The numbers are wire format.
 enum class Persistence : std::uint8_t {
   none,
-  state,   // what `save` returns, after every handler that changed it
-  events,  // what handlers pass to Context::emit; `save` provides snapshots
+  state,   // the member `state`, or what `save` returns, after every handler that changed it
+  events,  // what handlers pass to Context::emit; the state provides snapshots
 };
 
 // When the reply of a handler that changed nothing is sent. The numbers are wire format.

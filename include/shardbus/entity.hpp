@@ -2,10 +2,10 @@
 //
 // A handler is `handle(const M&)`, optionally followed by `Context&`, and by a `ReplyPort<R>` to
 // answer later. A returned value answers the ask; void answers an ask with nil. An entity with
-// `save`/`load` (any type that msgpack packs) keeps its state through planned moves.
+// a member `state`, or with `save` and `load`, keeps its state through planned moves.
 // Handlers and the optional hooks `on_activate(Context&)` and `on_deactivate(Context&, StopReason)`
-// may return a Task. An event-sourced entity declares `using StoredEvent = E;` and `apply(const
-// E&)`.
+// may return a Task; a hook may leave out parameters. An event-sourced entity declares
+// `using StoredEvent = E;` and an `apply(const E&)` for each kind of event.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,9 @@
 #include "shardbus/methods.hpp"
 #include "shardbus/reply_port.hpp"
 #include "shardbus/type_options.hpp"
+#include "shardbus/typed/event_kinds.hpp"
+#include "shardbus/typed/hooks.hpp"
+#include "shardbus/typed/state.hpp"
 
 namespace shardbus {
 
@@ -49,6 +52,9 @@ class SHARDBUS_EXPORT Entity {
   virtual Task<> run_deactivation_hook(Context& context, StopReason reason);
   // Changes the state by one emitted or stored event, and does nothing else. The default fails.
   virtual Status apply_stored_event(std::string_view event);
+  // Sees what Context::emit has packed, before it is applied and stored. It may change the bytes,
+  // or throw to refuse the event. The default does nothing.
+  virtual void label_emitted_event(EmittedType type, std::string& event);
 };
 
 struct EntityType {
@@ -62,50 +68,28 @@ struct EntityType {
   // refused.
   bool saves = true;
   bool applies = true;
+  Status refusal{};                     // an error here is what Node::host returns
+  std::vector<std::string> warnings{};  // likely mistakes in the class, which Node::host logs
 };
 
 namespace detail {
 
+// What all entities of a type share.
 template <class T>
-concept HasActivationHook = requires(T& entity, Context& context) {
-  entity.on_activate(context);
+struct TypedBehaviour {
+  std::vector<Dispatch<T>> methods;
+  bool saves = false;
+  bool strict = false;
 };
-template <class T>
-concept HasDeactivationHook = requires(T& entity, Context& context) {
-  entity.on_deactivate(context, StopReason::idle);
-};
-
-template <class T>
-concept HasSave = requires(T& entity) {
-  entity.save();
-};
-template <class T>
-concept HasStoredEvent = requires {
-  typename T::StoredEvent;
-};
-
-// Whether a durable entity's code is running on this thread.
-SHARDBUS_EXPORT bool in_durable_turn();
-// As check_keys, but ignores the keys with `$` that other languages add.
-SHARDBUS_EXPORT Status check_stored_keys(std::string_view stored, std::string_view known);
-
-// msgpack skips unknown keys, so the value of a renamed field would be lost with the next write.
-template <class V>
-Status check_stored(std::string_view stored, const V& decoded) {
-  if constexpr (!std::is_scalar_v<V>) {
-    if (in_durable_turn()) return check_stored_keys(stored, pack(decoded));
-  }
-  return {};
-}
 
 template <class T>
 class TypedEntity final : public Entity {
  public:
-  TypedEntity(std::shared_ptr<const std::vector<Dispatch<T>>> methods, const Context& context)
-      : methods_(std::move(methods)), entity_(make(context)) {}
+  TypedEntity(std::shared_ptr<const TypedBehaviour<T>> type, const Context& context)
+      : type_(std::move(type)), entity_(make(context)) {}
 
   void handle(Delivery& delivery) override {
-    for (const Dispatch<T>& method : *methods_) {
+    for (const Dispatch<T>& method : type_->methods) {
       if (method.options.name != delivery.method) continue;
       if (method.call != nullptr) return method.call(entity_, delivery);
       throw std::logic_error("method " + method.options.name + " needs Entity::run_task");
@@ -113,7 +97,7 @@ class TypedEntity final : public Entity {
     (void)delivery.port.fail(Errc::no_such_method, delivery.method);
   }
   Task<> run_task(Deliveries deliveries) override {
-    for (const Dispatch<T>& method : *methods_) {
+    for (const Dispatch<T>& method : type_->methods) {
       const bool wanted = method.task != nullptr && method.options.name == deliveries[0]->method;
       if (wanted) return method.task(entity_, deliveries);
     }
@@ -122,61 +106,59 @@ class TypedEntity final : public Entity {
 
   Task<> run_activation_hook(Context& context) override {
     if constexpr (HasActivationHook<T>) {
-      if constexpr (kIsTask<decltype(entity_.on_activate(context))>) {
-        return entity_.on_activate(context);
-      } else {
-        entity_.on_activate(context);
-      }
+      return run_hook(
+          [this, &context]() -> decltype(auto) { return call_activation_hook(entity_, context); });
     }
     return Entity::run_activation_hook(context);
   }
-
   Task<> run_deactivation_hook(Context& context, StopReason reason) override {
     if constexpr (HasDeactivationHook<T>) {
-      if constexpr (kIsTask<decltype(entity_.on_deactivate(context, reason))>) {
-        return entity_.on_deactivate(context, reason);
-      } else {
-        entity_.on_deactivate(context, reason);
-      }
+      return run_hook([this, &context, reason]() -> decltype(auto) {
+        return call_deactivation_hook(entity_, context, reason);
+      });
     }
     return Entity::run_deactivation_hook(context, reason);
   }
 
   bool save(std::string& state) override {
-    if constexpr (requires { entity_.save(); }) {
-      const std::string_view packed = pack(entity_.save());  // frees the value before the copy
+    if constexpr (HasSave<T>) {
+      const std::string_view packed = pack_stored(entity_.save());  // frees the value first
       state = packed;
-      return true;
+    } else if constexpr (DeclaresState<T>) {
+      if (type_->saves) state = pack_stored(entity_.state);
     }
-    return false;
+    return type_->saves;
   }
   Status load(std::string_view state) override {
-    if constexpr (requires { entity_.save(); }) {
-      std::optional<msgpack::zone> zone;
-      auto value =
-          unpack_into<std::decay_t<decltype(entity_.save())>, true>(zone, state, decode_in_place);
-      if (!value) return value.error();
-      if (Status complete = check_stored(state, *value); !complete) return complete;
-      entity_.load(std::move(*value));
-      return {};
-    } else {
-      return Entity::load(state);
+    if constexpr (HasSave<T> || DeclaresState<T>) {
+      if (type_->saves) {
+        return read(state, DeclaresState<T>, [&](StoredData& data) { load_state(entity_, data); });
+      }
     }
+    return Entity::load(state);
   }
   Status apply_stored_event(std::string_view event) override {
     if constexpr (HasStoredEvent<T>) {
-      std::optional<msgpack::zone> zone;
-      const auto value = unpack_into<typename T::StoredEvent, true>(zone, event, decode_in_place);
-      if (!value) return value.error();
-      if (Status complete = check_stored(event, *value); !complete) return complete;
-      entity_.apply(*value);
-      return {};
-    } else {
-      return Entity::apply_stored_event(event);
+      return read(event, false,
+                  [&](StoredData& data) { probed_event_kinds<T>().apply(&entity_, data); });
     }
+    return Entity::apply_stored_event(event);
+  }
+  void label_emitted_event(EmittedType type, std::string& event) override {
+    if constexpr (HasStoredEvent<T>) probed_event_kinds<T>().label(type, event);
   }
 
  private:
+  template <class Use>
+  Status read(std::string_view bytes, bool strict, Use use) {
+    try {
+      StoredData data(bytes, current_fit(strict || type_->strict));
+      use(data);
+      return {};
+    } catch (const ResultError& error) {
+      return error.status();
+    }
+  }
   static T make(const Context& context) {
     if constexpr (std::is_constructible_v<T, const Context&>) {
       return T(context);
@@ -184,9 +166,34 @@ class TypedEntity final : public Entity {
       return T();
     }
   }
-  std::shared_ptr<const std::vector<Dispatch<T>>> methods_;
+  std::shared_ptr<const TypedBehaviour<T>> type_;
   T entity_;
 };
+
+// Notes in `type` what T can store, and what it would lose.
+template <class T>
+void describe_storage(EntityType& type) {
+  const bool strict = type.options.strict_state;
+  type.saves = HasSave<T>;
+  type.applies = HasStoredEvent<T>;
+  if constexpr (HasSave<T>) {
+    if (strict) type.refusal = check_complete(shape_of<decltype(value_to_load<T>())>(), true);
+  } else if constexpr (DeclaresState<T>) {
+    type.saves = saves_declared_state<T>(type.options);
+    if (type.saves) {
+      type.refusal = check_complete(shape_of<decltype(T::state)>(), false);
+    } else {
+      type.warnings.emplace_back(
+          "the member `state` is left out of moves and snapshots, because it may not be the whole "
+          "state; if it is, set TypeOptions::strict_state");
+    }
+  }
+  if constexpr (!HasSave<T> && NamesSaveOrLoad<T>)
+    type.warnings.emplace_back("`save` and `load` are never called; add a public `save()`");
+  if constexpr (HasStoredEvent<T>) {
+    if (strict && type.refusal.ok()) type.refusal = probed_event_kinds<T>().check_members();
+  }
+}
 
 }  // namespace detail
 
@@ -194,19 +201,25 @@ class TypedEntity final : public Entity {
 // constructible from `const Context&`.
 template <class T, class... M>
 EntityType entity_type(std::string name, TypeOptions options, Method<M>... methods) {
-  auto table = std::make_shared<const std::vector<detail::Dispatch<T>>>(
-      std::vector<detail::Dispatch<T>>{detail::bind_method<T>(methods)...});
-  EntityType type{std::move(name), std::move(options),
-                  [table](const Context& context) -> std::unique_ptr<Entity> {
-                    return std::make_unique<detail::TypedEntity<T>>(table, context);
-                  }};
-  for (const detail::Dispatch<T>& method : *table) {
+  EntityType type{std::move(name), std::move(options), {}};
+  detail::describe_storage<T>(type);
+  auto shared = std::make_shared<const detail::TypedBehaviour<T>>(detail::TypedBehaviour<T>{
+      {detail::bind_method<T>(methods)...}, type.saves, type.options.strict_state});
+  type.create = [shared](const Context& context) -> std::unique_ptr<Entity> {
+    return std::make_unique<detail::TypedEntity<T>>(shared, context);
+  };
+  for (const detail::Dispatch<T>& method : shared->methods) {
     const MethodOptions& how = method.options;
     if (how.waits || how.access != MethodAccess::exclusive) type.methods.push_back(how);
   }
   type.hooks = detail::HasActivationHook<T> || detail::HasDeactivationHook<T>;
-  type.saves = detail::HasSave<T>;
-  type.applies = detail::HasStoredEvent<T>;
+  detail::note_unused_hooks<T>(type.warnings);
+  ((detail::DropsItsResult<T, detail::BindingOf<M>>
+        ? type.warnings.push_back(
+              "what the handler of " + methods.name +
+              " returns is not its reply; answer its ReplyPort, or remove that parameter")
+        : void()),
+   ...);
   return type;
 }
 

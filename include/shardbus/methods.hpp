@@ -152,6 +152,10 @@ void answer_value(Delivery& delivery, const Result<R>& result) {
   }
 }
 
+inline void answer_value(Delivery& delivery, const Status& status) {
+  answer_value(delivery, Result<void>(status));
+}
+
 // NOLINTBEGIN(bugprone-branch-clone): discarded constexpr branches look alike
 template <class T, class B>
 void decode_and_call(T& entity, Delivery& delivery) {
@@ -240,6 +244,12 @@ struct Dispatch {
   void (*call)(T&, Delivery&) = nullptr;
   Task<> (*task)(T&, Deliveries) = nullptr;
 };
+
+// Whether a handler returns a value although it answers through a port.
+template <class T, class B>
+concept DropsItsResult = TakesPort<T, typename B::Argument> &&
+                         !OneOf<HandleResult<T, B>, void, Status, Task<>, Task<Status>> &&
+                         (kIsTask<HandleResult<T, B>> || !CoroutineType<HandleResult<T, B>>);
 
 template <class T, class M>
 Dispatch<T> bind_method(const Method<M>& method) {

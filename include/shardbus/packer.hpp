@@ -1,4 +1,5 @@
-// A msgpack packer that keeps floats as floats. A detail of codec.hpp.
+// A msgpack packer that keeps floats as floats, and loses nothing behind a pointer. A detail of
+// codec.hpp.
 //
 // msgpack-cxx writes 2.0 and -0.0 as integers, so other languages would see another type.
 #pragma once
@@ -9,9 +10,43 @@
 #include <cstdint>
 #include <msgpack.hpp>
 #include <type_traits>
+#include <typeinfo>
+
+#include "shardbus/values/storing.hpp"
+#include "shardbus/values/traits.hpp"
 
 namespace shardbus::detail {
+
 struct ExactStream;
+constexpr std::size_t kSmallBuffer = 256;
+
+template <class T>
+bool packs_as_nil(const T& value) {
+  if constexpr (StandardNullable<T>) {
+    return !value || packs_as_nil(*value);
+  } else if constexpr (ModelVariant<T>) {
+    return std::visit([](const auto& held) { return packs_as_nil(held); }, value);
+  } else {
+    return std::is_same_v<T, std::monostate> && ModelValue<T>;
+  }
+}
+
+template <class Holder, class T>
+void check_held(const T& held) {
+  if (packs_as_nil(held))
+    refuse_if_stored(
+        cpp_name<Holder>(),
+        "holds an empty value, and would come back empty itself; wrap that value in a struct");
+#ifdef __cpp_rtti
+  if constexpr (std::is_polymorphic_v<T>) {
+    if (typeid(held) != typeid(T))
+      refuse_if_stored(
+          cpp_name<Holder>(),
+          "points to a derived class, and would come back as the base; use a std::variant");
+  }
+#endif
+}
+
 }  // namespace shardbus::detail
 
 // Derived from the usual packer, so that applications' functions which take that one still compile.
@@ -24,6 +59,14 @@ class msgpack::v1::packer<shardbus::detail::ExactStream> : public packer<msgpack
 
   template <class T>
   packer& pack(const T& value) {
+    namespace own = shardbus::detail;
+    if constexpr (own::StandardNullable<T>) {
+      if (value) own::check_held<T>(*value);
+      if constexpr (own::InstanceOf<T, std::shared_ptr>) {
+        const own::CycleGuard guard(&value);
+        return msgpack::adaptor::pack<T>()(*this, value);
+      }
+    }
     msgpack::adaptor::pack<T>()(*this, value);
     return *this;
   }

@@ -48,6 +48,9 @@ struct TypeOptions {
   UpgradeHook upgrade{};  // empty: data of an older version is refused
   // Active entities restart without a message after a move or crash, until they are passivated.
   bool remember = false;
+  // For `entity_type<T>`: a handoff may not drop a field either, every member of a stored struct
+  // must be listed in its macro, and a member `state` is the whole state. See lib/docs/values.md.
+  bool strict_state = false;
 };
 
 }  // namespace shardbus

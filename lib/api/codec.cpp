@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "api/values/tree.hpp"
+
 namespace shardbus::detail {
 namespace {
 
@@ -27,31 +29,6 @@ void make_buffers() {
   thread_local ThreadEnd end;
   (void)end;
   buffers = new Buffers;
-}
-
-std::string kind_of(const msgpack::object& value) {
-  switch (value.type) {
-    case msgpack::type::NIL:
-      return "nil";
-    case msgpack::type::BOOLEAN:
-      return "boolean";
-    case msgpack::type::POSITIVE_INTEGER:
-    case msgpack::type::NEGATIVE_INTEGER:
-      return "integer";
-    case msgpack::type::FLOAT32:
-    case msgpack::type::FLOAT64:
-      return "float";
-    case msgpack::type::STR:
-      return "string";
-    case msgpack::type::BIN:
-      return "binary";
-    case msgpack::type::ARRAY:
-      return "array";
-    case msgpack::type::MAP:
-      return "map";
-    default:
-      return "extension";
-  }
 }
 
 }  // namespace

@@ -94,9 +94,15 @@ void Context::cancel_reminder(std::string_view name) const {
   change_reminder(*this, {Effect::Kind::cancel_timer, {std::string(name)}});
 }
 
+void Context::emit_typed(EmittedType type, std::string event) const {
+  writing_turn_of(*this, "emit()").entity->label_emitted_event(type, event);
+  emit_bytes(std::move(event));
+}
+
 // It is applied from its bytes, so that a replay gives the same state.
 void Context::emit_bytes(std::string event) const {
   runtime::DurableTurn& turn = writing_turn_of(*this, "emit()");
+  const detail::StoredScope stored;
   turn.applying = true;
   turn.entity->apply_stored_event(event).check();
   turn.applying = false;

@@ -14,8 +14,9 @@ std::string_view Context::sender() const {
   return {text.data(), static_cast<std::size_t>(end - text.data())};
 }
 
-bool detail::in_durable_turn() {
-  return runtime::HandlerScope::durable_turn() != nullptr;
+detail::Fit detail::current_fit(bool strict) {
+  if (strict) return Fit::strict;
+  return runtime::HandlerScope::durable_turn() == nullptr ? Fit::handoff : Fit::stored;
 }
 
 bool Entity::save(std::string& state) {
@@ -29,13 +30,17 @@ bool Entity::save(std::string& state) {
 Status Entity::load(std::string_view state) {
   (void)state;
   if (runtime::HandlerScope::durable_turn() == nullptr) return {};
-  return {Errc::invalid_argument, "a state is stored, but the entity has no `save` and `load`"};
+  return {Errc::invalid_argument,
+          "a state is stored, but the entity has no `save` and `load`; if its member `state` is "
+          "the whole state, set TypeOptions::strict_state"};
 }
 
 Status Entity::apply_stored_event(std::string_view /*event*/) {
   return {Errc::invalid_argument,
           "the entity cannot apply events; give it `using StoredEvent = E;` and `apply(const E&)`"};
 }
+
+void Entity::label_emitted_event(EmittedType /*type*/, std::string& /*event*/) {}
 
 Task<> Entity::run_task(Deliveries deliveries) {
   for (Delivery* delivery : deliveries) handle(*delivery);

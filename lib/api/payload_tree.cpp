@@ -134,16 +134,15 @@ class SmallTreeReader {
 
 }  // namespace
 
-msgpack::object payload_tree(msgpack::zone& zone, std::string_view payload, bool in_place,
-                             bool saved) {
+msgpack::object payload_tree(msgpack::zone& zone, std::string_view payload, bool in_place) {
   const std::size_t size = payload.size();
   msgpack::object tree;
   if (size <= kSmallPayloadBytes && SmallTreeReader(zone, payload, in_place).read(tree, 0))
     return tree;
   const msgpack::unpack_limit limit =
-      saved ? msgpack::unpack_limit(size, size, size, size, size, size)
-            : msgpack::unpack_limit(kElementsMax, kElementsMax, UINT32_MAX, UINT32_MAX,
-                                    kExtensionBytesMax, kNestingMax);
+      StoredScope::active() ? msgpack::unpack_limit(size, size, size, size, size, size)
+                            : msgpack::unpack_limit(kElementsMax, kElementsMax, UINT32_MAX,
+                                                    UINT32_MAX, kExtensionBytesMax, kNestingMax);
   return msgpack::unpack(zone, payload.data(), size, in_place ? decode_in_place : nullptr, nullptr,
                          limit);
 }

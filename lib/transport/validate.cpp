@@ -177,9 +177,11 @@ Status validate(const EntityType& type) {
     return bad("role of type " + type.name, "\"" + type.options.role + "\"",
                "0 to 64 of letters, digits and . _ : -");
   }
+  if (!type.refusal) return {type.refusal.code(), "type " + type.name + ": " + type.refusal.text()};
   if (type.options.persistence == Persistence::state && !type.saves) {
-    return {Errc::invalid_argument,
-            "type " + type.name + " has Persistence::state; give it `save` and `load`"};
+    return {Errc::invalid_argument, "type " + type.name +
+                                        " has Persistence::state; give it a public member `state` "
+                                        "that msgpack can pack, or `save` and `load`"};
   }
   if (type.options.persistence == Persistence::events && !type.applies) {
     return {Errc::invalid_argument,

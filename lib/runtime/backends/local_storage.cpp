@@ -39,6 +39,7 @@ void capture_state(Entity& entity, const TypeOptions& options, DurableTurn& turn
   if (changes.erase) return;
   if (turn.stores_events && (changes.events.empty() || every == 0 || behind < every)) return;
   std::string saved;
+  const detail::StoredScope stored;
   if (!entity.save(saved)) {
     if (!turn.stores_events && (last.data || behind > 0)) changes.state = nullptr;
     return;

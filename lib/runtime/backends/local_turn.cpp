@@ -21,6 +21,7 @@ std::string caught_text() {
 std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state) {
   return failure_of([&] {
     std::string saved;
+    const detail::StoredScope stored;
     if (!entity.save(saved)) return;
     // The thread would keep a buffer of that size for good.
     if (saved.size() > wire::kPayloadBytesMax) detail::pack_buffer() = msgpack::sbuffer();
@@ -101,6 +102,7 @@ bool LocalTurn::construct() {
   report_.error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
     constructed_ = true;
+    const detail::StoredScope stored;  // for `unpack` in `load` and in an upgrade
     if (state) entity->load(*state).check();
     if (durable) {
       const Raised replaying(durable->replaying);

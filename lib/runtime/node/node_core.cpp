@@ -264,9 +264,11 @@ void NodeCore::renew(const NodeInfo& self) {
 // Logged too, because a program that ignores the status would only see no_such_type later.
 Status NodeCore::host(EntityType type) {
   const std::string name = type.name.substr(0, wire::kTypeBytesMax);
+  const std::string subject = "type=" + name + " ";
+  for (const std::string& warning : type.warnings)
+    log_.write(LogLevel::warn, "host.warning", subject + warning);
   Status hosted = try_host(std::move(type));
-  if (!hosted)
-    log_.write(LogLevel::error, "host.failed", "type=" + name + " error=" + hosted.message());
+  if (!hosted) log_.write(LogLevel::error, "host.failed", subject + "error=" + hosted.message());
   return hosted;
 }
 

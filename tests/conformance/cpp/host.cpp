@@ -23,7 +23,8 @@ Json Host::host(const Json& command) {
   options.security.node_key = command.value("node_key", "");
   options.failure_timeout = options.handoff_timeout = options.store.timeout = kPatience;
   shardbus::Node node = shardbus::Node::start(std::move(options)).value();
-  for (shardbus::EntityType& type : test_types()) node.host(std::move(type)).check();
+  for (shardbus::EntityType& type : command.value("values", false) ? value_types() : test_types())
+    node.host(std::move(type)).check();
   node.wait_ready(timeout_of(command), 2).check();
   nodes_.put(command.at("worker"), std::move(node));
   return Json::object();

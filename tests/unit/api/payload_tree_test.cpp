@@ -43,7 +43,7 @@ bool expect_same_tree(const std::string& bytes, bool in_place) {
     return msgpack::unpack(zone, exact.data(), exact.size(), nullptr, nullptr, limit);
   });
   const std::string actual = tree_or_error([&](msgpack::zone& zone) {
-    return detail::payload_tree(zone, {exact.data(), exact.size()}, in_place, false);
+    return detail::payload_tree(zone, {exact.data(), exact.size()}, in_place);
   });
   EXPECT_EQ(actual, expected) << testing::PrintToString(bytes);
   return !expected.starts_with("error");
@@ -99,8 +99,8 @@ TEST(PayloadTree, KeepsTheLimitOnNesting) {
 TEST(PayloadTree, CopiesTextUnlessItMayPointIntoThePayload) {
   const std::string payload = "\xa2hi";
   msgpack::zone zone;
-  EXPECT_EQ(detail::payload_tree(zone, payload, true, false).via.str.ptr, payload.data() + 1);
-  EXPECT_NE(detail::payload_tree(zone, payload, false, false).via.str.ptr, payload.data() + 1);
+  EXPECT_EQ(detail::payload_tree(zone, payload, true).via.str.ptr, payload.data() + 1);
+  EXPECT_NE(detail::payload_tree(zone, payload, false).via.str.ptr, payload.data() + 1);
 }
 
 }  // namespace
