@@ -68,6 +68,10 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 reports false overlaps inside std::string operator+ (GCC bug 105651).
   target_compile_options(shardbus_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-restrict>)
+  if(PROJECT_IS_TOP_LEVEL)
+    # GCC collects its garbage only above 1 GiB, which most units never reach.
+    target_compile_options(shardbus_flags INTERFACE --param=ggc-min-heapsize=1048576)
+  endif()
 else()
   # Clang counts it as part of -Wconversion; GCC does not.
   target_compile_options(shardbus_flags INTERFACE -Wno-sign-conversion)

@@ -285,23 +285,30 @@ Mask survivors_at_last(const Rules& rules, unsigned size, Hearing hears) {
   return survivors;
 }
 
-TEST(Indirect, SurvivorsAreOfOnePieceAndAllHearEachOther) {
-  for (unsigned size = 2; size <= 4; ++size) {
-    const unsigned links = size * (size - 1);
-    for (unsigned pattern = 0; pattern < (1U << links); ++pattern) {
-      const Hearing hears = hearing_of(size, pattern);
-      for (const Rules& rules : all_rules(size)) {
-        const Mask survivors = survivors_at_last(rules, size, hears);
-        for (unsigned a = 0; a < size; ++a) {
-          for (unsigned b = 0; b < size; ++b) {
-            if (!on(survivors, a) || !on(survivors, b)) continue;
-            ASSERT_TRUE(linked(hears, a, b)) << to_text(rules) << ": " << a << " and " << b
-                                             << " of " << size << " in pattern " << pattern;
-          }
+void check_survivors_of_every_pattern(unsigned size) {
+  const unsigned links = size * (size - 1);
+  for (unsigned pattern = 0; pattern < (1U << links); ++pattern) {
+    const Hearing hears = hearing_of(size, pattern);
+    for (const Rules& rules : all_rules(size)) {
+      const Mask survivors = survivors_at_last(rules, size, hears);
+      for (unsigned a = 0; a < size; ++a) {
+        for (unsigned b = 0; b < size; ++b) {
+          if (!on(survivors, a) || !on(survivors, b)) continue;
+          ASSERT_TRUE(linked(hears, a, b)) << to_text(rules) << ": " << a << " and " << b << " of "
+                                           << size << " in pattern " << pattern;
         }
       }
     }
   }
+}
+
+TEST(Indirect, SurvivorsAreOfOnePieceAndAllHearEachOther) {
+  check_survivors_of_every_pattern(2);
+  check_survivors_of_every_pattern(3);
+}
+
+TEST(Indirect, SurvivorsOfFourAllHearEachOther) {
+  check_survivors_of_every_pattern(4);
 }
 
 // While it stood still the others judged as if it were on another side, alone.
