@@ -16,8 +16,9 @@ namespace shardbus {
 
 // The C++ type of an event that Context::emit was given.
 struct EmittedType {
-  std::string_view name;  // qualified; in static storage
-  bool is_own = false;    // a struct or enum of the application
+  std::string_view name;         // qualified; in static storage
+  bool is_own = false;           // a struct or enum of the application
+  std::string_view packed_as{};  // the class that has its MSGPACK_DEFINE*, which may be a base
 };
 
 // What a handler may see and use. Valid until the handler ends, except `entity()` results.
@@ -93,7 +94,8 @@ class SHARDBUS_EXPORT Context {
   // read-only handler. Throws ResultError for an event that the entity cannot apply.
   template <class E>
   void emit(const E& event) const {
-    constexpr EmittedType kType{detail::cpp_name<E>(), detail::Named<E> || std::is_enum_v<E>};
+    constexpr EmittedType kType{detail::cpp_name<E>(), detail::Named<E> || std::is_enum_v<E>,
+                                detail::macro_owner_name<E>()};
     emit_typed(kType, std::string(detail::pack_stored(event)));
   }
   void emit_bytes(std::string event) const;

@@ -113,7 +113,7 @@ class TypedEntity final : public Entity {
   }
   Task<> run_deactivation_hook(Context& context, StopReason reason) override {
     if constexpr (HasDeactivationHook<T>) {
-      return run_hook([this, &context, reason]() -> decltype(auto) {
+      return run_hook([this, &context, reason]() mutable -> decltype(auto) {
         return call_deactivation_hook(entity_, context, reason);
       });
     }
@@ -145,7 +145,7 @@ class TypedEntity final : public Entity {
     return Entity::apply_stored_event(event);
   }
   void label_emitted_event(EmittedType type, std::string& event) override {
-    if constexpr (HasStoredEvent<T>) probed_event_kinds<T>().label(type, event);
+    if constexpr (HasStoredEvent<T>) probed_event_kinds<T>().label(type, event, type_->strict);
   }
 
  private:
@@ -177,11 +177,18 @@ void describe_storage(EntityType& type) {
   type.saves = HasSave<T>;
   type.applies = HasStoredEvent<T>;
   if constexpr (HasSave<T>) {
-    if (strict) type.refusal = check_complete(shape_of<decltype(value_to_load<T>())>(), true);
+    if (strict)
+      type.refusal = check_complete(shape_of<decltype(value_to_load<T>())>(), Completeness::listed);
   } else if constexpr (DeclaresState<T>) {
     type.saves = saves_declared_state<T>(type.options);
     if (type.saves) {
-      type.refusal = check_complete(shape_of<decltype(T::state)>(), false);
+      type.refusal = check_complete(shape_of<decltype(T::state)>(), Completeness::owned);
+      if (!strict && type.options.persistence == Persistence::none &&
+          sizeof(T) > sizeof(T::state)) {
+        type.warnings.emplace_back(
+            "a move keeps only the member `state`; if that is intended, set "
+            "TypeOptions::strict_state");
+      }
     } else {
       type.warnings.emplace_back(
           "the member `state` is left out of moves and snapshots, because it may not be the whole "

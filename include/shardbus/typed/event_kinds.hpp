@@ -31,7 +31,7 @@ class SHARDBUS_EXPORT EventKinds {
   bool add(EventKind overload);
 
   // Adds `$type` to a packed event, if there are several kinds.
-  void label(EmittedType type, std::string& event) const;
+  void label(EmittedType type, std::string& event, bool strict) const;
   void apply(void* entity, StoredData& event) const;
   // Errors: invalid_argument, if a kind has members that are not stored.
   [[nodiscard]] Status check_members() const;
@@ -44,11 +44,12 @@ class SHARDBUS_EXPORT EventKinds {
 };
 
 template <class T, class E>
-void apply_value(T& entity, const E& event) {
+void apply_value(T& entity, const E& event, bool strict) {
   if constexpr (ModelVariant<E> && !requires { entity.apply(event); }) {
-    std::visit([&](const auto& held) { apply_value(entity, held); }, event);
+    std::visit([&](const auto& held) { apply_value(entity, held, strict); }, event);
   } else {
-    call_checked([&]() -> decltype(auto) { return entity.apply(event); });
+    // Journals hold events for which `apply` returned an error, and they must replay.
+    call_checked([&]() -> decltype(auto) { return entity.apply(event); }, !strict);
   }
 }
 
@@ -58,7 +59,7 @@ EventKind event_kind() {
           [](void* entity, StoredData& data) {
             E event{};
             data.read(event);
-            apply_value(*static_cast<T*>(entity), event);
+            apply_value(*static_cast<T*>(entity), event, data.is_strict());
           },
           std::is_enum_v<E>};
 }
@@ -77,6 +78,7 @@ EventKinds& event_kinds_of() {
   return *kKinds;
 }
 
+// NOLINTBEGIN(bugprone-branch-clone): the second condition needs the first to hold
 template <class T, class E>
 bool add_overload() {
   using Declared = std::remove_cv_t<typename T::StoredEvent>;
@@ -84,6 +86,7 @@ bool add_overload() {
   if constexpr (!requires(T & entity, const E& event) { sizeof(E), entity.apply(event); }) {
     return false;
   } else if constexpr (OneOf<Declared, E, msgpack::object> ||
+                       (std::is_class_v<E> && !Named<E> && std::is_convertible_v<Declared, E>) ||
                        (std::is_class_v<Declared> && std::is_convertible_v<E, Declared> &&
                         !std::is_base_of_v<Declared, E>)) {
     return false;
@@ -94,6 +97,7 @@ bool add_overload() {
     return event_kinds_of<T>().add({cpp_name<E>(), {}});
   }
 }
+// NOLINTEND(bugprone-branch-clone)
 
 // C++ cannot list the overloads of `apply`, and a recovery needs them before any `emit` has run.
 // But to resolve a call with an OverloadProbe, the compiler tries its conversion for the parameter

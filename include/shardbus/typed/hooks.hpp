@@ -9,17 +9,17 @@
 
 namespace shardbus::detail {
 
-// Calls a hook, `load` or `apply`, and throws an error that it returns.
+// Calls a hook, `load` or `apply`, and throws an error that it returns unless that is `ignored`.
 template <class Call>
-void call_checked(Call call) {
+void call_checked(Call call, bool ignored = false) {
   using R = std::remove_cvref_t<decltype(call())>;
   static_assert(!CoroutineType<R>,
                 "this coroutine would never be awaited: a hook that waits must return "
                 "shardbus::Task<>, and `load` and `apply` cannot wait");
   if constexpr (std::is_same_v<R, Status>) {
-    call().check();
+    if (const Status status = call(); !ignored) status.check();
   } else if constexpr (InstanceOf<R, Result>) {
-    if (const R result = call(); !result) result.error().check();
+    if (const R result = call(); !result && !ignored) result.error().check();
   } else {
     (void)call();
   }
@@ -52,7 +52,7 @@ decltype(auto) call_activation_hook(T& entity, Context& context) {
 }
 
 template <class T>
-decltype(auto) call_deactivation_hook(T& entity, Context& context, const StopReason& reason) {
+decltype(auto) call_deactivation_hook(T& entity, Context& context, StopReason& reason) {
   if constexpr (requires { entity.on_deactivate(context, reason); }) {
     return entity.on_deactivate(context, reason);
   } else if constexpr (requires { entity.on_deactivate(reason, context); }) {
@@ -74,8 +74,9 @@ concept HasActivationHook =
                     decltype(call_activation_hook(std::declval<T&>(), std::declval<Context&>()))>;
 template <class T>
 concept HasDeactivationHook =
-    !std::is_same_v<NoHook, decltype(call_deactivation_hook(std::declval<T&>(),
-                                                            std::declval<Context&>(), {}))>;
+    !std::is_same_v<NoHook,
+                    decltype(call_deactivation_hook(std::declval<T&>(), std::declval<Context&>(),
+                                                    std::declval<StopReason&>()))>;
 
 // A name that both bases have is ambiguous, even if it is private or overloaded in T.
 struct HookNames {

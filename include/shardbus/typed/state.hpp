@@ -27,9 +27,10 @@ template <DeclaresState T>
 bool saves_declared_state(const TypeOptions& options) {
   using State = decltype(T::state);
   if (options.persistence == Persistence::state || options.strict_state) return true;
-  const bool only_member = sizeof(T) == sizeof(State);
-  return (only_member || (options.persistence == Persistence::none && MacroRecord<State>)) &&
-         check_complete(shape_of<State>(), false).ok();
+  const bool durable = options.persistence != Persistence::none;
+  return (sizeof(T) == sizeof(State) || (!durable && MacroRecord<State>)) &&
+         check_complete(shape_of<State>(), durable ? Completeness::proven : Completeness::owned)
+             .ok();
 }
 
 template <HasSave T>

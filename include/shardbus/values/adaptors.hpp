@@ -159,10 +159,10 @@ concept HasPlainForm = requires {
 };
 
 // msgpack-cxx leaves a field that the data lacks uninitialised in these, drops a comparator's
-// state, reverses equal keys, and does not empty a vector<bool>.
+// state, reverses equal keys, and keeps parts of what a sequence held before.
 template <class T>
-concept Refilled =
-    AnySet<T> || AnyMap<T> || InstanceOf<T, std::optional> || std::is_same_v<T, std::vector<bool>>;
+concept Refilled = AnySet<T> || AnyMap<T> || Sequence<T> || InstanceOf<T, std::optional> ||
+    std::is_same_v<T, std::unique_ptr<typename T::element_type>>;
 
 template <class T>
 T decoded(const msgpack::object& object) {
@@ -177,9 +177,20 @@ T decoded(const msgpack::object& object) {
 
 template <class T>
 void refill(const msgpack::object& object, T& into) {
-  if constexpr (InstanceOf<T, std::optional>) {
+  if constexpr (Sequence<T>) {
+    into.clear();
+    msgpack::v1::adaptor::convert<T>()(object, into);
+  } else if constexpr (Nullable<T>) {
     into.reset();
-    if (!object.is_nil()) object.convert(into.emplace(typename T::value_type()));
+    if (object.is_nil()) return;
+    if constexpr (Pointer<T>) {
+      into = std::make_unique<typename T::element_type>();
+    } else if constexpr (requires { into.emplace(); }) {
+      into.emplace();
+    } else {  // GCC may not know that a nested struct has a default constructor
+      into.emplace(typename T::value_type());
+    }
+    object.convert(*into);
   } else if constexpr (AnyMap<T>) {
     if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     into.clear();

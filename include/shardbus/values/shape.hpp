@@ -52,6 +52,7 @@ struct SHARDBUS_EXPORT Shape {
   void (*recode)(const msgpack::object&, msgpack::sbuffer&) = nullptr;
   bool is_view = false;
   bool omits_members = false;
+  bool may_hide_members = false;  // they cannot be counted
 };
 
 // How closely data must fit a shape. Each level includes the ones before it.
@@ -68,8 +69,15 @@ SHARDBUS_EXPORT Status check_fit(const Shape& shape, msgpack::object& data, Fit 
 // The index of the alternative that holds `data`. Errors: decode_failed.
 SHARDBUS_EXPORT Result<std::size_t> pick_alternative(std::span<const ShapeOf> alternatives,
                                                      const msgpack::object& data);
-// Errors: invalid_argument, if a member is not stored or, unless `views`, would dangle.
-SHARDBUS_EXPORT Status check_complete(const Shape& shape, bool views);
+
+// Each level includes the ones before it.
+enum class Completeness : std::uint8_t {
+  listed,  // no member is known to be left out
+  owned,   // nothing is a view
+  proven,  // the members of every class could be counted
+};
+// Errors: invalid_argument, naming the type that falls short.
+SHARDBUS_EXPORT Status check_complete(const Shape& shape, Completeness wanted);
 
 template <class T>
 Shape describe(const T* sample);
@@ -143,6 +151,20 @@ constexpr std::size_t count_members() {
   return 0;
 }
 
+template <class Derived>
+struct AnyBase {
+  template <class T,
+            class = std::enable_if_t<std::is_base_of_v<T, Derived> && !std::is_same_v<T, Derived>>>
+  operator T() const {
+    throw std::logic_error("never called");
+  }
+};
+
+template <class T>
+concept FlatAggregate = std::is_aggregate_v<T> && !requires {
+  T{AnyBase<T>{}};
+};
+
 template <class T>
 void describe_record(const T& sample, Shape& shape) {
   ByteCounter counter;
@@ -152,6 +174,7 @@ void describe_record(const T& sample, Shape& shape) {
   if (shape.kind == Shape::Kind::opaque) return;
   using Owner = std::remove_pointer_t<decltype(class_of_member(&T::msgpack_unpack))>;
   shape.omits_members = sizeof(T) > sizeof(Owner);
+  shape.may_hide_members = !FlatAggregate<T>;
   if constexpr (std::is_aggregate_v<T>)
     shape.omits_members |= count_members<T>() > (std::is_same_v<T, Owner> ? lister.listed : 1);
 }
@@ -187,6 +210,7 @@ void describe_list(Shape& shape) {
 
 template <class T>
 void describe_leaf(Shape& shape) {
+  shape.may_hide_members = std::is_class_v<T> && !ModelValue<T>;
   shape.is_view = OneOf<T, msgpack::object, msgpack::type::raw_ref, std::span<const char>,
                         std::span<const unsigned char>, std::span<const std::byte>>;
   if constexpr (!std::is_array_v<T> && std::is_move_constructible_v<T> &&

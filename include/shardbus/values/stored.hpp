@@ -59,6 +59,7 @@ class SHARDBUS_EXPORT StoredData {
   StoredData(std::string_view bytes, Fit fit);
 
   [[nodiscard]] const msgpack::object& tree() const { return tree_; }
+  [[nodiscard]] bool is_strict() const { return fit_ >= Fit::strict; }
   void drop_type_name() { tree_ = without_type_name(tree_, zone_); }
 
   // A field that is not stored keeps the value that it has in `into`.
@@ -90,10 +91,12 @@ template <class Class, class R, class Parameter>
 std::remove_cvref_t<Parameter>* parameter_of(R (Class::*)(Parameter));
 
 // The compiler would narrow a number in silence, so it is read as the type that receives it.
+template <class From, class To>
+concept Narrows =
+    std::is_arithmetic_v<From> && std::is_arithmetic_v<To> && !OneOf<bool, From, To> &&
+    !OneOf<long double, To> &&
+    (sizeof(To) < sizeof(From) || std::is_integral_v<To> != std::is_integral_v<From>);
 template <class Stored, class Parameter>
-using Received =
-    std::conditional_t<std::is_arithmetic_v<Stored> && std::is_arithmetic_v<Parameter> &&
-                           !OneOf<bool, Stored, Parameter> && !OneOf<long double, Parameter>,
-                       Parameter, Stored>;
+using Received = std::conditional_t<Narrows<Stored, Parameter>, Parameter, Stored>;
 
 }  // namespace shardbus::detail

@@ -76,6 +76,13 @@ constexpr auto cpp_name() {
 }
 
 template <class T>
+constexpr std::string_view macro_owner_name() {
+  if constexpr (MacroRecord<T>)
+    return cpp_name<std::remove_pointer_t<decltype(class_of_member(&T::msgpack_unpack))>>();
+  return {};
+}
+
+template <class T>
 concept DeclaresTypeName = requires {
   std::string_view(T::kTypeName);
 };

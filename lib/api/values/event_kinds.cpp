@@ -52,7 +52,7 @@ const EventKind* EventKinds::overload_named(std::string_view name) const {
   return found;
 }
 
-void EventKinds::label(EmittedType type, std::string& event) const {
+void EventKinds::label(EmittedType type, std::string& event, bool strict) const {
   const Shape& declared = declared_.shape();
   if (type.name == declared_.type) {
     if (overloads_.empty() || declared.kind != Shape::Kind::record) return;
@@ -68,7 +68,7 @@ void EventKinds::label(EmittedType type, std::string& event) const {
   if (kind == overloads_.end()) {
     const bool closed = declared.kind == Shape::Kind::variant || declared_.is_enum ||
                         declared.kind == Shape::Kind::record || !declared.name.empty();
-    if (type.is_own && closed && !open)
+    if (type.is_own && closed && (strict || !open) && type.packed_as != declared_.type)
       refuse_event(type.name, "is unknown to this entity; add a public `apply` for it");
   } else if (overload_named(kind->name) == nullptr) {
     refuse_event(
@@ -91,9 +91,10 @@ void EventKinds::apply(void* entity, StoredData& event) const {
 }
 
 Status EventKinds::check_members() const {
-  Status complete = check_complete(declared_.shape(), true);
+  Status complete = check_complete(declared_.shape(), Completeness::listed);
   for (const EventKind& kind : overloads_) {
-    if (complete && kind.shape != nullptr) complete = check_complete(kind.shape(), true);
+    if (complete && kind.shape != nullptr)
+      complete = check_complete(kind.shape(), Completeness::listed);
   }
   return complete;
 }

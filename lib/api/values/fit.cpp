@@ -11,8 +11,9 @@ namespace {
 // is built on the way out, so that data that fits costs no allocation.
 class FitCheck {
  public:
-  // `adjusts`: whole floats are turned into the integers that the shape wants.
-  FitCheck(Fit fit, bool adjusts) : fit_(fit), adjusts_(adjusts) {}
+  // A trial only chooses among alternatives. It leaves the data as it is, and stops where another
+  // choice could follow, or a recursive type would take exponential time.
+  FitCheck(Fit fit, bool trial) : fit_(fit), trial_(trial) {}
 
   bool value(const Shape& shape, msgpack::object& data) {
     using Kind = Shape::Kind;
@@ -67,7 +68,7 @@ class FitCheck {
     msgpack::object number = data;
     if (is_float(number) && fit_ < Fit::strict) round_whole_floats(number);
     if (!is_integer(number)) return false;
-    if (adjusts_) data = number;
+    if (!trial_) data = number;
     return integer_of(number) >= shape.least && integer_of(number) <= shape.most;
   }
 
@@ -88,7 +89,8 @@ class FitCheck {
 
   bool recoded(const Shape& shape, const msgpack::object& data) {
     const bool exact = shape.kind == Shape::Kind::exact;
-    const bool nested = data.type == msgpack::type::MAP || data.type == msgpack::type::ARRAY;
+    const bool nested = is_container(data);
+    if (trial_ && nested && shape.may_hide_members) return fit_ < Fit::form;
     // A ReplyPort that is decoded and not packed again would answer its ask with no_reply.
     msgpack::sbuffer buffer(kSmallBuffer);
     if (shape.recode == nullptr || shape.is_view) return true;
@@ -96,7 +98,7 @@ class FitCheck {
       shape.recode(data, buffer);
     } catch (const std::bad_cast&) {
       // `convert` tries again with integers for whole floats.
-      return (adjusts_ && !exact && (nested || is_float(data))) || mismatch(shape, data);
+      return (!trial_ && !exact && (nested || is_float(data))) || mismatch(shape, data);
     } catch (const std::exception& error) {
       return fail(error.what());
     }
@@ -154,6 +156,7 @@ class FitCheck {
   }
 
   bool alternative(const Shape& shape, msgpack::object& data) {
+    if (trial_ && is_container(data)) return true;
     const Result<std::size_t> index = pick_alternative(shape.parts, data);
     if (!index) return fail(index.error().text());
     const Shape& held = shape.parts[*index]();
@@ -166,7 +169,7 @@ class FitCheck {
   }
 
   Fit fit_;
-  bool adjusts_;
+  bool trial_;
   std::string path_;
   std::string problem_;
 };
@@ -174,7 +177,7 @@ class FitCheck {
 }  // namespace
 
 Status check_fit(const Shape& shape, msgpack::object& data, Fit fit) {
-  FitCheck check(fit, true);
+  FitCheck check(fit, false);
   return check.value(shape, data) ? Status() : check.error();
 }
 
@@ -192,7 +195,7 @@ Result<std::size_t> pick_alternative(std::span<const ShapeOf> alternatives,
       const Shape& shape = alternatives[i]();
       const bool named = !shape.name.empty();
       if (named && (!name.empty() || fit == Fit::form)) continue;
-      if (!FitCheck(fit, false).value(shape, tried)) continue;
+      if (!FitCheck(fit, true).value(shape, tried)) continue;
       if (!named) return i;
       structs.push_back(i);
     }

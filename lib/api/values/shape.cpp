@@ -18,19 +18,19 @@ void Shape::add_field(std::string_view field_name, Shape shape) {
   fields.push_back(std::move(shape));
 }
 
-Status check_complete(const Shape& shape, bool views) {
+Status check_complete(const Shape& shape, Completeness wanted) {
   std::set<const Shape*> seen;
   for (std::vector<const Shape*> open{&shape}; !open.empty();) {
     const Shape& at = *open.back();
     open.pop_back();
     if (!seen.insert(&at).second) continue;
     const std::string subject = std::string(at.type) + (at.field.empty() ? "" : " " + at.field);
-    if (at.omits_members) {
+    if (at.omits_members || (at.may_hide_members && wanted == Completeness::proven)) {
       return {Errc::invalid_argument, subject +
                                           " has a member that would not be stored; list it in "
                                           "MSGPACK_DEFINE_MAP, or move it out of the state"};
     }
-    if (at.is_view && !views) {
+    if (at.is_view && wanted >= Completeness::owned) {
       return {
           Errc::invalid_argument,
           subject +

@@ -40,7 +40,7 @@ Status compare_keys(const msgpack::object& given, const msgpack::object& known,
     const Fields fields = fields_of(known, stored);
     for (const auto& [key, value] : fields_of(given, stored)) {
       const auto found = fields.find(key);
-      if (found == fields.end() && stored && key.starts_with('$')) continue;
+      if (found == fields.end() && stored && key.starts_with('$') && key != kValueKey) continue;
       if (found == fields.end()) return unknown_key(path + key, fields);
       Status nested = compare_keys(*value, *found->second, path + key + ".", stored);
       if (!nested) return nested;

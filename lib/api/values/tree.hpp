@@ -52,6 +52,9 @@ inline bool is_integer(const msgpack::object& value) {
   return value.type == msgpack::type::POSITIVE_INTEGER ||
          value.type == msgpack::type::NEGATIVE_INTEGER;
 }
+inline bool is_container(const msgpack::object& value) {
+  return value.type == msgpack::type::MAP || value.type == msgpack::type::ARRAY;
+}
 inline bool is_float(const msgpack::object& value) {
   return value.type == msgpack::type::FLOAT32 || value.type == msgpack::type::FLOAT64;
 }

@@ -58,6 +58,10 @@ TEST(ChangedType, AWiderTypeAndAnAddedFieldLoad) {
   const Longer longer = *recovered<std::optional<Longer>>(stored(Line{7}).value()).value();
   EXPECT_EQ(std::tuple(longer.qty, longer.limit, longer.uninitialised), std::tuple(7, 9, 0));
   EXPECT_EQ(misfit<Positional<Renamed>>(Shorter{}), "");
+  EXPECT_EQ(recovered<std::unique_ptr<Longer>>("\x80").value()->uninitialised, 0);
+  std::vector<Longer> initial{{1, 100, 0}};
+  detail::StoredData("\x91\x80", detail::Fit::stored).read(initial);
+  EXPECT_EQ(initial[0].limit, 9);
 }
 
 template <class Saved, class Loaded = Saved>
@@ -76,6 +80,7 @@ TEST(ChangedType, LoadDoesNotNarrowWhatWasSaved) {
   const auto entity = make<Saving<std::int64_t, int>>();
   EXPECT_TRUE(entity->load(stored(5).value()));
   EXPECT_FALSE(entity->load(stored(INT64_MAX).value()));
+  EXPECT_TRUE((make<Saving<int, unsigned>>()->load(stored(-1).value())));
 }
 
 TEST(ChangedType, DataOfRelease02Loads) {

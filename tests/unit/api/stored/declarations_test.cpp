@@ -21,6 +21,14 @@ struct Viewing {
   MSGPACK_DEFINE_MAP(name)
 };
 
+class Secretive {
+  [[maybe_unused]] int held_ = 0;
+
+ public:
+  int total = 0;
+  MSGPACK_DEFINE_MAP(total)
+};
+
 TEST(DeclaredState, IsSavedAndLoaded) {
   const auto entity = make<Partial>();
   entity->load(stored(Line{7}).value()).check();
@@ -41,6 +49,8 @@ TEST(DeclaredState, AMemberThatOnlyHasTheNameIsLeftAlone) {
   TypeOptions events{.persistence = Persistence::events};
   EXPECT_FALSE(entity_type<Partial>("t", events).saves);
   EXPECT_THAT(entity_type<Partial>("t", events).warnings.at(0), HasSubstr("strict_state"));
+  EXPECT_FALSE(entity_type<Declared<Secretive>>("t", events).saves);
+  EXPECT_TRUE(entity_type<Declared<Line>>("t", events).saves);
   events.strict_state = true;
   EXPECT_TRUE(entity_type<Partial>("t", events).saves);
 }
@@ -88,6 +98,16 @@ TEST(EventKinds, ANamesakeIsRefused) {
   EXPECT_THROW(labelled(*shelf, refunds::Sold{}), ResultError);
   shelf->apply_stored_event(labelled(*shelf, Sold{{2}})).check();
   EXPECT_EQ(state_of<int>(*shelf), -2);
+}
+
+struct Picky {
+  using StoredEvent = int;
+  Status apply(int /*event*/) { return Status(Errc::invalid_argument); }
+};
+
+TEST(EventKinds, AnErrorThatApplyReturnsCountsOnlyIfTheStateIsStrict) {
+  EXPECT_TRUE(make<Picky>()->apply_stored_event("\x01"));
+  EXPECT_FALSE(make<Picky>({.strict_state = true})->apply_stored_event("\x01"));
 }
 
 class NearMisses {

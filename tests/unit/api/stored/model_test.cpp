@@ -113,6 +113,18 @@ TEST(ValueModel, ARefusalNamesTheField) {
   chain->next.reset();
 }
 
+struct Tree {
+  std::variant<int, std::vector<Tree>> v;
+  MSGPACK_DEFINE_MAP(v)
+};
+
+TEST(ValueModel, ADeepRecursiveVariantIsReadOrRefused) {
+  std::string levels;
+  for (int i = 0; i < 60; ++i) levels += "\x81\xa1v\x91";
+  EXPECT_TRUE(recovered<Tree>(levels + "\x81\xa1v\x01"));
+  EXPECT_FALSE(recovered<Tree>(levels + "\x81\xa1v\xc3"));
+}
+
 TEST(ValueModel, ATimeInAMessageMayBeTextAndIsCutToTheReceiversPrecision) {
   const Time time = std::chrono::sys_days(2027y / 3 / 1) + 18h + 30min + 123ms;
   EXPECT_EQ(pack(time), std::string("\xd7\xff\x1d\x53\x53\x00\x6b\x85\xb9\x28", 10));
