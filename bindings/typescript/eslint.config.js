@@ -2,7 +2,7 @@ import js from "@eslint/js";
 import typescript from "typescript-eslint";
 
 export default [
-  { ignores: ["dist", "eslint.config.js"] },
+  { ignores: ["dist", "eslint.config.js", "conformance/fixtures"] },
   js.configs.recommended,
   ...typescript.configs.recommendedTypeChecked,
   {

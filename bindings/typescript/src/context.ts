@@ -4,7 +4,6 @@ import { type AnyMethods, type EntityId, EntityRef, packPayload } from "./entity
 import type { EntityType } from "./entity-type.js";
 import type { Turn } from "./turn.js";
 import type { TurnRoute } from "./turn-route.js";
-import { pack, unpack } from "./values.js";
 
 export interface Schedule {
   /** The handler of this entity to tell. */
@@ -77,7 +76,8 @@ export class Context<State = unknown, Event = never> {
   /** Passes the event to `apply` as it will be replayed. With `"events"`, also stores it. */
   emit(event: Event): void {
     const turn = this.#turn;
-    const data = pack(event, "stored");
+    const { codec, version } = turn.activation.type;
+    const data = codec.packEvent(event);
     if (turn.activation.type.durable) {
       const changes = turn.changesFor("emit", true);
       if (turn.activation.type.definition.persistence === "events") {
@@ -87,7 +87,7 @@ export class Context<State = unknown, Event = never> {
       }
     }
     try {
-      turn.journal.apply(unpack(data));
+      turn.journal.apply(codec.unpackEvent(version, data));
     } catch (error) {
       turn.spoiled ??= { error }; // even if the handler catches it
       throw error;

@@ -2,7 +2,7 @@ import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
 import { retrying, type RetryPolicy } from "./retry.js";
-import { pack, unpack } from "./values.js";
+import { read, type Rules, rulesFor, write } from "./values.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
 
 /** A string stands for its UTF-8. At most 256 bytes. */
@@ -26,6 +26,8 @@ export interface TellOptions extends Trace {
 export interface AskOptions extends TellOptions {
   /** Repeats the ask after transient errors, with a generated operation id if it has none. */
   retry?: RetryPolicy | boolean;
+  /** Rebuilds the reply by this shape. Default: the one in the definition's `replyShapes`. */
+  replyShape?: unknown;
 }
 
 /** Describes a type whose definition is not at hand: any method, with unknown values. */
@@ -63,8 +65,12 @@ export function traceOf(from: { [Key in keyof Trace]?: unknown } | null): Trace 
     tracestate: typeof state === "string" && STATE.test(state) ? state : undefined };
 }
 
-export function packPayload(value: unknown): Uint8Array {
-  const payload = pack(value);
+const PAYLOAD = rulesFor("payload", "sent");
+/** The repeat of an operation may have built its sets in another order. */
+const REPEATABLE_PAYLOAD = { ...PAYLOAD, sortsSets: true };
+
+export function packPayload(value: unknown, rules = PAYLOAD): Uint8Array {
+  const payload = write(value, rules);
   if (payload.length <= PAYLOAD_BYTES) return payload;
   throw new ShardbusError("too_large",
     `the payload has ${payload.length} bytes, limit ${PAYLOAD_BYTES}; send it in parts`);
@@ -75,12 +81,15 @@ export class EntityRef<Methods = AnyMethods> {
   readonly type: string;
   readonly #id: Uint8Array;
   readonly #route: Route;
+  readonly #replies?: ReadonlyMap<string, Rules>;
 
   /** Use `Client.entity` or `Context.entity`. */
-  constructor(route: Route, type: string | { name: string }, id: EntityId) {
+  constructor(route: Route, type: string | { name: string; replies?: ReadonlyMap<string, Rules> },
+              id: EntityId) {
     this.type = check.text("the type", typeof type === "object" ? type?.name : type, 1, 64);
     this.#id = check.bytes("the id", id, 256);
     this.#route = route;
+    if (typeof type === "object") this.#replies = type.replies;
   }
 
   /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
@@ -132,10 +141,12 @@ export class EntityRef<Methods = AnyMethods> {
       timeoutMs = Math.min(timeoutMs, Math.floor(route.deadline - performance.now()));
       if (timeoutMs <= 0) throw new ShardbusError("expired", "this handler's caller has given up");
     }
-    return unpack(await (retry && !this.type.startsWith("$") // those are not deduplicated
+    const rules = options.replyShape === undefined ? this.#replies?.get(method)
+      : rulesFor("reply", "sent", options.replyShape);
+    return read(await (retry && !this.type.startsWith("$") // those are not deduplicated
       ? retrying((again, left) => route.ask(again, left, signal), message,
         retry === true ? {} : retry, timeoutMs, signal)
-      : route.ask(message, timeoutMs, signal)));
+      : route.ask(message, timeoutMs, signal)), rules);
   }
 
   #message(method: string, payload: unknown, options: TellOptions): Message {
@@ -145,6 +156,6 @@ export class EntityRef<Methods = AnyMethods> {
       headers = { ...headers, op: check.bytes("operation", options.operation, 64) };
     }
     return { type: this.type, id: this.#id, method: check.text("the method", method, 0, 128),
-      payload: packPayload(payload), headers };
+      payload: packPayload(payload, headers?.op ? REPEATABLE_PAYLOAD : PAYLOAD), headers };
   }
 }

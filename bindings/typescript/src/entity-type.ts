@@ -1,6 +1,9 @@
 import * as check from "./checks.js";
+import { Codec } from "./codec.js";
 import type { Context } from "./context.js";
 import type { EntityId } from "./entity-ref.js";
+import { checkHooks } from "./hooks.js";
+import { type Rules, rulesFor } from "./values.js";
 
 export const REASONS = ["moved", "idle", "evicted", "requested", "failed"] as const;
 export type DeactivationReason = (typeof REASONS)[number];
@@ -27,6 +30,19 @@ export interface Definition<State, Event, Writes, Reads> {
   onActivate?: (context: Context<NoInfer<State>, NoInfer<Event>>) => unknown;
   onDeactivate?: (context: Context<NoInfer<State>, NoInfer<Event>>,
                   reason: DeactivationReason) => unknown;
+
+  /** Declares the state, or what `save` returns, with `shape`. Default: the initial state. */
+  stateShape?: unknown;
+  /** Declares the events, usually with `shape.variant`. */
+  eventShape?: unknown;
+  /** Declare the payloads and replies of methods, by name. Others arrive as plain data. */
+  payloadShapes?: Record<string, unknown>;
+  replyShapes?: Record<string, unknown>;
+  /**
+   * Treats the initial state as a shape: an added field gets its default, and a removed or retyped
+   * one is refused. Also checks at each write that `load` restores the state. Default: false.
+   */
+  strictState?: boolean;
 
   /** Fixed for the life of the cluster. Default: 256. */
   shards?: number;
@@ -70,12 +86,16 @@ export class EntityType<Methods = unknown> {
   readonly version: number;
   readonly snapshotEvery: number;
   readonly handlers = new Map<string, { run: AnyHandlers[string]; readOnly: boolean }>();
+  readonly codec: Codec;
+  readonly payloads: ReadonlyMap<string, Rules>;
+  readonly replies: ReadonlyMap<string, Rules>;
   /** The type's entry under `behaviours` in HELLO. */
   readonly behaviour: object;
 
   constructor(readonly name: string, readonly definition: AnyDefinition) {
     check.text("the type", name, 1, 64);
     if (name.startsWith("$")) throw check.invalid("the type", name, "names with $ are reserved");
+    checkHooks(name, definition);
     const { persistence = "none" } = definition;
     this.durable = persistence !== "none";
     this.shards = check.integer("shards", definition.shards ?? 256, 1, 65_536);
@@ -87,6 +107,16 @@ export class EntityType<Methods = unknown> {
     this.#addHandlers(definition.handlers, false);
     this.#addHandlers(definition.queries, true);
     this.behaviour = behaviourOf(definition);
+    this.codec = new Codec(definition, this.version, this.durable);
+    this.payloads = this.#rulesByMethod("payload", definition.payloadShapes);
+    this.replies = this.#rulesByMethod("reply", definition.replyShapes);
+  }
+
+  #rulesByMethod(root: string, shapes: Record<string, unknown> = {}): Map<string, Rules> {
+    return new Map(Object.entries(shapes).map(([method, shape]) => {
+      if (this.handlers.has(method)) return [method, rulesFor(root, "sent", shape)];
+      throw check.invalid(`a key of ${root}Shapes`, method, `name a method of ${this.name}`);
+    }));
   }
 
   #addHandlers(table: AnyHandlers = {}, readOnly: boolean): void {

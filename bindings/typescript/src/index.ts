@@ -9,5 +9,6 @@ export {
 } from "./entity-type.js";
 export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
 export type { RetryPolicy } from "./retry.js";
+export { type Shape, shape, type ValueOf } from "./shape.js";
 export { pack, unpack } from "./values.js";
 export { Worker } from "./worker.js";

@@ -1,16 +1,11 @@
 // An entity's state, and what the store knows of it (lib/wire/DURABLE.md).
 
 import type { EntityType } from "./entity-type.js";
-import { pack, unpack } from "./values.js";
+import { synchronous } from "./hooks.js";
+import { unpack } from "./values.js";
 
 type Stored = [revision: number, stateRevision: number, stateVersion: number,
   state: Uint8Array | null, events: [version: number, event: Uint8Array][]];
-
-function synchronous(name: string, result: unknown): unknown {
-  if (!(result instanceof Promise)) return result;
-  result.catch(() => undefined); // reported below
-  throw new TypeError(`${name} returned a promise; it must not be async`);
-}
 
 export class Journal {
   state: unknown;
@@ -19,16 +14,16 @@ export class Journal {
   #stored?: Uint8Array; // a state that need not be written again
 
   constructor(private readonly type: EntityType) {
-    this.state = synchronous("state", type.definition.state?.());
+    this.state = type.codec.newState();
   }
 
   /** Takes the state element of an activate. */
   restore(data: Uint8Array): void {
-    if (!this.type.durable) return this.#load(unpack(data));
+    if (!this.type.durable) return this.#load(this.type.version, data);
     const [revision, stateRevision, version, state, events] = unpack(data) as Stored;
-    if (state) this.#load(this.#upgrade("upgradeState", version, state));
+    if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;
-    for (const event of events) this.apply(this.#upgrade("upgradeEvent", ...event));
+    for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
     this.revision = revision;
     this.#stateRevision = stateRevision;
   }
@@ -42,10 +37,7 @@ export class Journal {
 
   /** Returns null for a type without state. */
   save(): Uint8Array | null {
-    const { state, save } = this.type.definition;
-    if (!state) return null;
-    const saved = save ? synchronous("save", save(this.state)) : this.state;
-    return pack(saved, this.type.durable ? "stored" : "moved");
+    return this.type.definition.state ? this.type.codec.packState(this.state) : null;
   }
 
   /** Returns the state to store after a turn: a changed one, or a snapshot that is due. */
@@ -62,18 +54,7 @@ export class Journal {
     return this.#stored = state;
   }
 
-  #load(saved: unknown): void {
-    const { load } = this.type.definition;
-    this.state = load ? synchronous("load", load(saved as never)) : saved;
-  }
-
-  #upgrade(hook: "upgradeState" | "upgradeEvent", version: number, data: Uint8Array): unknown {
-    if (version === this.type.version) return unpack(data);
-    const upgrade = this.type.definition[hook];
-    const upgraded = version < this.type.version
-      ? synchronous(hook, upgrade?.(unpack(data) as never, version)) : undefined;
-    if (upgraded !== undefined) return upgraded;
-    throw new Error(`stored data has version ${version}, but the type has ${this.type.version}; `
-      + (version > this.type.version ? "run the newer code" : `return the new form from ${hook}`));
+  #load(version: number, data: Uint8Array): void {
+    this.state = this.type.codec.unpackState(version, data, this.state);
   }
 }

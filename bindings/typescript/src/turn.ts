@@ -5,7 +5,7 @@ import { REASONS } from "./entity-type.js";
 import { describe, Refusal, ShardbusError } from "./errors.js";
 import { Journal } from "./journal.js";
 import { TurnRoute } from "./turn-route.js";
-import { pack, unpack } from "./values.js";
+import { read, write } from "./values.js";
 import { encode, type Headers, Kind } from "./wire.js";
 
 export const Outcome = { done: 0, failed: 1, skipped: 2, inactive: 3, expired: 4 } as const;
@@ -128,7 +128,7 @@ export class Turn {
         const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
         const result = await handlers.get(method)?.run(
           this.#context(headers, deadline), argument.value as never);
-        if (correlation !== null) this.#answer(correlation, this.#packReply(result));
+        if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
       } catch (error) {
         const refused = error instanceof Refusal;
         this.#answer(correlation,
@@ -149,8 +149,9 @@ export class Turn {
         throw new ShardbusError("no_such_method", `${type.name} has no method "${method}"`);
       }
       if (this.#late(call)) throw new ShardbusError("expired", "the handler did not start in time");
+      const rules = type.payloads.get(method);
       // Nil becomes undefined, so that a parameter's default applies.
-      return { value: unpack(payload) ?? undefined };
+      return { value: rules ? read(payload, rules) : read(payload) ?? undefined };
     } catch (error) {
       if (correlation === null) host.warn(`${label}: a tell was dropped: ${describe(error)}`);
       this.#answer(correlation, error as ShardbusError);
@@ -216,8 +217,8 @@ export class Turn {
     return new Context(this, new TurnRoute(this, headers, deadline));
   }
 
-  #packReply(result: unknown): Uint8Array {
-    const reply = pack(result);
+  #packReply(method: string, result: unknown): Uint8Array {
+    const reply = write(result, this.activation.type.replies.get(method));
     const limit = this.activation.host.session.payloadLimit;
     if (reply.length <= limit) return reply;
     throw new RangeError(`the reply has ${reply.length} bytes, limit ${limit}; return less`);

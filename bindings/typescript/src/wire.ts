@@ -37,35 +37,35 @@ export function encode(envelope: Envelope): Uint8Array {
 export class FrameReader {
   position = 0;
 
-  constructor(private readonly frame: Buffer) {}
+  constructor(protected readonly frame: Buffer) {}
 
   /** Binary values alias the frame, and extensions read as null. Throws if it is truncated. */
   read(): unknown {
     const tag = this.#unsigned(1);
     if (tag < 0x80) return tag;
-    if (tag < 0x90) return this.#map(tag - 0x80);
+    if (tag < 0x90) return this.map(tag - 0x80);
     if (tag < 0xa0) return this.#array(tag - 0x90);
-    if (tag < 0xc0) return this.#text(tag - 0xa0);
+    if (tag < 0xc0) return this.text(tag - 0xa0);
     if (tag >= 0xe0) return tag - 0x100;
     if (tag <= 0xc3) return tag === 0xc0 ? null : tag === 0xc3;
-    if (tag <= 0xc6) return this.#bytes(this.#unsigned(1 << (tag - 0xc4)));
-    if (tag <= 0xc9) return this.#skip(this.#unsigned(1 << (tag - 0xc7)) + 1);
-    if (tag === 0xca) return this.#bytes(4).readFloatBE();
-    if (tag === 0xcb) return this.#bytes(8).readDoubleBE();
+    if (tag <= 0xc6) return this.bytes(this.#unsigned(1 << (tag - 0xc4)));
+    if (tag <= 0xc9) return this.extension(this.#unsigned(1 << (tag - 0xc7)) + 1);
+    if (tag === 0xca) return this.bytes(4).readFloatBE();
+    if (tag === 0xcb) return this.bytes(8).readDoubleBE();
     if (tag <= 0xce) return this.#unsigned(1 << (tag - 0xcc));
     if (tag === 0xcf) return this.#unsigned(4) * 2 ** 32 + this.#unsigned(4);
-    if (tag <= 0xd2) return this.#bytes(1 << (tag - 0xd0)).readIntBE(0, 1 << (tag - 0xd0));
-    if (tag === 0xd3) return Number(this.#bytes(8).readBigInt64BE());
-    if (tag <= 0xd8) return this.#skip((1 << (tag - 0xd4)) + 1);
-    if (tag <= 0xdb) return this.#text(this.#unsigned(1 << (tag - 0xd9)));
+    if (tag <= 0xd2) return this.bytes(1 << (tag - 0xd0)).readIntBE(0, 1 << (tag - 0xd0));
+    if (tag === 0xd3) return Number(this.bytes(8).readBigInt64BE());
+    if (tag <= 0xd8) return this.extension((1 << (tag - 0xd4)) + 1);
+    if (tag <= 0xdb) return this.text(this.#unsigned(1 << (tag - 0xd9)));
     if (tag <= 0xdd) return this.#array(this.#unsigned(2 << (tag - 0xdc)));
-    return this.#map(this.#unsigned(2 << (tag - 0xde)));
+    return this.map(this.#unsigned(2 << (tag - 0xde)));
   }
 
   /** Returns the position before. */
   #advance(size: number): number {
     this.position += size;
-    if (this.position > this.frame.length) throw new RangeError("the frame is truncated");
+    if (this.position > this.frame.length) throw new RangeError("the data is truncated");
     return this.position - size;
   }
 
@@ -73,15 +73,15 @@ export class FrameReader {
     return this.frame.readUIntBE(this.#advance(size), size);
   }
 
-  #bytes(size: number): Buffer {
+  protected bytes(size: number): Buffer {
     return this.frame.subarray(this.#advance(size), this.position);
   }
 
-  #text(size: number): string {
+  protected text(size: number): unknown {
     return this.frame.toString("utf8", this.#advance(size), this.position);
   }
 
-  #skip(size: number): null {
+  protected extension(size: number): unknown {
     this.#advance(size);
     return null;
   }
@@ -92,7 +92,7 @@ export class FrameReader {
     return items;
   }
 
-  #map(length: number): Headers {
+  protected map(length: number): unknown {
     const fields = Object.create(null) as Headers;
     for (let index = 0; index < length; index++) {
       const key = this.read();

@@ -35,7 +35,7 @@ await test("values keep their integers, and refuse what would be lost", () => {
   assert.deepEqual(unpack(pack(value)), value);
   const cyclic: unknown[] = [];
   cyclic.push(cyclic);
-  for (const bad of [2n ** 64n, new Map(), new Set(), cyclic, "\ud800", () => 1, new Date(NaN),
+  for (const bad of [2n ** 64n, new WeakMap(), cyclic, "\ud800", () => 1, new Date(NaN),
     Promise.resolve(), new Float32Array(1), JSON.parse('{"__proto__": 1}') as object]) {
     assert.throws(() => pack({ bad }), { code: "invalid_argument" });
   }
@@ -135,7 +135,7 @@ await test("a failed durable turn sends nothing, and cannot act later", async ()
 });
 
 await test("a durable turn fails if it ignores a failed tell", async () => {
-  const payloads = { large: new Uint8Array(2 << 20), unpackable: new Map() };
+  const payloads = { large: new Uint8Array(2 << 20), unpackable: new WeakMap() };
   const till = defineEntity("till", {
     persistence: "state",
     state: () => 0,
@@ -237,7 +237,7 @@ await test("stop gives up on a handler that never ends", async () => {
 
 await test("stop reports a state that it could not save", async () => {
   const tags = defineEntity("tags", {
-    state: () => new Set<string>(),
+    state: () => new class Tags extends Set<string> {}(),
     handlers: { add: ({ state }, tag: string) => state.add(tag).size },
   });
   const worker = await Worker.start(ADDRESS, [tags], QUIET);

@@ -1,0 +1,108 @@
+// Converts the states and events of one entity type to and from bytes, through its hooks.
+
+import { isDeepStrictEqual } from "node:util";
+import { Builder } from "./builder.js";
+import type { AnyDefinition } from "./entity-type.js";
+import { synchronous } from "./hooks.js";
+import { type Fields, kindOf } from "./kinds.js";
+import { Path } from "./path.js";
+import { ANY, inferForm } from "./shape.js";
+import { read, type Rules, rulesFor } from "./values.js";
+import { Writer } from "./writer.js";
+
+function requireEqual(before: unknown, after: unknown): void {
+  if (isDeepStrictEqual(before, after)) return;
+  const path = new Path("state", "invalid_argument");
+  const seen = new Set<unknown>();
+  while (before instanceof Object && after instanceof Object && !seen.has(before)) {
+    seen.add(before);
+    const [a, b] = [before as Fields, after as Fields];
+    const key = Object.keys({ ...a, ...b }).find((name) => !isDeepStrictEqual(a[name], b[name]));
+    if (key === undefined) break;
+    path.keys.push(key);
+    [before, after] = [a[key], b[key]];
+  }
+  throw path.error(before, "it would come back different, so have save and load restore it");
+}
+
+export class Codec {
+  readonly #state: Rules;
+  readonly #event: Rules;
+  #infers: boolean;
+
+  constructor(private readonly definition: AnyDefinition, private readonly version: number,
+              durable: boolean) {
+    const { stateShape, eventShape, strictState = false, save } = definition;
+    this.#state = rulesFor("state", durable ? "stored" : "moved", stateShape, strictState);
+    this.#event = rulesFor("event", "stored", eventShape, strictState);
+    // A save that was written for 0.2.0 may not expect the initial state.
+    this.#infers = stateShape === undefined && (strictState || !save);
+  }
+
+  newState(): unknown {
+    const state = synchronous("state", this.definition.state?.());
+    if (this.#infers) this.#state.form = inferForm(this.#save(state));
+    this.#infers = false;
+    return state;
+  }
+
+  packState(state: unknown): Uint8Array {
+    const { save, load, strictState } = this.definition;
+    const saved = this.#save(state);
+    const writer = new Writer(this.#state);
+    const data = writer.pack(saved);
+    if (writer.loss && !load) throw writer.loss;
+    if (!load && kindOf(saved) !== kindOf(state)) requireEqual(state, saved);
+    if (writer.loss || strictState && (save ?? load)) {
+      const loaded = this.#load(read(data, this.#state));
+      if (strictState) requireEqual(state, loaded);
+      requireEqual(saved, this.#save(loaded)); // this also covers private fields
+    }
+    return data;
+  }
+
+  /** Added fields are taken from `initial`, which must be a new state. */
+  unpackState(version: number, data: Uint8Array, initial: unknown): unknown {
+    const defaults = this.#state.strict ? this.#save(initial) : undefined;
+    return this.#load(this.#read("upgradeState", this.#state, version, data, defaults));
+  }
+
+  packEvent(event: unknown): Uint8Array {
+    const writer = new Writer(this.#event);
+    const data = writer.pack(event);
+    // apply only ever gets an event as it is read back, and programs for 0.2.0 rely on that form.
+    if (writer.loss && this.#event.strict) throw writer.loss;
+    return data;
+  }
+
+  unpackEvent(version: number, data: Uint8Array): unknown {
+    return this.#read("upgradeEvent", this.#event, version, data);
+  }
+
+  #save(state: unknown): unknown {
+    const { save } = this.definition;
+    return save ? synchronous("save", save(state)) : state;
+  }
+
+  #load(saved: unknown): unknown {
+    const { load } = this.definition;
+    const state = load ? synchronous("load", load(saved as never)) : saved;
+    if (state === undefined && saved !== null && saved !== undefined) {
+      throw new TypeError("load returned nothing; it must return the state");
+    }
+    return state;
+  }
+
+  #read(hook: "upgradeState" | "upgradeEvent", rules: Rules, version: number, data: Uint8Array,
+        initial?: unknown): unknown {
+    if (version === this.version) return read(data, rules, initial);
+    const upgrade = version < this.version ? this.definition[hook] : undefined;
+    const upgraded = synchronous(hook,
+      upgrade?.(read(data, { ...rules, form: ANY }) as never, version));
+    if (upgraded !== undefined) {
+      return new Builder(rules, true).build(upgraded, rules.form, initial);
+    }
+    throw new Error(`stored data has version ${version}, but the type has ${this.version}; `
+      + (version > this.version ? "run the newer code" : `return the new form from ${hook}`));
+  }
+}

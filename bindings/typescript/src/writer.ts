@@ -1,0 +1,265 @@
+// Checks a value against its declaration while writing it.
+//
+// Programs for 0.2.0 store a small bigint, a Buffer or an object without a prototype and declare
+// nothing. To bring those back, they are stored in their widest form (int 64, bin 32, map 32).
+// No package writes that form otherwise, and all read it as usual.
+
+import type { ExtData } from "@msgpack/msgpack";
+import type { ShardbusError } from "./errors.js";
+import { baseKindOf, type Fields, hiddenKeyOf, type Kind, kindOf, UUID } from "./kinds.js";
+import { INT32_MIN, Output, WIDE_SIZE } from "./output.js";
+import { declaredAs, Path } from "./path.js";
+import { ANY, type Form, type RecordForm, UNDECLARED } from "./shape.js";
+import type { Rules } from "./values.js";
+
+const MAX_DEPTH = 90;
+const DECLARE = "declare it in stateShape or eventShape";
+const CONVERT = "convert it to plain data, for a state with save and load";
+
+interface Written { key: unknown; bytes: Buffer }
+
+const isNumeric = (value: unknown) => typeof value === "bigint"
+  || typeof value === "number" && !Number.isNaN(value);
+const rank = (value: unknown) => isNumeric(value) ? 0 : typeof value === "string" ? 1 : 2;
+
+/** The order of lib/docs/values.md, "Operation ids". */
+function compare(a: Written, b: Written): number {
+  if (rank(a.key) !== rank(b.key)) return rank(a.key) - rank(b.key);
+  if (typeof a.key === "string") return Buffer.from(a.key).compare(Buffer.from(b.key as string));
+  const [x, y] = [a.key as number, b.key as number];
+  return isNumeric(x) && Number(x > y) - Number(x < y) || a.bytes.compare(b.bytes);
+}
+
+function matches(value: unknown, kind: Kind, form: Form): boolean {
+  switch (form.kind) {
+    case "undeclared": case "any": return true;
+    case "float": return kind === "number";
+    case "uuid": return kind === "string" && UUID.test(value as string);
+    case "enum": return form.members.includes(value);
+    case "tuple": return kind === "list" && (value as unknown[]).length === form.items.length;
+    default: return form.kind === kind;
+  }
+}
+
+export class Writer {
+  /** The first value that was written, but will be read as something else. */
+  loss?: ShardbusError;
+  readonly #output = new Output();
+  readonly #path: Path;
+  readonly #exact: boolean;
+  #sortedSets = 0; // around the current value
+
+  constructor(private readonly rules: Rules) {
+    this.#path = new Path(rules.root, "invalid_argument");
+    this.#exact = rules.use !== "sent";
+  }
+
+  pack(value: unknown): Uint8Array {
+    this.#write(value, this.rules.form);
+    return new Uint8Array(this.#output.since(0));
+  }
+
+  #lose(value: unknown, remedy: string, ...further: unknown[]): void {
+    if (this.#exact) this.loss ??= this.#path.error(value, remedy, ...further);
+  }
+
+  #child(key: unknown, value: unknown, form: Form): void {
+    this.#path.keys.push(key);
+    this.#write(value, form);
+    this.#path.keys.pop();
+  }
+
+  #write(value: unknown, declared: Form): void {
+    const output = this.#output;
+    if (declared.kind === "optional") {
+      if (value !== null && value !== undefined) return this.#write(value, declared.item);
+      if (value !== declared.none) this.#lose(value, `use ${declared.none}, as it is declared`);
+      return output.nil();
+    }
+    const kind = typeof value === "object" && value ? this.#inspect(value) : kindOf(value);
+    const form = this.#formFor(value, kind, declared);
+    switch (kind) {
+      case "string": return this.#text(value as string);
+      case "number": return this.#number(value as number, form);
+      case "record": return this.#record(value as Fields, form);
+      case "boolean": return output.boolean(value as boolean);
+      case "null": return output.nil();
+      case "list": return this.#list(value as unknown[], form);
+      case "bigint": return this.#bigint(value as bigint, form);
+      case "set": case "map": return this.#collection(value as Set<unknown>, kind, form);
+      case "bytes": return output.binary(value as Uint8Array, false);
+      case "buffer":
+        if ((value as Buffer).length >= WIDE_SIZE && form.kind !== kind && form.kind !== "bytes") {
+          this.#lose(value, `it would come back as a Uint8Array, so ${DECLARE}`);
+        }
+        return output.binary(value as Buffer, this.#exact && form.kind !== kind);
+      case "undefined":
+        this.#lose(value, "it would come back as null, so use null or shape.optional");
+        return output.nil();
+      case "date":
+        if (Number.isNaN(Number(value))) throw this.#path.error(value, "use a valid date");
+        return output.extension(value);
+      case "extension":
+        if ((value as ExtData).type === -1) this.#lose(value, "use a Date for a timestamp");
+        return output.extension(value);
+      default:
+        throw this.#path.error(value, CONVERT);
+    }
+  }
+
+  #inspect(value: object): Kind {
+    if (this.#path.keys.length >= MAX_DEPTH) {
+      throw this.#path.error(value, "it is cyclic or nested too deeply, so refer to it by an id");
+    }
+    let kind = kindOf(value);
+    if (kind === "instance") {
+      kind = baseKindOf(value);
+      if (this.#exact && kind === "record") throw this.#path.error(value, CONVERT);
+      this.#lose(value, `it would lose its class, so ${CONVERT}`);
+    } else if (this.#exact) {
+      const key = hiddenKeyOf(value, kind);
+      if (key !== undefined) {
+        this.#lose(Reflect.get(value, key), "a getter or a hidden property is not stored, so make "
+          + "it an ordinary field of a plain object, or use save and load", key);
+      }
+    }
+    return kind;
+  }
+
+  #formFor(value: unknown, kind: Kind, form: Form): Form {
+    if (matches(value, kind, form)) return form;
+    const member = form.kind === "variant" && kind === "record"
+      && form.members.get((value as Fields)[form.tag]);
+    if (member) return member;
+    const { strict } = this.rules;
+    // An undeclared payload has these in place of the type that its handler names.
+    const equivalent = form.kind === "bigint" ? Number.isSafeInteger(value)
+      : (form.kind === "bytes" || form.kind === "buffer") && value instanceof Uint8Array;
+    if (equivalent && !(strict && this.#exact)) return form;
+    if (strict || form.kind === "set" && kind === "list"
+        || form.kind === "map" && kind === "record") {
+      throw this.#path.error(value, `${declaredAs(form)}, so convert it or change the declaration`);
+    }
+    return UNDECLARED;
+  }
+
+  #text(value: string): void {
+    if (!value.isWellFormed()) throw this.#path.error(value, "remove its lone surrogate");
+    this.#output.text(value);
+  }
+
+  #number(value: number, form: Form): void {
+    if (form.kind === "float") return this.#output.float(value);
+    if (Number.isSafeInteger(value) && !(this.#exact && Object.is(value, -0))) {
+      return this.#output.integer(value);
+    }
+    if (Number.isNaN(value) && this.rules.use === "stored") {
+      throw this.#path.error(value, "if a field was renamed or added, set strictState or write an "
+        + "upgrade; to store NaN, declare shape.float");
+    }
+    this.#output.float(value);
+  }
+
+  #bigint(value: bigint, form: Form): void {
+    if (value < -0x8000_0000_0000_0000n || value > 0xffff_ffff_ffff_ffffn) {
+      throw this.#path.error(value, "stay within 64 bits, or use a string");
+    }
+    const wide = this.#exact && form.kind !== "bigint" && Number.isSafeInteger(Number(value));
+    if (wide && value < INT32_MIN) {
+      this.#lose(value, `it would come back as a number, so ${DECLARE}`);
+    }
+    this.#output.integer(value, wide);
+  }
+
+  #list(items: unknown[], form: Form): void {
+    const every = form.kind === "list" ? form.item : form;
+    this.#output.array(items.length);
+    for (let index = 0; index < items.length; index++) {
+      const item = items[index];
+      if (item === undefined && !(index in items)) {
+        this.#lose(item, "fill the holes of this array, or use a Map", index);
+      }
+      this.#child(index, item, form.kind === "tuple" ? form.items[index]! : every);
+    }
+  }
+
+  #record(value: Fields, form: Form): void {
+    const { strict } = this.rules;
+    const record = form.kind === "record" ? form : undefined;
+    if (strict) this.#checkFields(value, form);
+    let names = Object.keys(value);
+    if (names.some((name) => value[name] === undefined)) {
+      names = names.filter((name) => value[name] !== undefined
+        || strict && (this.#exact || record?.fields.has(name)));
+    }
+    if (this.#sortedSets) names.sort();
+    this.#output.map(names.length, this.#exact && this.#marksBare(value, names.length, record));
+    const rest = record ? record.rest ?? UNDECLARED : form;
+    for (const name of names) {
+      if (name === "__proto__") throw this.#path.error(value[name], "use a Map for this key", name);
+      const field = record?.fields.get(name) ?? rest;
+      this.#text(name);
+      // Without strictState an undefined field is left out, so nil remains null.
+      this.#child(name, value[name], !strict && field.kind === "optional" ? field.item : field);
+    }
+  }
+
+  #marksBare(value: Fields, size: number, form?: RecordForm): boolean {
+    const bare = !Object.getPrototypeOf(value);
+    if (bare === !!form?.bare) return false;
+    if (bare ? size >= WIDE_SIZE : this.rules.strict) {
+      this.#lose(value, "it would come back with another prototype, so use a Map");
+    }
+    return bare;
+  }
+
+  #checkFields(value: Fields, form: Form): void {
+    if (form.kind === "undeclared") {
+      throw this.#path.error(value, `a change to its fields could not be noticed, so ${DECLARE}`);
+    }
+    if (form.kind !== "record" || form.rest) return;
+    const names = Object.keys(value);
+    for (const name of names) {
+      if (!form.fields.has(name)) {
+        throw this.#path.error(value[name], "declare this field, or remove it", name);
+      }
+    }
+    if (names.length === form.fields.size) return;
+    for (const [name, field] of form.fields) {
+      if (Object.hasOwn(value, name) || field.kind === "optional" && !this.#exact) continue;
+      throw this.#path.error(undefined, "a missing field would come back with its default, so "
+        + "set it; with shape.optional it may be set to undefined", name);
+    }
+  }
+
+  #collection(value: Set<unknown> | Map<unknown, unknown>, kind: "set" | "map", form: Form): void {
+    if (this.#exact && form.kind !== kind) {
+      throw this.#path.error(value,
+        `it would come back as an ${kind === "set" ? "array" : "object"}, so ${DECLARE}`);
+    }
+    const output = this.#output;
+    const keyForm = form.kind === "map" ? form.key : form.kind === "set" ? form.item : ANY;
+    // The order of a set's items depends on their bytes, so the maps in them are sorted too.
+    const sorts = kind === "set" ? this.rules.sortsSets : this.#sortedSets > 0;
+    if (kind === "set") output.array(value.size);
+    else output.map(value.size);
+    const seen = new Set<string>();
+    const unsorted: Written[] = [];
+    if (sorts) this.#sortedSets++;
+    for (const [key, item] of value.entries()) {
+      const start = output.position;
+      this.#child(key, key, keyForm);
+      // JavaScript tells equal objects apart, and 1 from 1n. Other languages would drop one.
+      const repeats = typeof key === "bigint"
+        ? Number.isSafeInteger(Number(key)) && value.has(Number(key))
+        : rank(key) === 2 && seen.size === seen.add(output.since(start).toString("latin1")).size;
+      if (repeats) throw this.#path.error(key, `the ${kind} has it twice, so remove one`, key);
+      if (kind === "map") this.#child(key, item, form.kind === "map" ? form.item : ANY);
+      if (!sorts) continue;
+      unsorted.push({ key, bytes: Buffer.from(output.since(start)) });
+      output.position = start;
+    }
+    if (sorts) this.#sortedSets--;
+    for (const { bytes } of unsorted.sort(compare)) output.raw(bytes);
+  }
+}
