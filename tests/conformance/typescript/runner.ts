@@ -5,13 +5,14 @@ import { Decoder, Encoder } from "@msgpack/msgpack";
 import { Client, pack, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
+import { account, showcase } from "./showcase.js";
 
 interface Command {
   n: number; do: keyof typeof ACTIONS; client: string; worker: string; timeout_ms: number;
   addresses: string[]; address: string; name?: string; client_key?: string; server_key?: string;
   type: string; id?: string; id_hex: string; method: string; payload?: string;
   operation?: string; retry?: boolean; traceparent?: string; tracestate?: string;
-  cancel_after_ms?: number; count: number; entities: number; in_flight: number;
+  cancel_after_ms?: number; count: number; entities: number; in_flight: number; values?: boolean;
 }
 
 const clients = new Map<string, Client>();
@@ -95,7 +96,8 @@ const ACTIONS = {
     }).finally(() => socket.close());
   },
   async host(command: Command) {
-    workers.set(command.worker, await Worker.start(command.addresses, TYPES, optionsOf(command)));
+    const types = command.values ? [showcase, account] : TYPES;
+    workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));
   },
   stop: (command: Command) => workers.get(command.worker)!.stop({ timeoutMs: 30_000 }),
 };
