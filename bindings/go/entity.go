@@ -55,9 +55,9 @@ func (e *Entity[S]) Emit(event any) error {
 		if a.kind.events == nil || !a.kind.events.accepts(event) {
 			return fail(ErrInvalidArgument, "no function given to Apply takes a %T", event)
 		}
-		data, err := encodeStored(event)
+		data, err := a.kind.events.encode(event)
 		if err == nil {
-			err = a.kind.events.apply(e.state, data)
+			err = a.kind.events.apply(e.state, data, storing)
 		}
 		if err != nil {
 			return fail(ErrInvalidArgument, "cannot store a %T: %v", event, err).because(err)
@@ -134,7 +134,7 @@ func (t *turn) change(action string, needs int, apply func() error) (err error) 
 
 func (t *turn) effect(what int, timer Timer) error {
 	return t.change("change a timer or passivate", 0, func() error {
-		fields, err := timer.fields(what, t.owner.kind)
+		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues)
 		if err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func (t *turn) effect(what int, timer Timer) error {
 
 func (t *turn) remind(what int, timer Timer) error {
 	return t.change("change a reminder", needsStore, func() error {
-		fields, err := timer.fields(what, t.owner.kind)
+		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues)
 		if err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (t *turn) remind(what int, timer Timer) error {
 	})
 }
 
-func (t Timer) fields(what int, k *kind) ([]any, *Error) {
+func (t Timer) fields(what int, k *kind, portable bool) ([]any, *Error) {
 	if err := checkText("the timer's name", t.Name, 0, maxMethod); err != nil {
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (t Timer) fields(what int, k *kind) ([]any, *Error) {
 		return nil, fail(ErrInvalidArgument, "timer %q calls %q, which is no method of %s",
 			t.Name, t.Method, k.name)
 	}
-	m, err := newMessage(k.name, "", t.Method, t.Payload)
+	m, err := newMessage(k.name, "", t.Method, t.Payload, portable)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func checkText(what, text string, shortest, longest int) *Error {
 	return nil
 }
 
-func newMessage(typeName, id, method string, value any) (*message, *Error) {
+func newMessage(typeName, id, method string, value any, portable bool) (*message, *Error) {
 	if err := checkText("type", typeName, 1, maxName); err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func newMessage(typeName, id, method string, value any) (*message, *Error) {
 	if len(id) > maxID {
 		return nil, fail(ErrInvalidArgument, "the id has %d bytes; use at most %d", len(id), maxID)
 	}
-	payload, err := encode(value)
+	payload, err := encode(value, portable)
 	if err != nil {
 		return nil, fail(ErrInvalidArgument, "cannot encode the payload: %v", err).because(err)
 	}

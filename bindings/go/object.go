@@ -1,6 +1,7 @@
 package shardbus
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -22,13 +23,9 @@ type object struct {
 func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id) }
 
 // load makes the state from its encoding, or a new one from nil.
-func (o *object) load(data []byte) error {
-	if data == nil {
-		o.state = o.kind.newState(o.id)
-		return nil
-	}
-	state := reflect.New(o.kind.stateType).Interface()
-	if err := unmarshal(data, state, o.kind.durable()); err != nil {
+func (o *object) load(data []byte, how rules) error {
+	state := o.kind.newState(o.id)
+	if err := how.decode(data, state); err != nil {
 		return fmt.Errorf("cannot load the state: %w", err)
 	}
 	o.state = state
@@ -36,10 +33,7 @@ func (o *object) load(data []byte) error {
 }
 
 func (o *object) save() ([]byte, error) {
-	data, err := encodeStored(o.state)
-	if err == nil && o.kind.dynamicState { // better to fail now than at every later load
-		err = unmarshal(data, reflect.New(o.kind.stateType).Interface(), o.kind.durable())
-	}
+	data, err := storing.encode(reflect.ValueOf(o.state).Elem())
 	if err != nil {
 		return nil, fmt.Errorf("cannot save the state: %w", err)
 	}
@@ -56,14 +50,18 @@ func (o *object) recover(record []byte) error {
 	if err != nil || p.bad {
 		return errors.New("the node sent no readable stored data")
 	}
-	if o.kind.persistence == PersistState && version == uint64(o.kind.version) && len(events) == 0 {
-		o.saved = state
-	}
 	if state != nil {
 		state, err = o.upgrade("State", o.kind.upgradeState, version, state)
 	}
 	if err == nil {
-		err = o.load(state)
+		err = o.load(state, o.rulesFor(version))
+	}
+	if err == nil && state != nil && o.kind.persistence == PersistState &&
+		version == uint64(o.kind.version) && len(events) == 0 {
+		// Another writer's bytes for the same value must not count as a change.
+		if own, err := o.save(); err == nil && sameValue(own, state) {
+			o.saved = own
+		}
 	}
 	for i := 0; i < len(events) && err == nil; i++ {
 		event := p.array(events[i], 2, 2)
@@ -72,10 +70,16 @@ func (o *object) recover(record []byte) error {
 			return errors.New("cannot replay the stored events; set a function with Apply")
 		}
 		if data, err = o.upgrade("Event", o.kind.upgradeEvent, version, data); err == nil {
-			err = o.kind.events.apply(o.state, data)
+			err = o.kind.events.apply(o.state, data, o.rulesFor(version))
 		}
 	}
 	return err
+}
+
+func (o *object) rulesFor(version uint64) rules {
+	how := o.kind.loading
+	how.upgraded = version != uint64(o.kind.version)
+	return how
 }
 
 func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byte) ([]byte, error) {
@@ -87,14 +91,14 @@ func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byt
 		return nil, fmt.Errorf("the stored data has version %d and the type has version %d; "+
 			"run newer code, or set Upgrade%s for older data", stored, current, what)
 	}
-	value, err := convert(int(stored), func(old any) error { return decode(data, old) })
+	value, err := convert(int(stored), func(old any) error { return upgrading.decode(data, old) })
 	if err == nil && value == nil { // the next save would make the loss permanent
 		err = fmt.Errorf("the result of Upgrade%s is nil for version %d", what, stored)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return encodeStored(value)
+	return upgrading.encode(reflect.ValueOf(&value).Elem())
 }
 
 // commit adds the state to a writing turn's changes if it has to be stored.
@@ -112,7 +116,7 @@ func (o *object) commit(c *changes) error {
 	if err != nil {
 		return err
 	}
-	if k.persistence == PersistState && sameValue(data, o.saved) {
+	if k.persistence == PersistState && bytes.Equal(data, o.saved) {
 		return nil
 	}
 	if err := c.reserve(len(data)); err != nil {

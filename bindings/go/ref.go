@@ -97,7 +97,7 @@ func (r Ref) message(ctx context.Context, method string, payload any) (*message,
 		return nil, fail(ErrInvalidArgument, "the operation id has %d bytes; use at most %d",
 			len(r.operation), maxOperation)
 	}
-	m, err := newMessage(r.typeName, r.id, method, payload)
+	m, err := newMessage(r.typeName, r.id, method, payload, r.peer.config.PortableValues)
 	if err != nil {
 		return nil, err
 	}

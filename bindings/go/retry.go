@@ -60,7 +60,7 @@ func (r RetryPolicy) attempt(ctx context.Context, p *peer, m *message, began tim
 		defer cancel()
 	}
 	if m.repeat {
-		query, _ := encode(map[string]any{"since_ms": millis(time.Since(began)), "type": m.typeName})
+		query, _ := marshal(map[string]any{"since_ms": millis(time.Since(began)), "type": m.typeName})
 		reply, err := p.ask(ctx,
 			&message{typeName: "$node", method: "deduplicates", payload: query, repeat: true})
 		if err != nil && err.Code != ErrNoSuchMethod {

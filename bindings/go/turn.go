@@ -109,7 +109,8 @@ func (t *turn) seal(saves bool) error {
 func (t *turn) start() error {
 	o := &t.owner.object
 	if o.state == nil {
-		if err := t.guard("loading", func() error { return o.load(o.saved) }); err != nil {
+		err := t.guard("loading", func() error { return o.load(o.saved, o.kind.loading) })
+		if err != nil {
 			return err
 		}
 	}
@@ -290,7 +291,7 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 }
 
 func (t *turn) encodeReply(reply any) ([]byte, error) {
-	data, err := encode(reply)
+	data, err := encode(reply, t.peer.config.PortableValues)
 	if limit := t.owner.session.welcome.payload; err == nil && len(data) > limit {
 		err = fmt.Errorf("the handler ran, but its reply of %d bytes exceeds the limit of %d "+
 			"bytes; return less data per ask", len(data), limit)

@@ -50,7 +50,8 @@ type Type[S any] struct {
 	Name   string
 	Shards int // fixed for the life of a cluster; default 256
 
-	// New returns the state of an entity that has none. The default is the zero S.
+	// New returns the state of an entity that has none. The default is the zero S. It also runs
+	// before a state is loaded, to give their values to the fields that are not stored.
 	New func(id string) S
 	// OnActivate runs before the first message. An error fails that message.
 	OnActivate func(ctx context.Context, e *Entity[S]) error
@@ -69,9 +70,14 @@ type Type[S any] struct {
 	Version       int     // stored with each state and event; default 1
 	UpgradeState  Upgrade // needed to load an older state
 	UpgradeEvent  Upgrade // needed to replay an older event
+	// StrictState also refuses stored data that would load after a conversion: text as bytes or the
+	// reverse, an array as a struct or a longer array, a record whose "$type" is not the name of its
+	// struct, and a moved state with a key that its struct lacks.
+	StrictState bool
 
-	handlers map[string]handler
-	events   *eventCodec
+	handlers       map[string]handler
+	events         *eventCodec
+	replacedEvents reflect.Type
 }
 
 // Hosted is a *Type of any state.
@@ -105,14 +111,21 @@ func HandleRead[S, P, R any](t *Type[S], method string,
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
-// It must be deterministic. For several kinds of events, use a struct with a field for each.
+// It must be deterministic. For several kinds of events, make E an interface: see Variant.
 func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
+	if t.events != nil && t.events.declared != typeOf[E]() {
+		t.replacedEvents = t.events.declared
+	}
 	t.events = &eventCodec{
-		invalid: storabilityOf(typeOf[E]()).err,
+		declared: typeOf[E](),
+		encode: func(event any) ([]byte, error) {
+			typed := event.(E)
+			return storing.encode(reflect.ValueOf(&typed).Elem())
+		},
 		accepts: func(event any) bool { _, ok := event.(E); return ok },
-		apply: func(state any, data []byte) error {
+		apply: func(state any, data []byte, how rules) error {
 			var event E
-			err := unmarshal(data, &event, true)
+			err := how.decode(data, &event)
 			if err == nil {
 				apply(state.(*S), event)
 			}
@@ -129,9 +142,10 @@ type handler struct {
 }
 
 type eventCodec struct {
-	invalid error
-	accepts func(event any) bool
-	apply   func(state any, data []byte) error
+	declared reflect.Type
+	encode   func(event any) ([]byte, error)
+	accepts  func(event any) bool
+	apply    func(state any, data []byte, how rules) error
 }
 
 // kind is a validated Type without its type parameter. Its states are pointers.
@@ -140,13 +154,12 @@ type kind struct {
 	shards, version, snapshotEvery int
 	persistence                    Persistence
 	restarts, needsStore           bool
-	dynamicState                   bool
+	loading                        rules
 	behaviour                      map[string]any
 	handlers                       map[string]handler
 	events                         *eventCodec
 	upgradeState, upgradeEvent     Upgrade
 	newState                       func(id string) any
-	stateType                      reflect.Type
 	onActivate, onDeactivate       func(context.Context, *turn) error
 }
 
@@ -160,16 +173,17 @@ func orDefault(value, fallback int) int {
 }
 
 func (t *Type[S]) compile() (*kind, *Error) {
-	own, stored := *t, storabilityOf(typeOf[S]())
-	if err := t.validate(stored.err); err != nil {
+	own := *t
+	if err := t.validate(t.checkStorable()); err != nil {
 		return nil, err
 	}
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		dynamicState: stored.dynamic || stored.recursive, behaviour: t.behaviour(),
+		loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
-		stateType: typeOf[S](), handlers: map[string]handler{}}
+		handlers: map[string]handler{}}
+	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		k.handlers[name] = handler
 	}
@@ -191,6 +205,17 @@ func (t *Type[S]) compile() (*kind, *Error) {
 		}
 	}
 	return k, nil
+}
+
+func (t *Type[S]) checkStorable() error {
+	if err := checkStorable(typeOf[S]()); err != nil || t.events == nil {
+		return err
+	}
+	if t.replacedEvents != nil { // the stored events of one would be replayed as the other
+		return fmt.Errorf("its events are both %v and %v; call Apply once, for an interface "+
+			"whose members are declared with Variant", t.replacedEvents, t.events.declared)
+	}
+	return checkStorable(t.events.declared)
 }
 
 func (t *Type[S]) validate(problem error) *Error {
@@ -216,8 +241,6 @@ func (t *Type[S]) validate(problem error) *Error {
 		text = fmt.Sprintf("Persistence is %d; use one of the Persist constants", t.Persistence)
 	case t.Persistence == PersistEvents && t.events == nil:
 		text = "PersistEvents needs a function for its events; call Apply"
-	case t.events != nil && t.events.invalid != nil:
-		text = t.events.invalid.Error()
 	default:
 		return nil
 	}

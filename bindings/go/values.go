@@ -4,44 +4,60 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
-	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
-	"github.com/vmihailenco/tagparser/v2"
 )
 
-const maxValueDepth = 1000
+const (
+	maxValueDepth  = 1000
+	maxStoredDepth = 10 * maxValueDepth // for reading; type names and other languages add levels
+)
 
-// encode packs an application's value.
-func encode(value any) ([]byte, error) {
-	if err := inspect(reflect.ValueOf(value), maxValueDepth, false); err != nil {
-		return nil, err
-	}
-	return marshal(value)
+// rules says how a value is written or read. The zero value is for a message in the forms of 0.2.0.
+type rules struct {
+	portable bool // sets, decimals, UUIDs and texts are written as in the other languages
+	stored   bool // it is a state or event, which includes the fields that JSON tags leave out
+	exact    bool // a value that would come back changed is refused
+	allKeys  bool // a key without a field is refused, since the next save would drop it for good
+	strict   bool // Type.StrictState
+	upgraded bool // the data is the result of an Upgrade
 }
 
-// encodeStored packs a state or event, and refuses one that would lose fields.
-func encodeStored(value any) ([]byte, error) {
-	if err := inspect(reflect.ValueOf(value), maxValueDepth, true); err != nil {
-		return nil, err
-	}
-	return marshal(value)
+var (
+	storing   = rules{portable: true, stored: true, exact: true, allKeys: true}
+	upgrading = rules{portable: true, stored: true}
+)
+
+// encode packs a payload or reply.
+func encode(value any, portable bool) ([]byte, error) {
+	return rules{portable: portable}.encode(reflect.ValueOf(&value).Elem())
 }
 
+// encode packs an addressable value by its declared type.
+func (how rules) encode(v reflect.Value) ([]byte, error) {
+	w := newWriter(how)
+	defer msgpack.PutEncoder(w.Encoder)
+	if err := w.value(v, shapeOf(v.Type())); err != nil {
+		return nil, within(v.Type().Name(), err)
+	}
+	if w.interns && !w.wasPortable { // only the library writes these bytes
+		return marshal(v.Interface())
+	}
+	return w.out.Bytes(), nil
+}
+
+// marshal packs the values of the protocol, which need no checks.
 func marshal(value any) ([]byte, error) {
 	var buffer bytes.Buffer
-	encoder := msgpack.GetEncoder()
+	encoder := encoderFor(&buffer)
 	defer msgpack.PutEncoder(encoder)
-	encoder.Reset(&buffer)
-	encoder.UseCompactInts(true)
-	encoder.SetCustomStructTag("json")
 	err := encoder.Encode(value)
 	return buffer.Bytes(), err
 }
 
-// decode unpacks into what `target` points to. No data counts as nil.
-func decode(data []byte, target any) error { return unmarshal(data, target, false) }
+// decode unpacks a message into what `target` points to. No data counts as nil.
+func decode(data []byte, target any) error { return rules{}.decode(data, target) }
 
 // decodePayload is decode for a message or reply, where a missing number must not become 0.
 func decodePayload[T any](data []byte, target *T) error {
@@ -51,98 +67,76 @@ func decodePayload[T any](data []byte, target *T) error {
 	return decode(data, target)
 }
 
-// unmarshal refuses unknown fields if it is strict, since the next save would drop them for good.
-func unmarshal(data []byte, target any, strict bool) (err error) {
+// needsValue is true for the types that would turn nil into 0, false or "".
+func needsValue(target reflect.Type) bool {
+	kind := target.Kind()
+	return (kind >= reflect.Bool && kind <= reflect.Float64 || kind == reflect.String) &&
+		shapeOf(target).decoder == byReflection
+}
+
+// decode leaves the fields that the data lacks as they are.
+func (how rules) decode(data []byte, target any) (err error) {
 	if len(data) == 0 {
 		return nil
+	}
+	v := reflect.ValueOf(target)
+	if v.Kind() != reflect.Pointer || v.IsNil() {
+		return fmt.Errorf("cannot decode into a %T; pass the address of a variable", target)
 	}
 	defer func() {
 		if cause := recover(); cause != nil { // such as an array as the key of a map[any]any
 			err = fmt.Errorf("%v", cause)
 		}
 	}()
-	reader := newTreeReader(data)
-	if data, err = fit(reader, reflect.TypeOf(target), strict); err != nil {
-		return err
+	r := reader{treeReader: newTreeReader(data), rules: how, depth: maxValueDepth}
+	if how.stored {
+		r.depth, r.mayOmit = maxStoredDepth, how.exact && data[0] != completeRecord
 	}
-	reader.rest.Reset(data)
-	if err = reader.decoder.Decode(target); err == nil { // a failure can leave state behind
-		reader.release()
+	v = v.Elem()
+	if err = r.value(v, shapeOf(v.Type())); err == nil && how.exact && r.rest.Len() > 0 {
+		err = r.refuse("%d bytes were not read", r.rest.Len())
 	}
-	return err
-}
-
-// sameValue ignores the order of map keys, which is random in Go.
-func sameValue(a, b []byte) bool {
-	if len(a) != len(b) || bytes.Equal(a, b) {
-		return len(a) == len(b)
+	if err != nil {
+		return within(v.Type().Name(), err)
 	}
-	first, errA := newTreeReader(a).read(maxValueDepth)
-	second, errB := newTreeReader(b).read(maxValueDepth)
-	return errA == nil && errB == nil && reflect.DeepEqual(first, second)
-}
-
-var fieldTypes sync.Map // from a struct type to the types of its fields, by encoded name
-
-// elementType returns nil if the container has no such element.
-func elementType(container reflect.Type, name string) reflect.Type {
-	switch container.Kind() {
-	case reflect.Slice, reflect.Array, reflect.Map:
-		return container.Elem()
-	case reflect.Struct:
-		fields, ok := fieldTypes.Load(container)
-		if !ok {
-			fields, _ = fieldTypes.LoadOrStore(container, fieldsOf(container))
-		}
-		return fields.(map[string]reflect.Type)[name]
+	if !r.interns { // the decoder would keep its dictionary
+		r.release()
 	}
 	return nil
 }
 
-// fieldsOf includes the fields of embedded structs, which the library may inline.
-func fieldsOf(t reflect.Type) map[string]reflect.Type {
-	byName := map[string]reflect.Type{}
-	for i := 0; i < t.NumField(); i++ {
-		field := t.Field(i)
-		if !isEncoded(field) {
-			continue
-		}
-		tag, inner := tagOf(field), pointee(field.Type)
-		byName[tag.Name] = field.Type
-		if alias, ok := tag.Options["alias"]; ok {
-			byName[alias] = field.Type
-		}
-		if field.Anonymous && inner.Kind() == reflect.Struct && !tag.HasOption("noinline") {
-			for name, promoted := range fieldsOf(inner) {
-				if byName[name] == nil {
-					byName[name] = promoted
-				}
-			}
-		}
+// sameValue ignores the order of map keys and the width of numbers, which differ between writers.
+func sameValue(a, b []byte) bool {
+	if bytes.Equal(a, b) {
+		return true
 	}
-	return byName
+	first, errA := newTreeReader(a).read(maxStoredDepth)
+	second, errB := newTreeReader(b).read(maxStoredDepth)
+	return errA == nil && errB == nil && reflect.DeepEqual(first, second)
 }
 
-func pointee(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t
+// pathError says where in a value a problem is.
+type pathError struct {
+	path  string
+	cause error
 }
 
-func isEncoded(field reflect.StructField) bool {
-	return (field.IsExported() || field.Anonymous) && tagOf(field).Name != "-"
+func (e *pathError) Error() string { return e.path + ": " + e.cause.Error() }
+func (e *pathError) Unwrap() error { return e.cause }
+
+// within puts a step in front of the path. It cuts a long path, so that the remedy fits a reply.
+func within(step string, err error) error {
+	const half = 100
+	if err == nil || step == "" {
+		return err
+	}
+	if inner, ok := err.(*pathError); ok {
+		step, err = step+inner.path, inner.cause
+	}
+	if len(step) > 2*half {
+		step = step[:half] + "..." + step[len(step)-half:]
+	}
+	return &pathError{step, err}
 }
 
-// tagOf reads the tag as the library does.
-func tagOf(field reflect.StructField) *tagparser.Tag {
-	text := field.Tag.Get("msgpack")
-	if text == "" {
-		text = field.Tag.Get("json")
-	}
-	tag := tagparser.Parse(text)
-	if tag.Name == "" {
-		tag.Name = field.Name
-	}
-	return tag
-}
+func withinItem(key any, err error) error { return within(fmt.Sprintf("[%v]", key), err) }

@@ -12,7 +12,7 @@ import (
 )
 
 func roundTrip[T any](value any) (result T, err error) {
-	data, _ := encode(value)
+	data, _ := encode(value, false)
 	err = decodePayload(data, &result)
 	return result, err
 }
@@ -111,12 +111,12 @@ func TestValuesThatCannotBeEncodedFail(t *testing.T) {
 	}
 	root, loop := &tree{}, map[string]any{}
 	root.Children, loop["self"] = []*tree{{}, {}}, loop
-	if _, err := encodeStored(root); err != nil {
+	if _, err := stored(root); err != nil {
 		t.Error(err)
 	}
 	root.Children[1].Parent = root
 	for _, cyclic := range []any{root, loop} {
-		if _, err := encode(cyclic); err == nil || !strings.Contains(err.Error(), "cyclic") {
+		if _, err := encode(cyclic, false); err == nil || !strings.Contains(err.Error(), "cyclic") {
 			t.Errorf("%T: %v", cyclic, err)
 		}
 	}
@@ -137,7 +137,7 @@ func TestStoredFieldsAreNeverDropped(t *testing.T) {
 	}
 	k, _ := (&Type[account]{Name: "t", Persistence: PersistState}).compile()
 	load := func(state map[string]any) error {
-		data, _ := encode(state)
+		data, _ := encode(state, false)
 		return (&object{kind: k}).recover(pack(1, 1, 1, data, []any{}))
 	}
 	if err := load(map[string]any{"base_id": 1, "number": 2, "$type": "account"}); err != nil {

@@ -80,11 +80,11 @@ func TestValidVectorsAreRead(t *testing.T) {
 
 func TestOutputEqualsVectors(t *testing.T) {
 	valid := vectors(t, "valid")
-	tell, _ := newMessage("counter", "cart-42", "add", map[string]int{"amount": 3})
+	tell, _ := newMessage("counter", "cart-42", "add", map[string]int{"amount": 3}, false)
 	tell.setHeader("op", "u-1")
 	valid["tell: headers"][2] = 1 // the greeted flag
 	timer, _ := Timer{"expiry", time.Second, 2 * time.Second, "expire", nil}.fields(effectSet,
-		&kind{name: "cart", handlers: map[string]handler{"expire": {}}})
+		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, false)
 	for name, got := range map[string][]byte{
 		"tell: headers":    tell.pack(newSession(nil, "", nil), 0),
 		"reply: to a port": answer{[]any{3238988543385071, 17}, []byte{0xc0}, nil}.pack(),

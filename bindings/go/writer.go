@@ -1,0 +1,156 @@
+package shardbus
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// writer encodes addressable values. Writing to its buffer cannot fail.
+type writer struct {
+	*msgpack.Encoder
+	rules
+	out     bytes.Buffer
+	scratch []byte
+	entries []entry // of the maps that are being written
+	depth   int
+	open    map[container]bool
+	interns bool // a field has the tag option "intern"
+
+	wasPortable bool // for some field or record
+}
+
+type container struct {
+	shape   *shape
+	address uintptr
+}
+
+var errCyclic = errors.New("it is cyclic or nested too deeply; tag back pointers `msgpack:\"-\"`")
+
+func encoderFor(out io.Writer) *msgpack.Encoder {
+	encoder := msgpack.GetEncoder()
+	encoder.Reset(out)
+	encoder.UseCompactInts(true)
+	encoder.SetCustomStructTag("json")
+	return encoder
+}
+
+func newWriter(how rules) *writer {
+	w := &writer{rules: how}
+	w.Encoder = encoderFor(&w.out)
+	return w
+}
+
+func (w *writer) since(start int) []byte { return w.out.Bytes()[start:] }
+
+func (w *writer) value(v reflect.Value, s *shape) error {
+	switch {
+	case s.isTime:
+		return w.time(*v.Addr().Interface().(*time.Time))
+	case s.encoder != byReflection || s.decoder != byReflection:
+		return w.custom(v, s)
+	}
+	return w.reflected(v, s)
+}
+
+func (w *writer) reflected(v reflect.Value, s *shape) error {
+	switch v.Kind() {
+	case reflect.Bool:
+		return w.EncodeBool(v.Bool())
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		return w.EncodeInt(v.Int())
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		return w.EncodeUint(v.Uint())
+	case reflect.Float32:
+		return w.EncodeFloat32(float32(v.Float()))
+	case reflect.Float64:
+		return w.EncodeFloat64(v.Float())
+	case reflect.String:
+		return w.EncodeString(v.String())
+	case reflect.Struct:
+		return w.record(v, s, "")
+	case reflect.Interface:
+		return w.dynamic(v)
+	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Array:
+		return w.nested(v, s)
+	}
+	return fmt.Errorf("a %v cannot be encoded; use another type %s", s, orSkip)
+}
+
+// enter notices a cycle long before the limit of depth, since each round may write much data.
+// Values of usual depth are not tracked.
+func (w *writer) enter(v reflect.Value, s *shape) (tracked container, err error) {
+	const usualDepth = 32
+	if w.depth++; w.depth <= usualDepth {
+		return tracked, nil
+	}
+	if tracked = (container{s, v.UnsafeAddr()}); v.Kind() == reflect.Map {
+		tracked.address = v.Pointer()
+	}
+	if w.open[tracked] || w.depth > maxValueDepth {
+		return tracked, errCyclic
+	}
+	if w.open == nil {
+		w.open = map[container]bool{}
+	}
+	w.open[tracked] = true
+	return tracked, nil
+}
+
+func (w *writer) leave(tracked container) {
+	if w.depth--; tracked.shape != nil {
+		delete(w.open, tracked)
+	}
+}
+
+func isNil(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface:
+		return v.IsNil()
+	}
+	return false
+}
+
+func (w *writer) nested(v reflect.Value, s *shape) error {
+	switch {
+	case isNil(v):
+		return w.EncodeNil()
+	case s.form == formBytes:
+		return w.EncodeBytes(v.Bytes())
+	case v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct: // it counts by itself
+		return w.pointer(v)
+	}
+	tracked, err := w.enter(v, s)
+	defer w.leave(tracked)
+	switch {
+	case err != nil:
+		return err
+	case v.Kind() == reflect.Pointer:
+		return w.pointer(v)
+	case v.Kind() == reflect.Map:
+		return w.mapOrSet(v, s)
+	}
+	w.EncodeArrayLen(v.Len())
+	for i, item := 0, shapeOf(s.Elem()); i < v.Len(); i++ {
+		if err := w.value(v.Index(i), item); err != nil {
+			return withinItem(i, err)
+		}
+	}
+	return nil
+}
+
+func (w *writer) pointer(v reflect.Value) error {
+	start := w.out.Len()
+	err := w.value(v.Elem(), shapeOf(v.Type().Elem()))
+	if err == nil && w.exact && w.since(start)[0] == msgpcode.Nil {
+		return errors.New("a pointer to nil would come back as a nil pointer; " +
+			"store a nil pointer, or point to a value")
+	}
+	return err
+}
