@@ -23,7 +23,7 @@ type command struct {
 	Addresses                          []string
 	Type, ID, Method, Payload          string
 	Operation, Traceparent, Tracestate string
-	Retry                              bool
+	Retry, Values                      bool
 	Count, Entities                    int
 	IDHex                              string `json:"id_hex"`
 	ClientKey                          string `json:"client_key"`
@@ -137,7 +137,11 @@ func (c *command) run(result object) error {
 		}
 		return err
 	case "host":
-		worker, err := shardbus.StartWorker(ctx, config, testTypes()...)
+		types := testTypes
+		if c.Values {
+			types = valueTypes
+		}
+		worker, err := shardbus.StartWorker(ctx, config, types()...)
 		if err == nil {
 			workers.Store(c.Worker, worker)
 		}
