@@ -25,6 +25,11 @@ void call_checked(Call call, bool ignored = false) {
   }
 }
 
+// GCC warns about the coroutine's frame if the entity is in an anonymous namespace.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
 template <class Call>
 Task<> run_hook(Call call) {
   if constexpr (!kIsTask<decltype(call())>) {
@@ -37,6 +42,7 @@ Task<> run_hook(Call call) {
   }
   co_return;
 }
+#pragma GCC diagnostic pop
 
 struct NoHook {};
 
