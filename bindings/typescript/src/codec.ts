@@ -29,6 +29,7 @@ export class Codec {
   readonly #state: Rules;
   readonly #event: Rules;
   #infers: boolean;
+  #warned = false;
 
   constructor(private readonly definition: AnyDefinition, private readonly version: number,
               durable: boolean) {
@@ -67,11 +68,15 @@ export class Codec {
     return this.#load(this.#read("upgradeState", this.#state, version, data, defaults));
   }
 
-  packEvent(event: unknown): Uint8Array {
+  packEvent(event: unknown, warn: (text: string) => void): Uint8Array {
     const writer = new Writer(this.#event);
     const data = writer.pack(event);
     // apply only ever gets an event as it is read back, and programs for 0.2.0 rely on that form.
     if (writer.loss && this.#event.strict) throw writer.loss;
+    if (writer.loss && !this.#warned) {
+      this.#warned = true;
+      warn(`an event was converted, which strictState would refuse: ${writer.loss.text}`);
+    }
     return data;
   }
 

@@ -31,7 +31,12 @@ export function checkHooks(type: string, definition: AnyDefinition): void {
     if ((NAMES as string[]).includes(key)) continue;
     const meant = NAMES.find((name) => !(name in definition)
       && withinEdits(key.toLowerCase(), name.toLowerCase(), name.length < 10 ? 1 : 3));
-    if (meant) throw invalid(`an option of ${type}`, key, `did you mean ${meant}?`);
+    if (!meant) continue;
+    const error = invalid(`an option of ${type}`, key, `did you mean ${meant}?`);
+    // Words such as "stats" and "versions" are near misses too, and 0.2.0 allowed them.
+    const certain = meant.length >= 10 && withinEdits(key.toLowerCase(), meant.toLowerCase(), 1);
+    if (certain || definition.strictState) throw error;
+    process.emitWarning(error.text);
   }
 }
 

@@ -12,6 +12,8 @@ export const INT32_MIN = -0x8000_0000;
 
 export class Output {
   position = 0;
+  /** A wide form was asked for. */
+  marked = false;
   #buffer = Buffer.allocUnsafe(256);
 
   /** The result is valid until the next write. */
@@ -33,6 +35,7 @@ export class Output {
   }
 
   integer(value: number | bigint, wide = false): void {
+    this.marked ||= wide;
     if (wide || value < INT32_MIN || value > 0xffff_ffff) {
       this.#head(wide || value < 0 ? 0xd3 : 0xcf);
       this.position = this.#buffer.writeBigUInt64BE(BigInt.asUintN(64, BigInt(value)),
@@ -47,16 +50,19 @@ export class Output {
     else this.#head(0xd2, small, 4);
   }
 
-  text(value: string): void {
-    if (value.length < 32 && this.#shortAscii(value)) return;
+  text(value: string, wide: boolean): void {
+    this.marked ||= wide;
+    if (!wide && value.length < 32 && this.#shortAscii(value)) return;
     const size = Buffer.byteLength(value);
-    if (size < 32) this.#head(0xa0 + size);
+    if (wide) this.#head(0xda, size, 2);
+    else if (size < 32) this.#head(0xa0 + size);
     else this.#sized(0xd9, size);
     this.#reserve(size);
     this.position += this.#buffer.write(value, this.position);
   }
 
   binary(value: Uint8Array, wide: boolean): void {
+    this.marked ||= wide;
     if (wide) this.#head(0xc6, value.length, 4);
     else this.#sized(0xc4, value.length);
     this.raw(value);
@@ -73,6 +79,7 @@ export class Output {
   }
 
   map(size: number, wide = false): void {
+    this.marked ||= wide;
     if (wide || size >= WIDE_SIZE) this.#head(0xdf, size, 4);
     else if (size >= 16) this.#head(0xde, size, 2);
     else this.#head(0x80 + size);

@@ -5,6 +5,7 @@ import { isUtf8 } from "node:buffer";
 import { decodeTimestampToTimeSpec, ExtensionCodec } from "@msgpack/msgpack";
 import type { Fields } from "./kinds.js";
 import { INT32_MIN, WIDE_SIZE } from "./output.js";
+import { isSigned, isWideName } from "./signature.js";
 import { FrameReader } from "./wire.js";
 
 /** A map whose keys an object would convert, merge or reorder. */
@@ -26,10 +27,11 @@ export class Reader extends FrameReader {
   /** The value holds no `Entries` or `Inexact`. */
   plain = true;
   #tag?: number; // of the item that was started last
+  readonly #marked: boolean; // the wide forms mean what writer.ts says
 
-  /** With `stored`, the wide forms mean what writer.ts says. */
   constructor(data: Uint8Array, private readonly stored: boolean) {
     super(Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.length));
+    this.#marked = stored && isSigned(this.frame);
   }
 
   override read(): unknown {
@@ -38,7 +40,8 @@ export class Reader extends FrameReader {
     if (tag === 0xcf || tag === 0xd3) return this.#integer(tag === 0xd3);
     if (tag !== 0xc4 && tag !== 0xc5 && tag !== 0xc6) return super.read();
     const copy = new Uint8Array(super.read() as Buffer); // so that it aliases no frame or state
-    return this.stored && tag === 0xc6 && copy.length < WIDE_SIZE ? Buffer.from(copy.buffer) : copy;
+    return this.#marked && tag === 0xc6 && copy.length < WIDE_SIZE
+      ? Buffer.from(copy.buffer) : copy;
   }
 
   protected override text(size: number): unknown {
@@ -60,12 +63,15 @@ export class Reader extends FrameReader {
   }
 
   protected override map(length: number): unknown {
-    const bare = this.stored && this.#tag === 0xdf && length < WIDE_SIZE;
+    const bare = this.#marked && this.#tag === 0xdf && length < WIDE_SIZE;
     const fields = (bare ? Object.create(null) : {}) as Fields;
     let pairs: [unknown, unknown][] | undefined;
     for (let index = 0; index < length; index++) {
+      const wide = this.#marked && isWideName(this.frame, this.position);
       const key = this.read();
-      const value = this.read();
+      let value = this.read();
+      if (wide && value instanceof Uint8Array) value = Buffer.from(value.buffer);
+      else if (wide && Number.isInteger(value)) value = BigInt(value as number);
       if (!pairs && isPlainName(key) && !(this.stored && Object.hasOwn(fields, key))) {
         fields[key] = value;
       } else {
@@ -79,7 +85,7 @@ export class Reader extends FrameReader {
   #integer(signed: boolean): number | bigint {
     const bytes = this.bytes(9);
     const value = signed ? bytes.readBigInt64BE(1) : bytes.readBigUInt64BE(1);
-    const wide = this.stored && signed && value >= INT32_MIN;
+    const wide = this.#marked && signed && value >= INT32_MIN;
     return wide || !Number.isSafeInteger(Number(value)) ? value : Number(value);
   }
 

@@ -2,14 +2,15 @@
 //
 // Programs for 0.2.0 store a small bigint, a Buffer or an object without a prototype and declare
 // nothing. To bring those back, they are stored in their widest form (int 64, bin 32, map 32).
-// No package writes that form otherwise, and all read it as usual.
+// If that is the usual form of a field's value, its name is wide instead (str 16).
 
 import type { ExtData } from "@msgpack/msgpack";
 import type { ShardbusError } from "./errors.js";
 import { baseKindOf, type Fields, hiddenKeyOf, type Kind, kindOf, UUID } from "./kinds.js";
 import { INT32_MIN, Output, WIDE_SIZE } from "./output.js";
 import { declaredAs, Path } from "./path.js";
-import { ANY, type Form, type RecordForm, UNDECLARED } from "./shape.js";
+import { ANY, type Form, formOf, type RecordForm, UNDECLARED } from "./shape.js";
+import { sign } from "./signature.js";
 import type { Rules } from "./values.js";
 
 const MAX_DEPTH = 90;
@@ -41,6 +42,12 @@ function matches(value: unknown, kind: Kind, form: Form): boolean {
   }
 }
 
+/** Is it a bigint or Buffer whose widest form is also that of a number or Uint8Array? */
+function isAlwaysWide(value: unknown): boolean {
+  return typeof value === "bigint" ? value < INT32_MIN && value >= Number.MIN_SAFE_INTEGER
+    : value instanceof Buffer && value.length >= WIDE_SIZE && kindOf(value) === "buffer";
+}
+
 export class Writer {
   /** The first value that was written, but will be read as something else. */
   loss?: ShardbusError;
@@ -56,7 +63,8 @@ export class Writer {
 
   pack(value: unknown): Uint8Array {
     this.#write(value, this.rules.form);
-    return new Uint8Array(this.#output.since(0));
+    const data = this.#output.since(0);
+    return new Uint8Array(this.#output.marked ? sign(data) : data);
   }
 
   #lose(value: unknown, remedy: string, ...further: unknown[]): void {
@@ -89,7 +97,7 @@ export class Writer {
       case "set": case "map": return this.#collection(value as Set<unknown>, kind, form);
       case "bytes": return output.binary(value as Uint8Array, false);
       case "buffer":
-        if ((value as Buffer).length >= WIDE_SIZE && form.kind !== kind && form.kind !== "bytes") {
+        if ((value as Buffer).length >= WIDE_SIZE && form.kind !== kind) {
           this.#lose(value, `it would come back as a Uint8Array, so ${DECLARE}`);
         }
         return output.binary(value as Buffer, this.#exact && form.kind !== kind);
@@ -143,9 +151,9 @@ export class Writer {
     return UNDECLARED;
   }
 
-  #text(value: string): void {
+  #text(value: string, wide = false): void {
     if (!value.isWellFormed()) throw this.#path.error(value, "remove its lone surrogate");
-    this.#output.text(value);
+    this.#output.text(value, wide);
   }
 
   #number(value: number, form: Form): void {
@@ -197,17 +205,22 @@ export class Writer {
     const rest = record ? record.rest ?? UNDECLARED : form;
     for (const name of names) {
       if (name === "__proto__") throw this.#path.error(value[name], "use a Map for this key", name);
-      const field = record?.fields.get(name) ?? rest;
-      this.#text(name);
+      const item = value[name];
+      let field = record?.fields.get(name) ?? rest;
+      const wide = this.#exact && isAlwaysWide(item) && Buffer.byteLength(name) < 0x100
+        && (strict ? field === UNDECLARED || field === ANY : field.kind !== kindOf(item));
+      if (wide) field = formOf(item);
+      this.#text(name, wide);
       // Without strictState an undefined field is left out, so nil remains null.
-      this.#child(name, value[name], !strict && field.kind === "optional" ? field.item : field);
+      this.#child(name, item, !strict && field.kind === "optional" ? field.item : field);
     }
   }
 
   #marksBare(value: Fields, size: number, form?: RecordForm): boolean {
     const bare = !Object.getPrototypeOf(value);
     if (bare === !!form?.bare) return false;
-    if (bare ? size >= WIDE_SIZE : this.rules.strict) {
+    const signable = size > 0 || this.#path.keys.length > 0;
+    if (bare ? size >= WIDE_SIZE || !signable : this.rules.strict) {
       this.#lose(value, "it would come back with another prototype, so use a Map");
     }
     return bare;

@@ -95,7 +95,7 @@ await test("times and texts are cut in a message, but not in stored data", () =>
 await test("save and load must restore what the stored form loses", () => {
   const debt = -(2n ** 40n);
   assert.equal(recover(debt, { load: BigInt }), debt);
-  refusesWrite({ debt }, { load: (saved) => saved }, /state\.debt/);
+  refusesWrite({ debts: [debt] }, { load: (saved) => saved }, /state\.debts/);
   refusesWrite(new Set([1]), { save: (set) => [...set as Set<number>] }, /save and load/);
   refusesWrite({ a: 1, b: 2 }, { ...strict({ a: 0, b: 0 }),
     load: (saved: object) => ({ ...saved, b: 0 }) }, /state\.b/);
@@ -104,18 +104,64 @@ await test("save and load must restore what the stored form loses", () => {
 
 await test("an event of an undeclared kind is neither written nor replayed", () => {
   const event = { $type: "Refunded", amount: 5n };
-  assert.throws(() => account.codec.packEvent(event), /Deposited or Withdrawn/);
+  assert.throws(() => account.codec.packEvent(event, LONG.warn), /Deposited or Withdrawn/);
   assert.throws(() => account.codec.unpackEvent(1, pack(event)), { code: "recovery_failed" });
 });
 
 await test("a near miss of a hook or shape is refused", () => {
   const hook = () => undefined;
-  for (const wrong of [{ on_activate: hook }, { onActivation: hook }, { laod: hook }, { state: {} },
+  for (const wrong of [{ on_activate: hook }, { laod: hook, strictState: true }, { state: {} },
     { persistance: "state" }, { *onActivate() { yield; } }, { stateShape: { items: [] } },
     { payloadShapes: { absent: 0 } }]) {
     assert.throws(() => defineEntity("t", wrong as object), { code: "invalid_argument" });
   }
   defineEntity("t", { name: "mine", maxActive: 1, onFailure: "resume", reads: "leased" } as object);
+});
+
+await test("a near miss that may be the program's own key only warns", ({ mock }) => {
+  const warn = mock.method(process, "emitWarning", () => undefined);
+  defineEntity("t", { stats: {}, versions: [1], onActivation: () => undefined } as object);
+  assert.equal(warn.mock.callCount(), 3);
+});
+
+await test("a lossy event is reported once, or refused with strictState", () => {
+  const [codec, warnings] = [codecOf({}), [] as string[]];
+  for (const item of [1, undefined, undefined]) {
+    codec.packEvent([item], (text) => warnings.push(text));
+  }
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0]!, /event\[0\]/);
+  assert.throws(() => codecOf(strict(0)).packEvent([undefined], LONG.warn), /event\[0\]/);
+});
+
+// Databases hold these bytes, so every later release has to load them.
+await test("stored forms keep their meaning", () => {
+  const five = "d30000000000000005";
+  for (const [state, hex] of [[5n, five], [[5n], `dd00000001${five}`],
+    [{ a: 5n }, `81db0000000161${five}`], [new Map([[1, 5n]]), `df0000000101${five}`],
+    [[Buffer.of(1)], "dd00000001c60000000101"],
+    [{ __proto__: null, a: 1 }, "df00000001db000000016101"],
+    [{ a: -(2n ** 40n) }, "81da000161d3ffffff0000000000"],
+    [{ a: 1, b: Buffer.alloc(65_536) }, `82db000000016101da000162c600010000${"00".repeat(65_536)}`],
+  ] as const) {
+    const options = { state: () => state instanceof Map ? new Map() : null };
+    assert.equal(Buffer.from(codecOf(options).packState(state)).toString("hex"), hex);
+    assert.deepEqual(load(Buffer.from(hex, "hex"), options), state);
+  }
+  for (const size of [15, 16, 31, 32, 256]) {
+    const items = Array<bigint>(size).fill(1n);
+    for (const state of [items, { ...items }, { ["k".repeat(size)]: 1n }]) {
+      assert.deepEqual(recover(state), state);
+    }
+  }
+});
+
+await test("the wide forms that Go stores are plain data", () => {
+  for (const [hex, state] of [["df00000000", {}], ["df00000001a141d30000000000000005", { A: 5 }],
+    ["94dc0000de0000c50000d30000000000000005", [[], {}, Uint8Array.of(), 5]],
+    ["c8000cff00000000ffffffffffffffff", new Date(-1000)]] as const) {
+    assert.deepEqual(load(Buffer.from(hex, "hex"), {}), state);
+  }
 });
 
 await test("what 0.2.0 stored still loads, and its messages keep their bytes", () => {
