@@ -34,9 +34,9 @@ type Config struct {
 	// Logf gets lost sessions and failed handlers. It must not block or call this package.
 	// The default is log.Printf.
 	Logf func(format string, args ...any)
-	// PortableValues sends sets, decimals, UUIDs and types with MarshalText as the other languages
-	// do, which Go programs built with 0.2.0 may not read. The tag option "portable" does so for one
-	// field. Both forms are always accepted, and stored data is always portable.
+	// PortableValues sends and stores sets, decimals, UUIDs and types with MarshalText as the other
+	// languages do, which Go programs built with 0.2.0 may not read. The tag option "portable" does
+	// so for one field. Both forms are always accepted.
 	PortableValues bool
 }
 

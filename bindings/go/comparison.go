@@ -53,6 +53,9 @@ func (seen comparison) equal(a, b reflect.Value) bool {
 	case reflect.Pointer, reflect.Interface:
 		return seen.equalTargets(a, b)
 	case reflect.Struct:
+		if t := typeOf[time.Time](); a.CanConvert(t) { // its fields differ for one instant
+			return seen.equal(copyOf(a.Convert(t)), copyOf(b.Convert(t)))
+		}
 		for i := 0; i < a.NumField(); i++ {
 			if f := a.Type().Field(i); f.Tag.Get("msgpack") != "-" && !holdsNoData(f.Type) &&
 				!seen.equal(exposed(a.Field(i)), exposed(b.Field(i))) {

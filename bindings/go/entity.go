@@ -55,7 +55,7 @@ func (e *Entity[S]) Emit(event any) error {
 		if a.kind.events == nil || !a.kind.events.accepts(event) {
 			return fail(ErrInvalidArgument, "no function given to Apply takes a %T", event)
 		}
-		data, err := a.kind.events.encode(event)
+		data, err := a.kind.events.encode(event, a.kind.saving)
 		if err == nil {
 			err = a.kind.events.apply(e.state, data, storing)
 		}

@@ -53,7 +53,8 @@ func (w *writer) custom(v reflect.Value, s *shape) (err error) {
 		w.rules = rules{}
 		err = w.reflected(v, s)
 		w.rules = how
-	case s.textual && w.portable && !isNil(v):
+	// Version 0.2.0 wrote the result of MarshalText as bytes, but also reads it as text.
+	case s.textual && !isNil(v) && (w.portable || w.stored && s.encoder == byTextMethod):
 		err = w.text(v, s)
 	default:
 		err = w.EncodeValue(v)
@@ -105,13 +106,13 @@ func (w *writer) text(v reflect.Value, s *shape) error {
 		}
 		return w.EncodeString(x.StringFixed(-x.Exponent()))
 	case *big.Int:
-		if x.IsInt64() {
+		if w.portable && x.IsInt64() {
 			return w.EncodeInt(x.Int64())
-		} else if x.IsUint64() {
+		} else if w.portable && x.IsUint64() {
 			return w.EncodeUint(x.Uint64())
 		}
 	case *big.Float:
-		if w.stored { // its text has no precision, and is read back as a different number
+		if w.stored && (x.Prec() != 64 || x.Mode() != big.ToNearestEven) { // as text is read back
 			data, err := x.GobEncode()
 			w.EncodeBytes(data)
 			return err

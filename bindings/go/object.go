@@ -33,7 +33,7 @@ func (o *object) load(data []byte, how rules) error {
 }
 
 func (o *object) save() ([]byte, error) {
-	data, err := storing.encode(reflect.ValueOf(o.state).Elem())
+	data, err := o.kind.saving.encode(reflect.ValueOf(o.state).Elem())
 	if err != nil {
 		return nil, fmt.Errorf("cannot save the state: %w", err)
 	}

@@ -90,7 +90,7 @@ func (s *sampler) lossy() any {
 	counter.Add(1)
 	return pick[any](s, cycle, loop, counter, 1i, func() {}, make(chan int), list.New(),
 		[]error{errors.New("e")}, struct{ hidden int }{1}, stamped{Count: 1}, oneWay(1),
-		rounded(0.25), forgetful{1, 2}, new(*int), new([]int), map[*int]int{new(int): 1},
+		rounded(0.25), forgetful{1, 2}, new(*int), map[*int]int{new(int): 1},
 		map[float64]int{math.NaN(): 1}, map[time.Time]int{time.Unix(0, 0).In(testZones[3]): 1},
 		[]movement{bonus{}}, []movement{&deposited{}}, []movement{(*withdrawn)(nil)},
 		time.Date(10000, 1, 1, 0, 0, 0, 0, testZones[2]), []any{s.declared()}, []any{(*int)(nil)},
@@ -118,7 +118,7 @@ func (s *sampler) value(depth int) reflect.Value {
 		entries.SetMapIndex(reflect.Zero(key.Type()), item)
 		return entries
 	case 4:
-		s.unsupported = s.unsupported || isNil(item)
+		s.unsupported = s.unsupported || isNil(item) && t.Kind() == reflect.Pointer
 		return pick(s, copyOf(item).Addr(), reflect.Zero(reflect.PointerTo(t)))
 	}
 	other := s.value(depth - 1)
@@ -137,23 +137,24 @@ func TestRandomValuesComeBackOrAreRefused(t *testing.T) {
 	for seed := int64(0); seed < 5000; seed++ {
 		s := &sampler{Rand: rand.New(rand.NewSource(seed))}
 		v := copyOf(s.value(s.Intn(5)))
+		how := storing
+		how.strict, how.portable = seed%2 == 0, seed%3 == 0
 		var data []byte
 		err := checkStorable(v.Type())
 		if err == nil {
-			data, err = storing.encode(v)
+			data, err = how.encode(v)
 		}
 		if err != nil && !s.unsupported {
 			t.Fatalf("seed %d: a supported value was refused: %v", seed, err)
 		} else if err != nil {
 			continue
 		}
-		loaded, how := reflect.New(v.Type()), storing
-		how.strict = seed%2 == 0
+		loaded := reflect.New(v.Type())
 		err = how.decode(data, loaded.Interface())
 		if err != nil || !reflect.DeepEqual(v.Interface(), loaded.Elem().Interface()) {
 			t.Fatalf("seed %d: %#v came back as %#v, %v", seed, v, loaded.Elem(), err)
 		}
-		if !bytes.Equal(data, valid(storing.encode(loaded.Elem()))) {
+		if !bytes.Equal(data, valid(how.encode(loaded.Elem()))) {
 			t.Fatalf("seed %d: an equal value has other bytes", seed)
 		}
 	}

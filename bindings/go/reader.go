@@ -76,6 +76,9 @@ func (r *reader) untagged(v reflect.Value, s *shape) error {
 		return r.time(v, s, found)
 	case s.decoder != byReflection:
 		return r.custom(v, s, found)
+	case r.stored && r.nilContainer(s, found):
+		setZero(v)
+		return nil
 	case v.Kind() == reflect.Interface:
 		return r.dynamic(v, s, found)
 	case v.Kind() == reflect.Pointer:
@@ -87,6 +90,20 @@ func (r *reader) untagged(v reflect.Value, s *shape) error {
 		return r.textOrBytes(v, s, found)
 	}
 	return r.scalar(v, s, found)
+}
+
+// nilContainer consumes a nil slice or map if one is next and fits the type.
+func (r *reader) nilContainer(s *shape, found form) bool {
+	next := r.data[r.offset():]
+	if len(next) < 3 || next[1] != 0 || string(next[:3]) != emptyForms[found].forNil {
+		return false
+	}
+	fits := (s.Kind() == reflect.Slice || s.Kind() == reflect.Map) && found == s.form ||
+		s.isSet && found == formArray || s.Type == typeOf[any]()
+	if fits {
+		r.seek(r.offset() + 3)
+	}
+	return fits
 }
 
 // detach makes a pointer point to a value of its own.

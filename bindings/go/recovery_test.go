@@ -141,6 +141,18 @@ func TestTimesKeepTheirLocation(t *testing.T) {
 	}
 }
 
+type moment time.Time
+
+func (m moment) MarshalText() ([]byte, error)     { return time.Time(m).MarshalText() }
+func (m *moment) UnmarshalText(text []byte) error { return (*time.Time)(m).UnmarshalText(text) }
+
+func TestATypeDefinedAsATimeIsComparedAsOne(t *testing.T) {
+	if _, err := stored(moment(time.Now())); err != nil {
+		t.Error(err)
+	}
+	refused(t, errorOf(stored(moment(time.Unix(0, 0).In(testZones[2])))), "come back changed")
+}
+
 type colour int
 
 func (c colour) MarshalText() ([]byte, error) { return []byte(map[colour]string{1: "red"}[c]), nil }
@@ -210,7 +222,8 @@ func TestUpgradesMayUsePlainValues(t *testing.T) {
 func TestEventKindsOfOneShapeAreToldApart(t *testing.T) {
 	var hosted, deposits Type[[]movement]
 	Apply(&hosted, func(all *[]movement, event movement) { *all = append(*all, event) })
-	in, out := valid(hosted.events.encode(deposited{5})), valid(hosted.events.encode(&withdrawn{3}))
+	in := valid(hosted.events.encode(deposited{5}, storing))
+	out := valid(hosted.events.encode(&withdrawn{3}, storing))
 	nameLast := []byte("\x82\xa6Amount\x01\xa5$type\xa9Deposited")
 	got := valid(recovered(hosted, nil, in, out, nameLast))
 	if !reflect.DeepEqual(got, []movement{deposited{5}, &withdrawn{3}, deposited{1}}) {

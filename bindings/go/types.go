@@ -118,9 +118,9 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	}
 	t.events = &eventCodec{
 		declared: typeOf[E](),
-		encode: func(event any) ([]byte, error) {
+		encode: func(event any, how rules) ([]byte, error) {
 			typed := event.(E)
-			return storing.encode(reflect.ValueOf(&typed).Elem())
+			return how.encode(reflect.ValueOf(&typed).Elem())
 		},
 		accepts: func(event any) bool { _, ok := event.(E); return ok },
 		apply: func(state any, data []byte, how rules) error {
@@ -143,7 +143,7 @@ type handler struct {
 
 type eventCodec struct {
 	declared reflect.Type
-	encode   func(event any) ([]byte, error)
+	encode   func(event any, how rules) ([]byte, error)
 	accepts  func(event any) bool
 	apply    func(state any, data []byte, how rules) error
 }
@@ -154,7 +154,7 @@ type kind struct {
 	shards, version, snapshotEvery int
 	persistence                    Persistence
 	restarts, needsStore           bool
-	loading                        rules
+	saving, loading                rules
 	behaviour                      map[string]any
 	handlers                       map[string]handler
 	events                         *eventCodec
@@ -180,7 +180,7 @@ func (t *Type[S]) compile() (*kind, *Error) {
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		loading: storing, behaviour: t.behaviour(),
+		saving: storing, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()

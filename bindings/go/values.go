@@ -25,8 +25,8 @@ type rules struct {
 }
 
 var (
-	storing   = rules{portable: true, stored: true, exact: true, allKeys: true}
-	upgrading = rules{portable: true, stored: true}
+	storing   = rules{stored: true, exact: true, allKeys: true}
+	upgrading = rules{stored: true}
 )
 
 // encode packs a payload or reply.
@@ -41,7 +41,7 @@ func (how rules) encode(v reflect.Value) ([]byte, error) {
 	if err := w.value(v, shapeOf(v.Type())); err != nil {
 		return nil, within(v.Type().Name(), err)
 	}
-	if w.interns && !w.wasPortable { // only the library writes these bytes
+	if w.interns && !w.wasPortable && !w.stored { // only the library writes these bytes
 		return marshal(v.Interface())
 	}
 	return w.out.Bytes(), nil

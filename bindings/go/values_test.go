@@ -120,7 +120,8 @@ func TestValuesThatCannotBeEncodedFail(t *testing.T) {
 			t.Errorf("%T: %v", cyclic, err)
 		}
 	}
-	hiding := object{kind: &kind{}, state: &map[string]any{"a": struct{ count int }{1}}}
+	hiding := object{kind: &kind{saving: storing},
+		state: &map[string]any{"a": struct{ count int }{1}}}
 	if _, err := hiding.save(); err == nil || !strings.Contains(err.Error(), "count") {
 		t.Error(err)
 	}

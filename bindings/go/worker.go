@@ -27,6 +27,7 @@ func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, 
 		if hosted[k.name] != nil {
 			return nil, fail(ErrInvalidArgument, "type %s is given twice", k.name)
 		}
+		k.saving.portable = config.PortableValues
 		hosted[k.name] = k
 	}
 	p, err := start(ctx, config, hosted)

@@ -120,7 +120,7 @@ func isNil(v reflect.Value) bool {
 func (w *writer) nested(v reflect.Value, s *shape) error {
 	switch {
 	case isNil(v):
-		return w.EncodeNil()
+		return w.absent(s)
 	case s.form == formBytes:
 		return w.EncodeBytes(v.Bytes())
 	case v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct: // it counts by itself
@@ -141,6 +141,30 @@ func (w *writer) nested(v reflect.Value, s *shape) error {
 		if err := w.value(v.Index(i), item); err != nil {
 			return withinItem(i, err)
 		}
+	}
+	return nil
+}
+
+// Other languages refuse nil for a list or map. So a nil slice or map is stored as an empty one,
+// with a 16-bit length by which Go tells the two apart.
+var emptyForms = map[form]struct{ usual, forNil string }{
+	formArray: {"\x90", "\xdc\x00\x00"},
+	formMap:   {"\x80", "\xde\x00\x00"},
+	formBytes: {"\xc4\x00", "\xc5\x00\x00"},
+}
+
+func (w *writer) absent(s *shape) error {
+	empty, isContainer := emptyForms[s.form]
+	if s.isSet && w.portable {
+		empty = emptyForms[formArray]
+	}
+	switch {
+	case isContainer && w.stored:
+		w.out.WriteString(empty.forNil)
+	case isContainer && w.portable:
+		w.out.WriteString(empty.usual)
+	default:
+		return w.EncodeNil()
 	}
 	return nil
 }

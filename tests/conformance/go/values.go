@@ -59,7 +59,7 @@ type showcase struct {
 	Whole    float64             `msgpack:"whole"`
 	Flag     bool                `msgpack:"flag"`
 	Text     string              `msgpack:"text"`
-	Blob     []byte              `msgpack:"blob"`
+	Blob     []byte              `msgpack:"blob,portable"`
 	At       time.Time           `msgpack:"at"`
 	Day      date                `msgpack:"day,portable"`
 	Wait     time.Duration       `msgpack:"wait"`
@@ -69,10 +69,10 @@ type showcase struct {
 	Level    level               `msgpack:"level"`
 	Seats    map[string]struct{} `msgpack:"seats,portable"`
 	Pair     pair                `msgpack:"pair"`
-	Lines    map[int]line        `msgpack:"lines"`
+	Lines    map[int]line        `msgpack:"lines,portable"`
 	Note     *string             `msgpack:"note"`
 	Coupon   *string             `msgpack:"coupon"`
-	Payments []payment           `msgpack:"payments"`
+	Payments []payment           `msgpack:"payments,portable"`
 }
 
 func sample() showcase {

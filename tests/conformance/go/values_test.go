@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"reflect"
@@ -67,13 +68,36 @@ func TestValuesOfEveryKindAreRecovered(t *testing.T) {
 func TestValuesArePortableOnRequest(t *testing.T) {
 	n := startNode(t, storeFlag(t))
 	worker, err := shardbus.StartWorker(patience(t), shardbus.Config{
-		Addresses: []string{n.address}, PortableValues: true}, holder[[]decimal.NullDecimal]("t"))
+		Addresses: []string{n.address}, PortableValues: true}, holder[[]decimal.NullDecimal]("t"),
+		holder[map[string]struct{}]("sets"))
 	check(t, err)
 	a, prices := worker.Entity("t", "a"), []any{"12.50", "-0.010", "5E+3", "1E-999", nil}
 	expect(t, a, "put", prices, nothing)
 	expectEqual(t, a, "get", nil, prices)
 	expectEqual[any](t, worker.Entity("echo", "e"), "echo", sample().Price, "12.50")
+	b := connect(t, n.address).Entity("sets", "b")
+	expect(t, b, "put", []string{"A1"}, nothing)
 	check(t, worker.Stop(patience(t)))
+	during(t, n, holder[[]string]("sets"), func() { expectEqual(t, b, "get", nil, []string{"A1"}) })
+}
+
+// A worker of 0.2.0 loads its states with the library.
+func TestValuesAreStoredInFormsThatThePreviousReleaseReads(t *testing.T) {
+	n, want := startNode(t, storeFlag(t)), fixtures.Stored()
+	want.Huge.SetInt64(5)
+	want.None, want.Discount = []int{}, decimal.NullDecimal{}
+	a := connect(t, n.address).Entity("t", "a")
+	during(t, n, holder[fixtures.Order]("t"), func() { expect(t, a, "put", want, nothing) })
+	during(t, n, holder[msgpack.RawMessage]("t"), func() {
+		data, err := shardbus.Ask[msgpack.RawMessage](patience(t), a, "get", nil)
+		check(t, err)
+		var got fixtures.Order
+		decoder := msgpack.NewDecoder(bytes.NewReader(data))
+		decoder.SetCustomStructTag("json")
+		if err := decoder.Decode(&got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, %v; want %+v", got, err, want)
+		}
+	})
 }
 
 func TestValuesThatAreEqualRepeatAnOperation(t *testing.T) {
