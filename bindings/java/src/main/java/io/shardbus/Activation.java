@@ -29,7 +29,7 @@ final class Activation {
     this.turns = turns;
     this.type = type;
     this.number = number;
-    instance = new Instance<>(type, turns.link, turns.host.handlers);
+    instance = new Instance<>(turns.host.storages.get(type.name), turns.link, turns.host.handlers);
   }
 
   synchronized void add(Turn turn) {

@@ -21,6 +21,7 @@ final class Definition<E> {
   String placement = "least-shards";
   boolean durable;
   boolean restarts;
+  boolean strictState;
   int version = 1;
   int snapshotEvery = 100;
   Class<?> stateType;

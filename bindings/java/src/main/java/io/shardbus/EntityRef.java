@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.type.TypeReference;
 import java.lang.reflect.Type;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -161,15 +162,44 @@ public final class EntityRef {
       }
       Call call = new Call(message(method, headers, payload), deadline, false, result,
           (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));
-      if (settings.retry() == null) {
-        link.ask(call);
-      } else {
-        new RetriedAsk(link, settings.retry(), call).attempt();
-      }
+      start(settings.operation() == null ? call : withOldForm(call, payload));
     } catch (ShardbusException e) {
       result.completeExceptionally(e);
     }
     return result;
+  }
+
+  private void start(Call call) {
+    if (settings.retry() == null) {
+      link.ask(call);
+    } else {
+      new RetriedAsk(link, settings.retry(), call).attempt();
+    }
+  }
+
+  /** After a conflict, sends the payload once more as 0.2.0 did, which may have used the id. */
+  private Call withOldForm(Call call, Object payload) {
+    Message ask = call.message();
+    byte[] old;
+    try {
+      old = link.oldOperationCodec.encode(payload, link.payloadLimit());
+    } catch (ShardbusException neverSent) {
+      return call;
+    }
+    if (Arrays.equals(old, ask.payload())) {
+      return call;
+    }
+    return new Call(ask, call.deadline(), false, call.result(), (reply, error) -> {
+      // RetriedAsk wraps a conflict that follows an attempt with an unknown outcome.
+      ShardbusException last =
+          error != null && error.getCause() instanceof ShardbusException cause ? cause : error;
+      if (last == null || last.code() != ErrorCode.OPERATION_CONFLICT) {
+        call.done().accept(reply, error);
+      } else {
+        start(new Call(new Message(type, id, ask.method(), ask.headers(), old, ask.origin()),
+            call.deadline(), false, call.result(), call.done()));
+      }
+    });
   }
 
   private Map<String, Object> headers() {
@@ -186,7 +216,8 @@ public final class EntityRef {
 
   private Message message(String method, Map<String, Object> headers, Object payload) {
     Checks.text("the method", method, 0, Wire.METHOD_BYTES);
-    return new Message(type, id, method, headers, link.codec.encode(payload, link.payloadLimit()),
+    Codec codec = settings.operation() == null ? link.codec : link.operationCodec;
+    return new Message(type, id, method, headers, codec.encode(payload, link.payloadLimit()),
         sender == null ? null : sender.origin);
   }
 

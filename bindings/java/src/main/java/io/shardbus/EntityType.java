@@ -90,6 +90,8 @@ public final class EntityType<E> {
   @SuppressWarnings("unchecked")
   public <V> EntityType<E> events(Class<V> eventType, BiConsumer<E, V> apply) {
     Checks.require(!eventType.isPrimitive(), "events cannot be " + eventType + "; box them");
+    Checks.require(definition.eventType == null || eventType.isAssignableFrom(definition.eventType),
+        definition.name + " already has events; declare all kinds as one sealed interface");
     edit().eventType = eventType;
     definition.apply = (BiConsumer<E, Object>) Objects.requireNonNull(apply);
     return this;
@@ -98,6 +100,15 @@ public final class EntityType<E> {
   /** Commits each handler's changes before its reply, and rolls them back if it throws. */
   public EntityType<E> durable() {
     edit().durable = true;
+    return this;
+  }
+
+  /**
+   * Also refuses what is dropped by default: an unknown key in a moved state, a stored key that an
+   * annotation ignores, the content of a transient field, and the class of an event's container.
+   */
+  public EntityType<E> strictState() {
+    edit().strictState = true;
     return this;
   }
 

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 /** A worker's role: what it offers to nodes, and how it leaves. */
 final class Host implements Role {
   final Map<String, Definition<?>> types = new LinkedHashMap<>();
+  final Map<String, Storage<?>> storages = new HashMap<>();
   final ForkJoinPool handlers;
   final CompletableFuture<Void> left = new CompletableFuture<>();
   final AtomicLong progress = new AtomicLong(); // grows with each report and part
@@ -19,14 +20,15 @@ final class Host implements Role {
   private Turns turns; // of the current session
   private boolean leaving;
 
-  Host(List<EntityType<?>> hosted, int threads) {
+  Host(List<EntityType<?>> hosted, Options options) {
     Checks.range("the number of entity types", hosted.size(), 1, 256);
     for (EntityType<?> type : hosted) {
       Definition<?> definition = type.seal();
       Checks.require(types.put(definition.name, definition) == null,
           "two types are named " + definition.name + "; rename one");
+      storages.put(definition.name, new Storage<>(definition, options.mapper));
     }
-    handlers = Threads.pool("shardbus-handler", threads);
+    handlers = Threads.pool("shardbus-handler", options.threads);
   }
 
   @Override

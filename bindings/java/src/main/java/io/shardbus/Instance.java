@@ -19,11 +19,11 @@ final class Instance<E> {
   private volatile Context writer; // of the running turn, unless that only reads
   private volatile boolean rolledBack;
 
-  Instance(Definition<E> type, Link link, Executor handlers) {
-    this.type = type;
+  Instance(Storage<E> storage, Link link, Executor handlers) {
+    this.type = storage.type;
     this.link = link;
     this.handlers = handlers;
-    journal = new Journal<>(type, type.durable ? link.storedCodec : link.movedCodec);
+    journal = new Journal<>(storage);
   }
 
   boolean isStarted() {

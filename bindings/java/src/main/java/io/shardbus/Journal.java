@@ -1,21 +1,20 @@
 package io.shardbus;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Arrays;
 import java.util.Objects;
 
 /** Keeps an entity object in step with its saved state, events and revision. */
 final class Journal<E> {
   private final Definition<E> type;
-  private final Codec codec;
+  private final Storage<E> storage;
   private E entity;
   private long revision;
   private long stateRevision;
   private byte[] stored; // a state that need not be written again
 
-  Journal(Definition<E> type, Codec codec) {
-    this.type = type;
-    this.codec = codec;
+  Journal(Storage<E> storage) {
+    this.type = storage.type;
+    this.storage = storage;
   }
 
   long revision() {
@@ -27,7 +26,7 @@ final class Journal<E> {
     entity = object;
     if (!type.durable) {
       if (data != null && type.stateType != null) {
-        type.load.accept(entity, codec.decode(data, type.stateType));
+        type.load.accept(entity, storage.readMoved(data, entity));
       }
       return;
     }
@@ -37,33 +36,37 @@ final class Journal<E> {
     if (!recovery.at(3).isNil()) {
       long version = recovery.at(2).number();
       byte[] state = recovery.at(3).bytes();
-      Object current = upgrade("State", version, state, type.stateType, type.upgradeState);
-      type.load.accept(entity, current);
+      byte[] current = upgrade("State", version, state, type.stateType, type.upgradeState);
+      type.load.accept(entity, storage.readState(current, source(version), entity));
       stored = version == type.version && recovery.at(4).items().isEmpty() ? state : null;
     }
     for (Field event : recovery.at(4).items()) {
-      Object current = upgrade(
-          "Event", event.at(0).number(), event.at(1).bytes(), type.eventType, type.upgradeEvent);
-      type.apply.accept(entity, current);
+      long version = event.at(0).number();
+      byte[] current =
+          upgrade("Event", version, event.at(1).bytes(), type.eventType, type.upgradeEvent);
+      type.apply.accept(entity, storage.read(current, type.eventType, source(version)));
     }
   }
 
-  private Object upgrade(
+  private Source source(long version) {
+    return version == type.version ? Source.STORE : Source.UPGRADE;
+  }
+
+  private byte[] upgrade(
       String what, long version, byte[] data, Class<?> target, EntityType.Upgrade upgrade) {
     if (target == null) {
       throw new IllegalStateException("the store has a value that the type cannot read; declare "
           + (what.equals("State") ? "state(...)" : "events(...)"));
     }
     if (version == type.version) {
-      return codec.decode(data, target);
+      return data;
     }
     if (version > type.version || upgrade == null) {
       throw new IllegalStateException("the stored data has version " + version + " and the type "
           + type.version + (version > type.version ? "; run newer code" : "; add upgrade" + what));
     }
-    Object upgraded = upgrade.apply((int) version, codec.decode(data, JsonNode.class));
-    Objects.requireNonNull(upgraded, "upgrade" + what + " returned null");
-    return codec.decode(codec.encode(upgraded), target);
+    return storage.upgrade(data, target, tree -> Objects.requireNonNull(
+        upgrade.apply((int) version, tree), "upgrade" + what + " returned null"));
   }
 
   /** Applies the event as a recovery would see it, which also proves that it can be read. */
@@ -71,14 +74,13 @@ final class Journal<E> {
     if (type.eventType == null || !type.eventType.isInstance(event)) {
       throw Checks.invalid(event + " is no event of " + type.name + "; declare it in events(...)");
     }
-    byte[] data = codec.encode(event);
-    Object replayed = codec.decode(data, type.eventType);
+    Storage.Written written = storage.writeEvent(event);
     if (type.durable) {
-      changes.add(changes.events, data, data.length);
+      changes.add(changes.events, written.bytes(), written.bytes().length);
       revision++;
     }
     try {
-      type.apply.accept(entity, replayed);
+      type.apply.accept(entity, written.copy());
     } catch (RuntimeException | Error e) {
       changes.fail("applying an event failed: " + e); // even if the handler catches it
       throw e;
@@ -87,16 +89,7 @@ final class Journal<E> {
 
   /** Returns null if the type has no state. Throws while the object can still keep its state. */
   byte[] saveForMove() {
-    if (type.stateType == null) {
-      return null;
-    }
-    byte[] state = save();
-    codec.decode(state, type.stateType);
-    return state;
-  }
-
-  private byte[] save() {
-    return codec.encode(type.save.apply(entity));
+    return type.stateType == null ? null : storage.writeState(entity);
   }
 
   /** Adds a durable entity's state to the changes, if it changed or a snapshot is due. */
@@ -106,9 +99,9 @@ final class Journal<E> {
         && (type.snapshotEvery == 0 || revision - stateRevision < type.snapshotEvery)) {
       return;
     }
-    byte[] state = save();
+    // Unchanged bytes are checked too, because the change may be in a field that they lack.
+    byte[] state = storage.writeState(entity);
     if (hasEvents || !Arrays.equals(state, stored)) {
-      codec.decode(state, type.stateType); // fails this turn instead of every later recovery
       changes.reserve(state.length);
       changes.state = state;
       stored = hasEvents ? null : state;

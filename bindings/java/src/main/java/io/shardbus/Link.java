@@ -28,8 +28,8 @@ final class Link {
   private static final int LINGER_MS = 1000;
 
   final Codec codec;
-  final Codec movedCodec;
-  final Codec storedCodec;
+  final Codec operationCodec;
+  final Codec oldOperationCodec;
   final Capacity capacity;
   final SendQueue queue;
   final Pressure pressure = new Pressure();
@@ -54,8 +54,8 @@ final class Link {
     final Keys keys =
         options.clientKey == null ? null : new Keys(options.clientKey, options.serverKey);
     codec = new Codec(options.mapper);
-    movedCodec = Codec.ofFields(options.mapper);
-    storedCodec = Codec.ofStoredFields(options.mapper);
+    operationCodec = new Codec(Purpose.OPERATION, options.mapper);
+    oldOperationCodec = new Codec(Purpose.OLD_OPERATION, options.mapper);
     capacity = new Capacity(options.queueMessages, options.queueBytes);
     queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null);
     timeoutMs = options.timeoutMs;

@@ -26,7 +26,7 @@ public final class Worker extends Caller {
    */
   public static Worker start(Options options, EntityType<?>... types)
       throws InterruptedException {
-    Host host = new Host(List.of(types), options.threads);
+    Host host = new Host(List.of(types), options);
     return new Worker(Link.open(options, host), host);
   }
 

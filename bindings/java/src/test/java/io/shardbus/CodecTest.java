@@ -41,7 +41,7 @@ class CodecTest {
         new BigDecimal("12345678901234567890.10"), new BigInteger("18446744073709551615"), null,
         0.1, 'x', (byte) -3);
     assertEquals(state, codec.decode(codec.encode(state), State.class));
-    Codec stored = Codec.ofStoredFields(mapper -> {});
+    Codec stored = new Codec(Purpose.STATE, mapper -> {});
     assertEquals(state, stored.decode(stored.encode(state), State.class));
   }
 
@@ -56,7 +56,7 @@ class CodecTest {
 
   @Test
   void storedFieldsAreNeverDropped() {
-    Codec stored = Codec.ofStoredFields(mapper -> {});
+    Codec stored = new Codec(Purpose.STATE, mapper -> {});
     Account account = new Account();
     account.reserved = 3;
     assertEquals(3, stored.<Account>decode(stored.encode(account), Account.class).reserved);

@@ -1,0 +1,26 @@
+package io.shardbus;
+
+import com.fasterxml.jackson.databind.DeserializationConfig;
+import com.fasterxml.jackson.databind.DeserializationContext;
+
+/** Where decoded data comes from, which decides how closely it must fit its type. */
+enum Source {
+  MESSAGE,
+  /** The input or result of an upgrade. A tree cannot express every kind, so it is converted. */
+  UPGRADE,
+  STORE,
+  /** A moved state whose unknown keys are dropped. */
+  LENIENT_MOVE;
+
+  static Source of(DeserializationConfig config) {
+    return config.getAttributes().getAttribute(Source.class) instanceof Source set ? set : MESSAGE;
+  }
+
+  static boolean isExact(DeserializationContext context) {
+    return of(context.getConfig()).isExact();
+  }
+
+  boolean isExact() {
+    return this == STORE || this == LENIENT_MOVE;
+  }
+}
