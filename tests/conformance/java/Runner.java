@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.shardbus.Client;
 import io.shardbus.EntityRef;
+import io.shardbus.EntityType;
 import io.shardbus.Options;
 import io.shardbus.RetryPolicy;
 import io.shardbus.ShardbusException;
@@ -29,10 +30,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.msgpack.jackson.dataformat.MessagePackFactory;
+import org.msgpack.jackson.dataformat.TimestampExtensionModule;
 
 /** Turns the JSON commands of the conformance suite (../README.md) into calls of the package. */
 final class Runner {
-  static final ObjectMapper MSGPACK = new ObjectMapper(new MessagePackFactory());
+  static final ObjectMapper MSGPACK =
+      new ObjectMapper(new MessagePackFactory()).registerModule(TimestampExtensionModule.INSTANCE);
   static final HexFormat HEX = HexFormat.of();
 
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -86,7 +89,7 @@ final class Runner {
     switch (command.get("do").asText()) {
       case "connect" -> clients.put(client, Client.connect(options(command)));
       case "close" -> clients.get(client).close();
-      case "host" -> workers.put(worker, Worker.start(options(command), Probe.types()));
+      case "host" -> workers.put(worker, Worker.start(options(command), types(command)));
       case "stop" -> workers.get(worker).close();
       case "flush" -> clients.get(client).flush(timeout(command)).get();
       case "ask" -> result.put("value", HEX.formatHex(MSGPACK.writeValueAsBytes(ask(command))));
@@ -140,6 +143,11 @@ final class Runner {
     return entity.withTimeout(timeout(command))
         .withRetry(command.path("retry").asBoolean() ? RetryPolicy.DEFAULT : null)
         .withTrace(command.path("traceparent").textValue(), command.path("tracestate").textValue());
+  }
+
+  private static EntityType<?>[] types(JsonNode command) {
+    return command.path("values").asBoolean()
+        ? new EntityType<?>[] {Showcase.type(), Account.type()} : Probe.types();
   }
 
   private static Options options(JsonNode command) {
