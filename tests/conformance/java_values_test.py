@@ -1,0 +1,33 @@
+"""Stored Java values come back exactly, or are refused. The cases are in java/values."""
+
+import json
+import pathlib
+import re
+
+import pytest
+from processes import Site
+from runners import language
+from toolchain import run
+
+SOURCES = sorted((pathlib.Path(__file__).parent / "java/values").glob("?*Cases.java"))
+CASES = [case for source in SOURCES
+         for case in re.findall(r"public static void (\w+)\(", source.read_text())]
+
+
+@pytest.fixture(scope="module")
+def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """Runs all cases in one JVM. Its charset is that of a container without a locale."""
+    java = language("java")
+    command = java.build()[:-1]
+    with Site(tmp_path_factory.mktemp("node")) as site:
+        return json.loads(run(
+            *command, *java.SHORT_LIVED, "-Dfile.encoding=US-ASCII",
+            f"-Dshardbus.address={site.addresses['a']}",
+            f"-Dshardbus.fixtures={java.PACKAGE / 'src/test/fixtures'}",
+            "io.shardbus.Cases", *(source.stem for source in SOURCES)))
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_java(failures: dict[str, str], case: str) -> None:
+    if failures[case]:
+        pytest.fail(failures[case], pytrace=False)
