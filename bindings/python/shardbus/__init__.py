@@ -31,6 +31,7 @@ from .retry import RetryPolicy
 from .split_key import CommutativeKey, PartialWrite, ReplicatedKey
 from .tell_ledger import Undelivered
 from .tracing import trace_context
+from .values.variants import variant
 from .worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.3.0"
@@ -43,6 +44,6 @@ __all__ = [
     "ClusterEvents", "Control", "EntityTypeStats", "EventSubscription", "NodeStats",
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
-    "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id",
+    "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -53,6 +53,8 @@ def arguments() -> argparse.ArgumentParser:
                              help="JSON as for shardbusctl; - reads it from stdin (default null)")
         command.add_argument("--timeout", type=duration, default=5.0, metavar="DURATION",
                              help="such as 2, 1.5s or 1m30s (default 5s)")
+    commands.choices["ask"].add_argument("--iso-times", action="store_true",
+                                         help="print times as RFC 3339 strings")
     worker = commands.add_parser("worker", help="run entity classes until Ctrl-C or SIGTERM")
     worker.add_argument("classes", nargs="+", metavar="MODULE:CLASS")
     worker.add_argument("--threads", type=int, default=4)
@@ -88,7 +90,7 @@ def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
     reply, error = outcome.result()
     if error is not None:
         raise error
-    print(payload_json.to_json(reply))
+    print(payload_json.to_json(reply, options.iso_times))
 
 
 def run(options: argparse.Namespace) -> None:

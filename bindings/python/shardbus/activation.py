@@ -16,7 +16,7 @@ import threading
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from typing import Any
 
-from . import convert, pool, replies, wire
+from . import pool, replies, wire
 from .binding import EntityClass
 from .context import Context
 from .invocation import BatchInvocation, Invocation
@@ -120,7 +120,7 @@ class Activation:
         active, moved = self.entity is not None, reason == "moved"
         steps: list[Step] = [(self._place(name), functools.partial(self._stop_hook, name, reason))
                              for name in self.kind.on_deactivate if active]
-        if active and moved and self._may_save():
+        if active and moved and self.kind.state.may_save(self.entity):
             steps += [(self._place("save"), self._save), (ANY, self._encode_state)]
         else:
             steps.append((ANY, lambda _: self._state if moved else None))
@@ -160,10 +160,7 @@ class Activation:
             entity = self._construct()
 
         def load(_: object) -> Any:
-            if state is None or not hasattr(entity, "load"):
-                return None
-            value = convert.unpack_state(state)
-            return entity.load(self.kind.binding("load", entity.load).single(value))
+            return None if state is None else self.kind.state.take_over(entity, state)
 
         def publish(_: object) -> None:
             self._publish(entity)
@@ -173,7 +170,7 @@ class Activation:
         return [(THREAD, construct), (place, load), *activation, (ANY, publish)]
 
     def _construct(self) -> Any:
-        entity = self.kind.cls(self.context)
+        entity = self.kind.state.construct(self.context)
         self.pinned = _needs_this_thread(entity)
         return entity
 
@@ -202,20 +199,14 @@ class Activation:
             return None
         return finish(result) if inspect.isawaitable(result) else None
 
-    def _may_save(self) -> bool:
-        """Decides without running application code, which the driver's thread must not do."""
-        cls = type(self.entity)
-        return (hasattr(cls, "save") or hasattr(cls, "__getattr__")
-                or "save" in getattr(self.entity, "__dict__", ()))
-
     def _save(self, _: object) -> Any:
-        return self.entity.save() if hasattr(self.entity, "save") else NotImplemented
+        return self.kind.state.save(self.entity)
 
     def _encode_state(self, job: Job) -> bytes | Failure | None:
         if job.value is NotImplemented:
             return None
-        state = convert.pack(job.value)
-        if len(state) <= self.state_limit:
+        state = self.kind.state.hand_over(self.entity, job.value)
+        if state is None or len(state) <= self.state_limit:
             return state
         remedy = ("upgrade the node" if self.state_limit == wire.PAYLOAD_BYTES
                   else "raise max_state_bytes")

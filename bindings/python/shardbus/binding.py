@@ -5,18 +5,25 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
+import logging
 import traceback
 import types
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from inspect import Parameter
 from typing import Any
 
-from . import behaviour, convert, durability
+from . import behaviour, durability
 from .context import ReplyPort
-from .dict_style import expects_dict
 from .error_table import DecodeFailed, InvalidArgument
 from .marks import marks_in, takes_reason
-from .stored_values import EventCodec, StateCodec
+from .state_access import state_access
+from .values import convert, hints
+from .values.dict_style import expects_dict
+from .values.events import EventCodec
+from .values.readers import Rules
+from .values.records import CLASS_KEY, declared_record
+
+LOG = logging.getLogger("shardbus")
 
 RESERVED = frozenset({"save", "load"})
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
@@ -41,7 +48,9 @@ class Binding:
     Arguments are not checked before the call, because a decorator may add, remove or rename some.
     """
 
-    def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any]) -> None:
+    def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any],
+                 validate: bool) -> None:
+        self._validates = validate
         self.function = _identity(method)
         inner = inspect.unwrap(method)
         self.decorated = inner is not method
@@ -50,13 +59,15 @@ class Binding:
         self._code = getattr(inner, "__code__", None)
         self._signature = inspect.Signature()
         with contextlib.suppress(ValueError):  # some built-in functions have none
-            self._signature = inspect.signature(method)
+            self._signature = hints.signature(method)
         self.port: str | None = None
         self.port_is_optional = False
         self._parameters: dict[str, Parameter] = {}
         self._converters: dict[str, convert.Converter] = {}
         self._other_keywords: convert.Converter | None = None
+        self._only_variadic: tuple[str, convert.Converter] | None = None
         self._dataclass_fields: dict[str, set[str]] = {}
+        self._maps: set[str] = set()  # the parameters that are annotated as one
         names = {**getattr(inner, "__globals__", {}), **scope}
         for parameter in self._signature.parameters.values():
             self._add(inner, parameter, names)
@@ -64,22 +75,27 @@ class Binding:
 
     def _add(self, function: Any, parameter: Parameter, names: Mapping[str, Any]) -> None:
         name, hint = parameter.name, parameter.annotation
-        members = convert.alternatives(hint, names)
-        if self.port is None and (hint in _PORT_NAMES or ReplyPort in members):
+        members = hints.alternatives(hint, names)
+        written = getattr(hint, "__forward_arg__", hint)
+        if self.port is None and (written in _PORT_NAMES or ReplyPort in members):
             self.port, self.port_is_optional = name, len(members) > 1
             return
-        converter = convert.converter(hint, names)
+        converter = convert.converter(hint, names, Rules(checked=self._validates), parameter=True)
         if parameter.kind is Parameter.VAR_KEYWORD:
             self._other_keywords = converter
+        if parameter.kind is Parameter.VAR_POSITIONAL and self._validates and not self._parameters:
+            self._only_variadic = (name, converter) if converter else None
         if parameter.kind in _VARIADIC:
             return
         self._parameters[name] = parameter
-        if converter is None or expects_dict(function, name, hint, names):
+        if any(map(hints.is_map, members)):
+            self._maps.add(name)
+        if converter is None or (not self._validates and expects_dict(function, name, hint, names)):
             return
         self._converters[name] = converter
-        for member in filter(convert.is_dataclass, members):
-            fields = getattr(member, "__origin__", member).__dataclass_fields__
-            self._dataclass_fields.setdefault(name, set()).update(fields)
+        for record in filter(None, map(declared_record, members)):
+            fields = self._dataclass_fields.setdefault(name, {CLASS_KEY})
+            fields.update(record.fields, record.aliases)
 
     def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
         """Raises DecodeFailed if a value does not fit its annotation."""
@@ -88,7 +104,7 @@ class Binding:
         positional: list[Any] = []
         named: dict[str, Any] = {}
         if isinstance(payload, dict) and all(isinstance(key, str) for key in payload):
-            whole = self._receiver_of_whole(payload)
+            whole = self._receiver_of_whole(payload) or self._receiver_of_map(payload)
             if whole is None:
                 named = {name: self._convert(name, value) for name, value in payload.items()}
             elif self._parameters[whole].kind is Parameter.KEYWORD_ONLY or self._port_is_first:
@@ -105,6 +121,8 @@ class Binding:
 
     def single(self, value: Any) -> Any:
         """Converts the only positional argument."""
+        if self._only_variadic:
+            return self._only_variadic[1](value, self._only_variadic[0])
         if not self._converters:
             return value
         if not self.decorated or len(self._parameters) == 1:
@@ -135,7 +153,35 @@ class Binding:
 
     def _convert(self, name: str, value: Any) -> Any:
         converter = self._converters.get(name) if name in self._parameters else self._other_keywords
-        return value if converter is None or value is None else converter(value, name)
+        if converter is None or (value is None and not self._checks_none(name)):
+            return value
+        return converter(value, name)
+
+    def _checks_none(self, name: str) -> bool:
+        parameter = self._parameters.get(name)
+        return self._validates and (parameter is None or parameter.default is not None)
+
+    def _receiver_of_map(self, payload: dict[str, Any]) -> str | None:
+        """Returns the first parameter if it takes a map, and the payload cannot be keywords."""
+        if not self._maps or (self.decorated and not self._validates):
+            return None
+        name, *others = self._parameters
+        if name not in self._maps or (others and payload.keys() & self._parameters.keys()):
+            return None
+        if name in payload and len(payload) == 1:
+            whole = self._validates and not self._fits_form(name, payload[name])
+        else:
+            required = self._parameters[name].default is Parameter.empty
+            whole = (required and name not in payload) or not self._accepts(payload)
+        return name if whole else None
+
+    def _fits_form(self, name: str, value: Any) -> bool:
+        try:
+            if not isinstance(value, dict):
+                self._convert(name, value)
+        except DecodeFailed:
+            return False
+        return True
 
     def _receiver_of_whole(self, payload: dict[str, Any]) -> str | None:
         """Returns the dataclass parameter whose fields the map holds, if it is not keywords."""
@@ -166,17 +212,16 @@ class EntityClass:
     """A hosted class, with what is known about its methods."""
 
     def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any],
-                 options: durability.Durability | None = None) -> None:
+                 options: durability.Durability | None = None, validate: bool = False) -> None:
+        self._validates = validate
         self.durability = options or durability.Durability()
         self.durability.check_class(cls)  # it may be a subclass of the decorated one
         self.durable = self.durability.durable
-        self.states: StateCodec | None = None  # built on first use, from a bound method
-        self.events: EventCodec | None = None
+        self.events: EventCodec | None = None  # built on first use, from a bound method
         self.cls = cls
         self.shard_count = shard_count
-        self.scope = dict(getattr(cls, "__shardbus_scope__", {}))
-        for base in reversed(cls.__mro__):
-            self.scope.update(classes_in(vars(base)))
+        self.scope = durability.scope_of(cls)
+        self.state = state_access(cls, self.scope, self.durability)
         self._bindings: dict[str, Binding] = {}
         self._is_async: dict[str, bool] = {}
         self._takes_reason: dict[str, bool] = {}
@@ -195,6 +240,21 @@ class EntityClass:
         self.overlaps = any(mark.access for mark in marks.values())
         self.restarts = bool(settings.get("on_failure"))
         self.behaviour = behaviour.with_methods(settings, marks)
+        for problem in self._near_misses():
+            if self.state.strict:
+                raise InvalidArgument(problem)
+            LOG.warning("%s", problem)  # 0.2.0 accepted the class
+
+    def _near_misses(self) -> Iterator[str]:
+        cls = self.cls
+        for hook in ("on_activate", "on_deactivate"):
+            if self.has_handler(hook) and not getattr(self, hook):
+                yield (f"{cls.__name__}.{hook} is a handler, not a hook; mark it with "
+                       f"@shardbus.{hook}, or rename it")
+        for has, lacks in (("save", "load"), ("load", "save")):
+            if not self.durable and hasattr(cls, has) and not hasattr(cls, lacks):
+                yield (f"{cls.__name__} has `{has}` but no `{lacks}`, so a move drops its state; "
+                       f"add `{lacks}`")
 
     def has_handler(self, name: str) -> bool:
         if name in self._bindings:
@@ -217,10 +277,5 @@ class EntityClass:
         known = self._bindings.get(name)
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
-            known = self._bindings[name] = Binding(method, self.scope)
+            known = self._bindings[name] = Binding(method, self.scope, self._validates)
         return known
-
-
-def classes_in(namespace: Mapping[str, Any]) -> dict[str, type]:
-    """Returns the entries of a namespace that string annotations may need."""
-    return {name: value for name, value in namespace.items() if isinstance(value, type)}

@@ -6,13 +6,14 @@ import contextlib
 from collections.abc import Iterator
 from typing import Any
 
-from . import checks, convert
+from . import checks
 from .client import DEFAULT_TIMEOUT, Entity, _decode_reply, make_call
 from .entity_checks import follow_client, outcome_of_call
 from .flights import Flights
 from .reply_store import ReadKey
 from .retry import RetryPolicy, checked_policy
 from .shared_read import SharedRead
+from .values import convert
 
 
 class CachedEntity:

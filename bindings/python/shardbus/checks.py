@@ -62,6 +62,12 @@ def seconds(value: Any) -> Optional[float]:
     return value
 
 
+def flag(what: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        raise InvalidArgument(f"{what}={value!r}: use True or False")
+    return value
+
+
 def whole(what: str, value: Any, least: int, most: int) -> int:
     if not isinstance(value, int) or isinstance(value, bool) or not least <= value <= most:
         raise InvalidArgument(f"{what}={value!r}: must be {least} to {most}")

@@ -12,9 +12,7 @@ import weakref
 from concurrent.futures import Future
 from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
 
-import msgpack
-
-from . import blocking, checks, clock, convert, final_flush, wire
+from . import blocking, checks, clock, final_flush, wire
 from .addresses import listed
 from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
@@ -22,16 +20,17 @@ from .blocking import OPEN_ASKS, AskFuture
 from .call import Call, Done
 from .control import AsyncControl, Control
 from .credentials import KeyPath, credentials
-from .error_table import DecodeFailed, InvalidArgument, Stopped, TooLarge, WouldDeadlock
+from .error_table import InvalidArgument, Stopped, TooLarge, WouldDeadlock
 from .errors import ShardbusError
 from .inbox import Inbox, LoopEvent
 from .link import Link
 from .owners import Owners
-from .retry import RetriedAsk, RetryPolicy, checked_policy
+from .retry import RetriedAsk, RetryPolicy, checked_policy, with_older_form
 from .scope import SCOPE
 from .send_queue import WaitingTell
 from .session import MAX_WAITING_BYTES, Session, Settings
 from .tracing import OPENTELEMETRY, current_traces, outgoing_headers
+from .values import convert, packing
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -53,18 +52,8 @@ def _marks_errors(function: _Function) -> _Function:
     return cast(_Function, marking)
 
 
-def unpack(payload: bytes) -> Any:
-    """Gives the value of a payload; an empty one is None. Raises DecodeFailed."""
-    if not payload:
-        return None
-    try:
-        return msgpack.unpackb(payload, raw=False, strict_map_key=False)
-    except Exception as error:
-        raise DecodeFailed(str(error)) from error
-
-
 def _decode_reply(payload: bytes, reply_type: Any) -> Any:
-    value = unpack(payload)
+    value = packing.unpack(payload)
     return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
 
 
@@ -81,7 +70,7 @@ def new_sender() -> int:
 
 
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
-              operation: Optional[EntityId], pack: Callable[[Any], bytes] = convert.pack,
+              operation: Optional[EntityId], pack: Callable[[Any], bytes] = packing.pack,
               deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
     headers = None
     if OPENTELEMETRY in sys.modules or current_traces() is not None:  # saves a call
@@ -165,8 +154,11 @@ class Caller:
         scope = SCOPE.get()
         return call if scope is None else scope.stamp(call, self, waits)
 
-    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any) -> None:
+    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any,
+                    older: Optional[bytes] = None) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
+        if older is not None and older != call.payload:
+            call = with_older_form(self._own_link(), policy, call, older, result.cancelled)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
             call = RetriedAsk(self._own_link(), policy, call, result.cancelled).attempt()
         self.submit(call)
@@ -200,9 +192,10 @@ class Caller:
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
         call = make_call(*address, method, value, operation, deadline=deadline, done=done)
+        older = None if operation is None else packing.pack_as_0_2(value)
         OPEN_ASKS[result] = self
         try:
-            self._submit_ask(self._stamped(call, waits), retry, result)
+            self._submit_ask(self._stamped(call, waits), retry, result, older)
         except BaseException:
             OPEN_ASKS.pop(result, None)
             raise
@@ -223,13 +216,14 @@ class Caller:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
                              done=done)
+            older = None if operation is None else packing.pack_as_0_2(value)
             call = self._stamped(call, True)
             if limit is not None:
                 if call.deadline != deadline:
                     timeout = round(max(0.0, call.deadline - clock.now()), 3)
                 await limit.acquire(group, timeout)
             try:
-                self._submit_ask(call, retry, outcome)
+                self._submit_ask(call, retry, outcome, older)
             except ShardbusError as refusal:
                 _end_awaited_ask(outcome, limit, group, None, refusal)
             payload, error = await outcome

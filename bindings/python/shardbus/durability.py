@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import ast
 import inspect
+import types
 from typing import Any, NamedTuple
 
 from . import behaviour, checks, wire
-from .dict_style import source_nodes
 from .error_table import InvalidArgument
 from .marks import marks_in
+from .values import hints
+from .values.codec import Declaration
+from .values.dict_style import source_nodes
+from .values.events import event_kinds
 
 # Other types may have handlers with these names.
 RESERVED = frozenset({"apply", "upgrade_state", "upgrade_event"})
@@ -29,15 +33,20 @@ class Durability(NamedTuple):
     snapshot_every: int = 100
     keep_events: int | None = None
     version: int = 1
+    strict_state: bool = False
 
     @property
     def durable(self) -> bool:
         return self.persistence != "none"
 
+    @property
+    def needs_save(self) -> bool:
+        return self.persistence == "state" or (self.durable and self.snapshot_every > 0)
+
     def encode(self) -> dict[str, Any]:
         """Validates the options, and returns the HELLO keys that differ from the defaults."""
-        if not isinstance(self.remember, bool):
-            raise InvalidArgument(f"remember={self.remember!r}: use True or False")
+        checks.flag("remember", self.remember)
+        checks.flag("strict_state", self.strict_state)
         checks.whole("snapshot_every", self.snapshot_every, 0, behaviour.MAX_COUNT)
         checks.whole("version", self.version, 1, behaviour.MAX_COUNT)
         keys = {"persistence": behaviour.choice("persistence", self.persistence, _PERSISTENCE),
@@ -56,14 +65,18 @@ class Durability(NamedTuple):
             return
         subject = f"{cls.__name__} has persistence={self.persistence!r}"
         events = self.persistence == "events"
-        needed = {"apply": events, "save": not events or self.snapshot_every > 0}
+        needed = {"apply": events, "save": self.needs_save and not state_owner(cls)}
         needed["load"] = needed["save"]
         for name in needed:
             if needed[name] and not callable(getattr(cls, name, None)):
                 other = ", or pass snapshot_every=0" if events and name != "apply" else ""
+                if name == "save" and not hasattr(cls, "load"):
+                    other = f", or declare `state: YourDataclass` in the class{other}"
                 raise InvalidArgument(f"{subject} but no {name}; add `{_form(name)}`{other}")
         for name in _PARAMETERS:
             _check_form(cls, name)
+        if inspect.isfunction(apply := inspect.getattr_static(cls, "apply", None)):
+            event_kinds(Declaration.of(types.MethodType(apply, cls), "apply", scope_of(cls)))
         nodes = source_nodes(cls.__dict__.get("save"))
         if nodes and not any(isinstance(node, _ENDINGS) for node in nodes):
             raise InvalidArgument(f"{subject}, but its `save` returns nothing; return the state")
@@ -71,6 +84,21 @@ class Durability(NamedTuple):
             if mark.access == "reentrant":
                 raise InvalidArgument(f"{subject}, so {name} cannot be reentrant: its changes "
                                       "could not be rolled back alone; remove the decorator")
+
+
+def scope_of(cls: type) -> hints.Names:
+    """Returns the local and nested classes that the annotations of a hosted class may name."""
+    scope = dict(getattr(cls, "__shardbus_scope__", {}))
+    for base in reversed(cls.__mro__):
+        scope.update(hints.classes_in(vars(base)))
+    return scope
+
+
+def state_owner(cls: type) -> type | None:
+    """Returns the class or base that annotates `state`, unless there is a `save` or `load`."""
+    if hasattr(cls, "save") or hasattr(cls, "load"):
+        return None
+    return next((base for base in cls.__mro__ if "state" in hints.own_annotations(base)), None)
 
 
 def _form(name: str) -> str:
@@ -85,7 +113,9 @@ def _check_form(cls: type, name: str) -> None:
     remedy = f"write `{_form(name)}`"
     if name in RESERVED and inspect.iscoroutinefunction(inspect.unwrap(method)):
         raise InvalidArgument(f"{cls.__name__}.{name} cannot be async; {remedy}")
+    if inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
+        raise InvalidArgument(f"{cls.__name__}.{name} would never run; remove its `yield`")
     try:
-        inspect.signature(method, follow_wrapped=False).bind(*_PARAMETERS[name])
+        hints.signature(method, follow_wrapped=False).bind(*_PARAMETERS[name])
     except TypeError as error:
         raise InvalidArgument(f"{cls.__name__}.{name}: {error}; {remedy}") from None

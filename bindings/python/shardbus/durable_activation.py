@@ -12,7 +12,6 @@ from typing import Any, cast
 from . import replies, wire
 from .activation import Activation
 from .binding import EntityClass
-from .client import unpack
 from .durable_context import SAVE_METHOD, DurableContext
 from .durable_turn import DurableTurn
 from .invocation import Invocation
@@ -20,6 +19,7 @@ from .job import ANY, THREAD, Job, Step
 from .journal import Journal
 from .reports import FAILED, INACTIVE, Failure
 from .scope import SCOPE, Scope
+from .values.packing import unpack
 
 LOG = logging.getLogger("shardbus")
 
@@ -131,7 +131,8 @@ def _call_save(job: Job) -> Any:
     # A snapshot must follow the last event of its turn, which may have several jobs.
     needed = turn.context._journal.needs_state() or turn.changes.state is not None
     if needed and turn.writes and turn.failure is None and not turn.changes.erase:
-        return turn.slot.activation.entity.save()
+        activation = turn.slot.activation
+        return activation.kind.state.save(activation.entity)
     return _NOT_SAVED
 
 

@@ -8,7 +8,7 @@ import weakref
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
-from . import checks, convert, replies, wire
+from . import checks, replies, wire
 from .call import Call, Origin
 from .changes import Answer, Port, envelope_of
 from .client import Caller, Entity, EntityId
@@ -17,6 +17,7 @@ from .error_table import HandlerFailed, StaleOwner, TooLarge, UnknownOutcome
 from .errors import ShardbusError
 from .reports import FAILED, Failure
 from .scope import SCOPE, Scope
+from .values import packing
 
 if TYPE_CHECKING:
     from .durable_turn import DurableTurn
@@ -154,7 +155,7 @@ class DurableContext(Context):
 
     def _reply(self, address: wire.Correlation, value: object) -> None:
         if address is not None:
-            payload, limit = convert.pack(value), self._payload_limit()
+            payload, limit = packing.pack(value), self._payload_limit()
             if len(payload) <= limit:
                 self._answer(address, (0, payload))
             else:

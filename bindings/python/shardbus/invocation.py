@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 from . import clock, replies, tracing, wire
 from .binding import Arguments, Binding
-from .client import unpack
 from .context import ReplyPort
 from .error_table import DecodeFailed, Expired, HandlerFailed, NoSuchMethod, Timeout
 from .errors import Refusal, ShardbusError
 from .job import Job, Step
 from .reports import FAILED, INACTIVE, Failure
 from .scope import Scope
+from .values.packing import unpack
 
 if TYPE_CHECKING:
     from .activation import Activation

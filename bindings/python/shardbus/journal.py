@@ -5,11 +5,11 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from . import convert
 from .binding import EntityClass
 from .changes import Changes
-from .client import unpack
-from .stored_values import EventCodec, StateCodec
+from .values.codec import Declaration
+from .values.events import EventCodec
+from .values.packing import unpack
 
 
 class Journal:
@@ -27,12 +27,12 @@ class Journal:
 
     def load(self, entity: Any, version: int, state: bytes) -> Any:
         """Returns the result of the entity's `load`, which may be awaitable."""
-        codec = self._states(entity)
+        codec = self._kind.state.codec(entity)
         if version != self._options.version:
-            state = convert.pack(self._upgrade(entity, "state", version, state))
+            state = codec.pack(self._upgrade(entity, "state", version, state))
         elif self._options.persistence == "state":
             self._stored = state
-        return entity.load(codec.decode(state))
+        return codec.load(entity, state)
 
     def replay(self, entity: Any, events: list[tuple[int, bytes]]) -> None:
         self.revision -= len(events)
@@ -40,9 +40,9 @@ class Journal:
             codec, self._stored = self._events(entity), None
             self.revision += 1
             if version == self._options.version:
-                event = codec.decode(data)
+                event = codec.restore(unpack(data))
             else:
-                event = codec.encode(self._upgrade(entity, "event", version, data))[1]
+                event = codec.upgraded(self._upgrade(entity, "event", version, data))
             self._apply(entity, event)
         self._entity = entity
 
@@ -66,8 +66,9 @@ class Journal:
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
-        data = self._states(self._entity).encode(self._entity, state, self._stored)
-        if data is None:
+        # Equal bytes are checked too: what changed may be just what they leave out.
+        data = self._kind.state.codec(self._entity).encode(self._entity, state)
+        if data == self._stored:
             return
         changes.reserve(len(data) - len(changes.state or b""))
         if self._options.persistence == "state":
@@ -99,15 +100,11 @@ class Journal:
             raise ValueError(f"{hook} returned None for version {version}; return the new {what}")
         return new
 
-    def _states(self, entity: Any) -> StateCodec:
-        if self._kind.states is None:
-            self._kind.states = StateCodec(entity.load, self._kind.scope)
-        return self._kind.states
-
     def _events(self, entity: Any) -> EventCodec:
         if self._kind.events is None:
             if not hasattr(entity, "apply"):
                 raise TypeError(f"{self._kind.cls.__name__} has an event but no apply; add "
                                 "`def apply(self, event)`")
-            self._kind.events = EventCodec(entity.apply, self._kind.scope)
+            declared = Declaration.of(entity.apply, "apply", self._kind.scope)
+            self._kind.events = EventCodec(declared, self._kind.state.strict)
         return self._kind.events

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, TypeVar, overload
 
 from . import checks
 from .error_table import InvalidArgument
+from .values import hints
 
 DEFAULT_BATCH = 200
 MAX_BATCH = 10_000
@@ -82,7 +83,7 @@ def takes_reason(hook: Any, name: str) -> bool:
     function = getattr(hook, "__func__", hook)
     arguments = ("reason",) if function is hook else ("self", "reason")
     for _ in range(_MAX_WRAPPERS):  # skips decorators that pass on *args
-        signature = inspect.signature(function, follow_wrapped=False)
+        signature = hints.signature(function, follow_wrapped=False)
         inner = _wrapped_by(function, name)
         if inner is None or all(parameter.kind is not parameter.VAR_POSITIONAL
                                 for parameter in signature.parameters.values()):

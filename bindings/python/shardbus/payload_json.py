@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import math
 import re
 import struct
+from collections import UserString
 from collections.abc import Iterator
+from datetime import datetime, timedelta
 from typing import Any
 
 import msgpack
@@ -30,12 +33,12 @@ def to_msgpack(text: str) -> bytes:
         raise ValueError("the value is nested too deeply") from None
 
 
-def to_json(payload: bytes) -> str:
+def to_json(payload: bytes, iso_times: bool = False) -> str:
     """An empty payload is null. Raises DecodeFailed."""
+    extension = _time_form if iso_times else _extension_form
     try:
-        value, size = exact_values.read(payload or b"\xc0", _map_form, _extension_form,
-                                        _scalar_form)
-        text = json.dumps(value)
+        value, size = exact_values.read(payload or b"\xc0", _map_form, extension, _scalar_form)
+        text = json.dumps(value, default=str)
     except (ValueError, RecursionError) as error:
         raise DecodeFailed(f"the reply is not msgpack: {error}") from None
     if size < len(payload):
@@ -119,6 +122,17 @@ def _scalar_form(value: Any) -> Any:
 
 def _extension_form(code: int, data: bytes) -> Any:
     return {"$ext": [code, data.hex()]}
+
+
+def _time_form(code: int, data: bytes) -> Any:
+    """The text is no `str`, so that a map with times as keys is a `$map`, as in shardbusctl."""
+    if code == -1:
+        with contextlib.suppress(ValueError, OverflowError):
+            stamp = msgpack.Timestamp.from_bytes(data)
+            whole = datetime(1970, 1, 1) + timedelta(seconds=stamp.seconds)
+            fraction = f".{stamp.nanoseconds:09}".rstrip("0").rstrip(".")
+            return UserString(f"{whole.isoformat()}{fraction}Z")
+    return _extension_form(code, data)
 
 
 def _map_form(pairs: list[tuple[Any, Any]]) -> Any:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from . import convert, wire
+from . import wire
 from .error_table import HandlerFailed
 from .errors import ShardbusError
+from .values import packing
 
 MAX_ERROR_CODE = 65535
 
@@ -19,7 +20,7 @@ def describe(error: object) -> str:
 
 def encode_reply(address: wire.Correlation, value: object, limit: int) -> bytes:
     """Returns a REPLY, or an ERROR if the value is too large. Raises if it cannot be encoded."""
-    payload = convert.pack(value)
+    payload = packing.pack(value)
     if len(payload) <= limit:
         return wire.reply(address, payload)
     return encode_error(address, too_large(len(payload), limit))

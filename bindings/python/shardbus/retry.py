@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from . import behaviour, checks, clock, wire
 from .call import Call, cannot_deduplicate
-from .error_table import InvalidArgument, NoSuchMethod, Stopped, UnknownOutcome
+from .error_table import InvalidArgument, NoSuchMethod, OperationConflict, Stopped, UnknownOutcome
 from .errors import ShardbusError
 from .link import Link
 
@@ -39,6 +39,21 @@ def checked_policy(policy: object) -> RetryPolicy | None:
     if policy is None or isinstance(policy, RetryPolicy):
         return policy
     raise InvalidArgument(f"retry={policy!r}: use a shardbus.RetryPolicy or None")
+
+
+def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload: bytes,
+                    cancelled: Callable[[], bool]) -> Call:
+    """After a conflict, sends `payload` once: 0.2.0 may have stored the id with unsorted sets."""
+    def answered(reply: bytes | None, error: ShardbusError | None) -> None:
+        assert call.done is not None
+        if not isinstance(error, OperationConflict):
+            call.done(reply, error)
+            return
+        again = RetriedAsk(link, policy or RetryPolicy(max_attempts=1),
+                           call._replace(payload=payload), cancelled)
+        link.call_at(clock.now(), again._retry, len(payload))
+
+    return call._replace(done=answered)
 
 
 class RetriedAsk:

@@ -15,7 +15,7 @@ from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, 
 
 from . import behaviour, blocking, checks, clock, wire
 from .ask_limit import AskLimit
-from .binding import EntityClass, classes_in
+from .binding import EntityClass
 from .client import Caller, listed, new_sender
 from .context import Context as Context
 from .context import ReplyPort as ReplyPort
@@ -28,6 +28,7 @@ from .link import Link
 from .placement import Placement, RebalancePolicy
 from .pool import Pool
 from .session import Settings
+from .values.hints import classes_in
 from .worker_protocol import WorkerProtocol
 from .worker_session import WorkerSession
 
@@ -47,6 +48,7 @@ class HostedType(NamedTuple):
     settings: dict
     placement: Placement
     durability: Durability
+    validate: bool
 
 
 def _interrupt(*_: object) -> None:
@@ -67,11 +69,13 @@ def host(name: str, shards: int = 256, *,
          placement: Literal["least-shards", "rendezvous", "weighted", "ring",
                             "load-aware"] = "least-shards",
          allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
-         rebalance: Optional[RebalancePolicy] = None) -> Callable[[_Class], _Class]:
+         rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
+         validate: bool = False) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
-    The class is made with a Context. Its public methods are the entity's methods. Optional `save()`
-    and `load(state)` carry its state through planned moves, and with `persistence` through crashes.
+    The class is made with a Context. Its public methods are the entity's methods. A declared
+    `state: SomeDataclass`, or `save()` and `load(state)`, carry its state through planned moves,
+    and with `persistence` through crashes.
 
     Times are in seconds. README.md describes the options, under "Type options".
     """
@@ -88,15 +92,16 @@ def host(name: str, shards: int = 256, *,
         operation_window=operation_window, singletons=singletons)
     placed = Placement(placement, allocation_strategy, partitioner, rebalance)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
-                            snapshot_every, keep_events, version)
+                            snapshot_every, keep_events, version, strict_state)
+    checks.flag("validate", validate)
     settings.update(durability.encode())
 
     def mark(cls: _Class) -> _Class:
-        durability.check_class(cls)
-        cls.__shardbus_type__ = HostedType(name, shards, settings, placed, durability)
         frame = sys._getframe(1)
         if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
             cls.__shardbus_scope__ = classes_in(frame.f_locals)
+        durability.check_class(cls)
+        cls.__shardbus_type__ = HostedType(name, shards, settings, placed, durability, validate)
         return cls
 
     return mark
@@ -117,7 +122,8 @@ class Worker(Caller):
                  client_key: KeyPath = None, server_key: KeyPath = None):
         hosted = checks.hosted(classes).values()
         self._classes = {
-            mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability)
+            mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability,
+                                   mark.validate)
             for cls, mark in hosted}
         types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
         behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}

@@ -1,5 +1,6 @@
 """Durable Python entities on a real broker with SQLite."""
 
+import asyncio
 import concurrent.futures
 import contextlib
 import re
@@ -367,6 +368,22 @@ def test_a_broker_refuses_what_it_cannot_store(tmp_path):
         lists.start().classes = [variant("events")]
         with pytest.raises(shardbus.ConfigMismatch, match="persistence"):
             lists.add_worker()
+
+
+@once
+def test_a_set_is_the_same_message_in_any_order(lists):
+    one, other = {8, 0}, {0, 8}  # their hashes collide, so they keep these orders
+    assert list(one) != list(other)
+    assert [lists("add", items, operation="new") for items in (one, other)] == [1, 1]
+
+    assert lists("add", list(one), operation="old") == 2  # as 0.2.0 sent the set
+    assert lists("add", one, operation="old") == 2
+    repeat = lists.bus.entity("list", "a").ask_async("add", one, 30, "old",
+                                                     retry=shardbus.RetryPolicy())
+    assert asyncio.run(repeat) == 2
+    with pytest.raises(shardbus.OperationConflict):
+        lists("add", {16, 0}, operation="old")
+    assert lists("get") == [[0, 8], [8, 0]]
 
 
 def test_the_examples_of_the_manual(tmp_path):

@@ -10,7 +10,7 @@ from typing import Any
 import msgpack
 import pytest
 import shardbus
-from shardbus.stored_values import EventCodec, StateCodec
+from stored_entity import Refused, emitted, recovered, replayed
 
 
 class Colour(enum.Enum):
@@ -41,8 +41,8 @@ class Order:
 
 
 class Readers:
-    def __init__(self, value=None):
-        self.value = value
+    def __init__(self, ctx):
+        self.ctx, self.value = ctx, None
 
     def plain(self, value):
         self.value = value
@@ -66,50 +66,51 @@ class Readers:
         self.value = value
 
 
+def entity(reader):
+    method = getattr(Readers, reader)
+    return type("Entity", (Readers,), {"load": method, "apply": method,
+                                       "save": lambda self: self.value})
+
+
 def reloaded(reader, state):
-    entity, later = Readers(state), Readers()
-    data = StateCodec(getattr(entity, reader), {}).encode(entity, state, None)
-    load = getattr(later, reader)
-    load(StateCodec(load, {}).decode(data))
-    return later.value
+    return recovered(entity(reader), value=state).value
 
 
 @pytest.mark.parametrize("reader, state", [
     ("plain", {1: {b"\xff": [None, 2.5, "é"]}}), ("plain", None), ("numbers", {3, 1}),
-    ("order", Order({7: Paid(1)}, {"a", "b"}, last=Paid(2))), ("rebuilds", Paid(1))])
+    ("order", Order({7: Paid(1)}, {"a", "b"}, last=Paid(2))), ("rebuilds", Paid(1)),
+    ("plain", {(1, 2): 3}), ("order", Order({}, set(), last=Refunded(1)))])
 def test_a_state_loads_as_it_was_saved(reader, state):
     assert reloaded(reader, state) == state
 
 
 @pytest.mark.parametrize("reader, state, text", [
-    ("plain", {(1, 2): 3}, "as keys"), ("plain", object(), "can not serialize"),
-    ("plain", Paid(1), "annotate its parameter"), ("plain", {"tags": {1}}, "set in self.value"),
-    ("plain", collections.Counter("a"), "rebuild the Counter"),
+    ("plain", object(), "can not serialize"),
+    ("plain", Paid(1), "parameter of `load`"), ("plain", {"tags": {1}}, "tags.*type set"),
+    ("plain", collections.Counter("a"), "self.value has the type Counter"),
     ("order", Paid(1), "no field 'amount'"),
-    ("order", Order({}, set(), last=Refunded(1)), "a Refunded in the state"),
-    ("order", Order({}, set(), extra=Paid(1)), "a Paid in the state")])
+    ("order", Order({}, set(), extra=Paid(1)), "state.extra has the type Paid")])
 def test_any_other_state_is_refused(reader, state, text):
-    with pytest.raises(TypeError, match=text):
+    with pytest.raises(Refused, match=text):
         reloaded(reader, state)
 
 
-@pytest.mark.parametrize("reader, event, stored, replayed", [
+@pytest.mark.parametrize("reader, event, stored, applied", [
     ("plain", {1: (2, 3)}, {1: [2, 3]}, {1: [2, 3]}),
-    ("as_dict", Paid(1), {"amount": 1}, {"amount": 1}),
-    ("rebuilds", Paid(1), {"amount": 1}, {"amount": 1}),
+    ("as_dict", Paid(1), {"amount": 1}, 1),
+    ("rebuilds", Paid(1), {"amount": 1}, Paid(1)),
     ("union", Refunded(1), {"$type": "Refunded", "amount": 1}, Refunded(1)),
     ("base", Refunded(1), {"$type": "Refunded", "amount": 1}, Refunded(1))])
-def test_an_event_is_applied_as_it_is_replayed(reader, event, stored, replayed):
-    codec = EventCodec(getattr(Readers(), reader), {})
-    assert codec.encode(event) == (msgpack.packb(stored), replayed)
-    assert codec.decode(msgpack.packb(stored)) == replayed
+def test_an_event_is_applied_as_it_is_replayed(reader, event, stored, applied):
+    assert emitted(entity(reader), event) == [msgpack.packb(stored)]
+    assert replayed(entity(reader), [msgpack.packb(stored)]).value == applied
 
 
 def test_an_event_must_not_lose_its_class():
-    with pytest.raises(TypeError, match="value: Paid"):
-        EventCodec(Readers().plain, {}).encode(Paid(1))
-    with pytest.raises(shardbus.DecodeFailed, match="is a Gone"):
-        EventCodec(Readers().union, {}).decode(msgpack.packb({"$type": "Gone", "amount": 1}))
+    with pytest.raises(Refused, match="value: Paid"):
+        emitted(entity("plain"), Paid(1))
+    with pytest.raises(Refused, match="is a Gone"):
+        replayed(entity("union"), [msgpack.packb({"$type": "Gone", "amount": 1})])
 
 
 async def awaits(self, event):
@@ -122,6 +123,8 @@ async def awaits(self, event):
     ({}, {"load": lambda self: None}, r"def load\(self, state\)"),
     ({}, {"save": None}, "snapshot_every=0"),
     ({}, {"apply": None}, "no apply"),
+    ({}, {"apply": lambda self, event: (yield)}, "would never run"),
+    ({"validate": 1}, {}, "True or False"), ({"strict_state": "no"}, {}, "True or False"),
     ({}, {"apply": awaits}, "cannot be async"),
     ({}, {"upgrade_state": lambda self, state: state}, "self, version, state"),
     ({}, {"poke": shardbus.reentrant(lambda self: None)}, "poke cannot be reentrant"),

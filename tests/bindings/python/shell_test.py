@@ -36,6 +36,15 @@ def test_ask_and_tell():
         assert failed.stderr == "error: no_such_method: fly\n"
 
 
+def test_times_are_printed_as_text_on_request():
+    stamps = '[{"$ext": [-1, "0000000400000001"]}, {"$ext": [-1, "00000000"]}]'
+    with FakeBroker() as broker:
+        done = shell("--connect", broker.address, "ask", "echo", "e", "echo", stamps, "--iso-times")
+    assert json.loads(done.stdout) == ["1970-01-01T00:00:01.000000001Z", "1970-01-01T00:00:00Z"]
+    assert payload_json.to_json(payload_json.to_msgpack(stamps)) == stamps
+    assert payload_json.to_json(b"\xd4\xff\x00", iso_times=True) == '{"$ext": [-1, "00"]}'
+
+
 def test_addresses_and_durations_as_people_type_them():
     with FakeBroker() as broker:
         done = shell("--connect", f" 127.0.0.1:{broker.port} ,, TCP://127.0.0.1:{broker.port}",

@@ -11,7 +11,8 @@ import typing
 from collections.abc import Mapping
 from typing import Any
 
-from . import convert
+from . import hints
+from .records import declared_record
 
 _TAKE_DICTS = frozenset({"dict", "len", "list", "sorted", "json.dump", "json.dumps"})
 
@@ -28,17 +29,16 @@ def source_nodes(function: Any) -> list[ast.AST]:
 def expects_dict(function: Any, name: str, hint: Any, names: Mapping[str, Any]) -> bool:
     """True if the function does with the parameter, or its items, what the dataclass cannot do."""
     nodes = source_nodes(function)
-    members = [member for member in convert.alternatives(hint, names) if member is not type(None)]
+    members = [member for member in hints.alternatives(hint, names) if member is not type(None)]
     for member in members:
         variables = {name}
-        if not convert.is_dataclass(member) and len(typing.get_args(member)) == 1:
-            member = convert.resolve(typing.get_args(member)[0], names)
+        if not declared_record(member) and len(typing.get_args(member)) == 1:
+            member = hints.resolve(typing.get_args(member)[0], names)
             variables = {ast.unparse(node.target) for node in nodes
                          if isinstance(node, (ast.For, ast.comprehension))
                          and ast.unparse(node.iter) == name}
-        if convert.is_dataclass(member):
-            cls = typing.get_origin(member) or member
-            supported = {*dir(cls), *cls.__dataclass_fields__}
+        if record := declared_record(member):
+            supported = {*dir(record.cls), *record.fields}
             if len(members) > 1:  # as in `Item | list[Item]`, where the list is iterated
                 supported.add("__iter__")
             if _used_as_dict(nodes, variables, supported):

@@ -1,0 +1,119 @@
+"""The value model in payloads and replies, and the option `validate`."""
+
+import contextlib
+import enum
+import sys
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from typing import Optional, Union
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+import pytest
+import shardbus
+from fake_broker import FakeBroker
+from msgpack import Timestamp
+from stored_entity import record, recovered
+
+Size = enum.Enum("Size", {"SMALL": "s"})
+Card, Cash, Gift = record("Card", last4=str), record("Cash", n=int), record("Gift", n=int)
+
+
+@contextlib.contextmanager
+def taking(hint, **options):
+    """Yields `ask` of a handler that returns its argument, and a list of the arguments."""
+    seen = []
+
+    @shardbus.host("taker", shards=1, **options)
+    class Taker:
+        def __init__(self, ctx):
+            pass
+
+        def take(self, it: hint):
+            seen.append(it)
+            return it
+
+    with FakeBroker() as broker, shardbus.Worker(broker.address, [Taker]) as worker:
+        yield lambda value, **more: worker.entity("taker", "t").ask("take", value, **more), seen
+
+
+@pytest.mark.parametrize("value, form", [
+    (datetime(1969, 12, 31, 23, 59, 59, 1, timezone.utc), Timestamp(-1, 1000)),
+    (datetime(2027, 3, 1, 19, 30), "2027-03-01T19:30:00"), (date(2027, 3, 1), "2027-03-01"),
+    (datetime(2027, 3, 1, tzinfo=ZoneInfo("Europe/Paris")),
+     "2027-03-01T00:00:00+01:00[Europe/Paris]"),
+    (timedelta(seconds=-1.5), -1_500_000_000), (Decimal("0.00000010"), "0.00000010"),
+    (UUID(int=10), "00000000-0000-0000-0000-00000000000a")])
+def test_times_decimals_and_uuids_are_payloads_and_replies(value, form):
+    with taking(type(value)) as (ask, seen):
+        assert ask(value) == form
+        assert repr(ask(form, reply_type=type(value))) == repr(seen[0]) == repr(value)
+
+
+@pytest.mark.parametrize("hint, payload, argument", [
+    (datetime, "1970-01-01T00:00:00.000001999Z", datetime(1970, 1, 1, 0, 0, 0, 1, timezone.utc)),
+    (UUID, bytes(16), UUID(int=0)), (Decimal, 0.1, Decimal("0.1")), (int, "5", "5"),
+    (dict, {"a": 1}, {"a": 1}), (dict, {"it": {"a": 1}}, {"a": 1}),
+    (Union[Cash, Gift], {"n": 1, "$type": "Gift"}, Gift(1)),
+    (None, {8, -1, 0.5}, [-1, 0.5, 8]), (None, {"é", "b", "aa"}, ["aa", "b", "é"])])
+def test_what_a_handler_gets_by_default(hint, payload, argument):
+    with taking(hint) as (ask, seen):
+        ask(payload)
+        assert repr(seen) == repr([argument])
+
+
+def test_a_variant_is_named_unless_0_2_sent_it_correctly_without():
+    sale, alike = record(paid=Union[Card, Cash], price=object), record(paid=Union[Cash, Gift])
+    marked = shardbus.variant("Coin")(record(n=int))
+    with taking(None) as (ask, _):
+        assert ask([sale(Cash(1), 1)])[0]["paid"] == {"n": 1}
+        assert ask([sale(Cash(1), Decimal(1))])[0]["paid"] == {"$type": "Cash", "n": 1}
+        assert ask([alike(Gift(1))], reply_type=list[alike]) == [alike(Gift(1))]
+        assert ask([marked(1)]) == [{"$type": "Coin", "n": 1}]
+
+
+@pytest.mark.parametrize("hint, good, bad, text", [
+    (int, 5, "5", "it is '5'; send an int"), (float, 5, True, "it is True"),
+    (str, "", {"it": None}, "it is None"), (Optional[int], 1, 1.5, "it is 1.5"),
+    (dict, {"it": 1}, [], "send a map"), (dict[str, int], {}, {"a": "1"}, r"it\['a'\]"),
+    (set[Size], {Size.SMALL}, ["xl"], r"it\[0\]"), (Cash, Cash(1), Cash("1"), "it.n is '1'"),
+    (Decimal, Decimal(1), "one", "send a decimal")])
+def test_validation_names_the_parameter(hint, good, bad, text):
+    with taking(hint, validate=True) as (ask, seen):
+        ask(good)
+        with pytest.raises(shardbus.DecodeFailed, match=text):
+            ask(bad)
+        assert seen == [good]
+
+
+LAZY = """
+@dataclass
+class State:
+    price: Decimal = Decimal(1)
+    other: 'Missing' = None
+
+class Lazy:
+    state: State
+    helper: 'Missing'
+
+    def __init__(self, ctx: 'Context'): pass
+    def upgrade_state(self, version, state: 'Missing'): pass
+
+    def add(self, other: 'list[Missing] | None', price: Decimal, reply: 'ReplyPort') -> 'Missing':
+        reply.send([other, self.state.price + price])
+
+    @shardbus.on_deactivate
+    def stopping(self, reason: 'Missing'): reasons.append(reason)
+"""
+
+
+def test_an_annotation_may_name_what_only_type_checkers_import():
+    """From Python 3.14, which versions_test.py runs, such a name needs no quotes."""
+    names = {**globals(), "reasons": []}
+    source = LAZY.replace("'", "") if sys.version_info >= (3, 14) else LAZY
+    exec("from dataclasses import dataclass" + source, names)
+    assert recovered(names["Lazy"]).state == names["State"]()
+    lazy = shardbus.host("lazy", validate=True)(names["Lazy"])
+    with FakeBroker() as broker, shardbus.Worker(broker.address, [lazy]) as worker:
+        assert worker.entity("lazy", "l").ask("add", {"other": [1], "price": "2"}) == [[1], "3"]
+    assert names["reasons"]

@@ -1,0 +1,32 @@
+"""What 0.2.0 stored still loads, and its programs can still write."""
+
+import json
+import pathlib
+
+import pytest
+from released_data import EVENTS, ORDER, STATES, Order
+from shardbus.values import packing
+from stored_entity import declaring, emitted, loaded, recovered, replayed
+
+FIXTURE = json.loads(pathlib.Path(__file__).with_name("released_data.json").read_text())
+WRITTEN = {name: bytes.fromhex("".join(lines)) for name, lines in FIXTURE.items()}
+
+
+@pytest.mark.parametrize("name", STATES)
+def test_a_state(name):
+    cls, state = STATES[name]
+    assert loaded(cls, WRITTEN[name]).state == recovered(cls, state=state).state == state
+
+
+@pytest.mark.parametrize("name", EVENTS)
+def test_an_event(name):
+    cls, event = EVENTS[name]
+    assert replayed(cls, [WRITTEN[name]]).state == replayed(cls, emitted(cls, event)).state == event
+
+
+def test_a_saved_state_can_become_a_declared_one():
+    assert loaded(declaring(Order), WRITTEN["annotated"]).state == ORDER
+
+
+def test_a_message_keeps_its_bytes():
+    assert packing.pack(ORDER) == packing.pack_as_0_2(ORDER) == WRITTEN["message"]
