@@ -10,12 +10,13 @@ import msgpack
 import shardbus
 import zmq
 from entities import Journal, Ledger, Probe, write
+from value_entities import Account, Showcase
 
 CLIENTS, WORKERS = {}, {}
 
 
 def payload_of(command):
-    return msgpack.unpackb(bytes.fromhex(command.get("payload", "c0")))
+    return msgpack.unpackb(bytes.fromhex(command.get("payload", "c0")), strict_map_key=False)
 
 
 def entity_of(command):
@@ -106,7 +107,8 @@ async def bare(command, _):
 
 
 async def host(command, timeout):
-    worker = shardbus.Worker(command["addresses"], [Probe, Ledger, Journal],
+    classes = [Showcase, Account] if command.get("values") else [Probe, Ledger, Journal]
+    worker = shardbus.Worker(command["addresses"], classes,
                              **picked(command, "client_key", "server_key"))
     WORKERS[command["worker"]] = await asyncio.to_thread(worker.start, timeout)
 
