@@ -14,27 +14,22 @@ WEEK = 7 * 24 * 3600
 
 @shardbus.host("cart", persistence="state", idle_timeout=300)
 class Cart:
+    state: dict[str, int]  # the amount of each item
+
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx
-        self.items: dict[str, int] = {}
 
     def add(self, name: str, amount: int = 1) -> dict[str, int]:
-        self.items[name] = self.items.get(name, 0) + amount
+        self.state[name] = self.state.get(name, 0) + amount
         self.ctx.set_reminder("abandoned", WEEK, "discard")
-        return self.items  # sent once the state and the reminder are committed
+        return self.state  # sent once the state and the reminder are committed
 
     @shardbus.read_only
     def get(self) -> dict[str, int]:
-        return self.items
+        return self.state
 
     def discard(self) -> None:
         self.ctx.erase()
-
-    def save(self) -> dict[str, int]:
-        return self.items
-
-    def load(self, items: dict[str, int]) -> None:
-        self.items = items
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import argparse
 import sys
+from decimal import Decimal
 
 import shardbus
 
@@ -11,7 +12,7 @@ from .order import Line, OrderState, Status
 from .rejections import Rejected
 
 
-def row(text: str) -> dict[str, values.Money]:
+def row(text: str) -> dict[str, Decimal]:
     """Reads a row such as A:10:49.50, which has the seats A1 to A10."""
     name, count, price = text.split(":")
     return {f"{name}{number}": values.money(price) for number in range(1, int(count) + 1)}
@@ -40,7 +41,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def print_lines(lines: dict[str, Line]) -> None:
     for show, line in lines.items():
-        print(show, *line.seats, values.format_money(line.price))
+        print(show, *line.seats, line.price)
 
 
 def print_order(order: OrderState) -> int:
@@ -55,13 +56,13 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
         office.open_show(options.show, options.starts, prices, options.hold_seconds)
     elif options.command == "shows":
         for name, starts in office.shows().items():
-            print(starts, name)
+            print(starts.isoformat(timespec="minutes"), name)
     elif options.command == "seats":
         show = office.show(options.show)
         taken = show.taken()
         for seat, price in show.prices.items():
             state = "sold" if seat in show.sold else "held" if seat in taken else "free"
-            print(seat, values.format_money(price), state)
+            print(seat, price, state)
     elif options.command == "choose":
         print_lines(office.choose(options.cart, options.show, options.seats).lines)
     elif options.command == "checkout":

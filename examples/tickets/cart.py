@@ -1,12 +1,12 @@
 """A cart collects seats of one or more shows. It is used once, and its order gets the same id."""
 
 from dataclasses import dataclass, field
+from decimal import Decimal
 
 import shardbus
 
 from .order import Line
 from .rejections import Rejected, rejections
-from .values import Money
 
 
 @dataclass
@@ -17,9 +17,10 @@ class CartState:
 
 @shardbus.host("cart", shards=32, persistence="state", idle_timeout=300)
 class Cart:
+    state: CartState
+
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx
-        self.state = CartState()
 
     async def choose(self, show: str, seats: list[str]) -> CartState:
         """Holds these seats in place of any that the cart had for the show."""
@@ -45,16 +46,10 @@ class Cart:
         order = self.ctx.entity("order", self.ctx.id)
         order.tell("place", {"lines": self.state.lines, "card": card})
 
-    async def _hold(self, show: str, seats: list[str]) -> Money:
+    async def _hold(self, show: str, seats: list[str]) -> Decimal:
         # An ask is not part of the cart's commit. A hold that a crash leaves behind just expires.
         with rejections():
-            price: Money = await self.ctx.entity("show", show).ask_async(
-                "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30,
+            price: Decimal = await self.ctx.entity("show", show).ask_async(
+                "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30, reply_type=Decimal,
                 retry=shardbus.RetryPolicy())
         return price
-
-    def save(self) -> CartState:
-        return self.state
-
-    def load(self, state: CartState) -> None:
-        self.state = state

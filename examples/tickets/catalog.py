@@ -1,26 +1,19 @@
 """The list of shows. Entities cannot be queried, so each show reports itself to this one."""
 
-import shardbus
+from datetime import datetime
 
-from .values import Time
+import shardbus
 
 CATALOG_ID = "all"
 
 
 @shardbus.host("catalog", shards=1, persistence="state")
 class Catalog:
-    def __init__(self, ctx: shardbus.Context) -> None:
-        self.state: dict[str, Time] = {}
+    state: dict[str, datetime]
 
-    def add(self, show: str, starts: Time) -> None:
+    def add(self, show: str, starts: datetime) -> None:
         self.state[show] = starts
 
     @shardbus.read_only
-    def get(self) -> dict[str, Time]:
+    def get(self) -> dict[str, datetime]:
         return dict(sorted(self.state.items(), key=lambda entry: entry[1]))
-
-    def save(self) -> dict[str, Time]:
-        return self.state
-
-    def load(self, state: dict[str, Time]) -> None:
-        self.state = state

@@ -1,6 +1,8 @@
 """The shop as its front ends see it. Calls are retried through crashes, and may raise Rejected."""
 
 import time
+from datetime import datetime
+from decimal import Decimal
 from typing import Any, TypeVar
 
 import shardbus
@@ -10,7 +12,6 @@ from .catalog import CATALOG_ID
 from .order import OrderState
 from .rejections import rejections
 from .show import ShowState
-from .values import Money, Time
 
 Reply = TypeVar("Reply")
 
@@ -20,13 +21,13 @@ class BoxOffice:
         self._bus = bus
         self._timeout = timeout
 
-    def open_show(self, show: str, starts: Time, prices: dict[str, Money],
+    def open_show(self, show: str, starts: datetime, prices: dict[str, Decimal],
                   hold_seconds: float) -> None:
         self._ask(object, "show", show, "open", starts=starts, prices=prices,
                   hold_seconds=hold_seconds)
 
-    def shows(self) -> dict[str, Time]:
-        return self._ask(dict[str, Time], "catalog", CATALOG_ID, "get")
+    def shows(self) -> dict[str, datetime]:
+        return self._ask(dict[str, datetime], "catalog", CATALOG_ID, "get")
 
     def show(self, show: str) -> ShowState:
         return self._ask(ShowState, "show", show, "get")

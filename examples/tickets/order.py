@@ -6,12 +6,12 @@ after any crash. A step that was interrupted runs again, including its call to t
 
 import logging
 from dataclasses import dataclass, field
+from decimal import Decimal
 from enum import Enum
 
 import shardbus
 
 from . import payments
-from .values import Money
 
 FIRST_RETRY_SECONDS = 0.2
 LONGEST_RETRY_SECONDS = 30
@@ -32,7 +32,7 @@ class Status(Enum):
 @dataclass
 class Line:
     seats: list[str]
-    price: Money
+    price: Decimal
 
 
 @dataclass
@@ -45,8 +45,8 @@ class OrderState:
     retries: int = 0
 
     @property
-    def total(self) -> Money:
-        return sum(line.price for line in self.lines.values())
+    def total(self) -> Decimal:
+        return sum((line.price for line in self.lines.values()), Decimal(0))
 
     @property
     def finished(self) -> bool:
@@ -55,9 +55,10 @@ class OrderState:
 
 @shardbus.host("order", shards=32, persistence="state", idle_timeout=300, slow_handler=None)
 class Order:
+    state: OrderState
+
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx
-        self.state = OrderState()
 
     def place(self, lines: dict[str, Line], card: str) -> None:
         self.state = OrderState(Status.CHARGING, lines, card)
@@ -122,9 +123,3 @@ class Order:
         if delay < LONGEST_RETRY_SECONDS:
             self.state.retries += 1
         self.ctx.set_reminder("retry", delay, step)
-
-    def save(self) -> OrderState:
-        return self.state
-
-    def load(self, state: OrderState) -> None:
-        self.state = state

@@ -2,12 +2,12 @@
 
 import json
 from contextlib import closing
+from decimal import Decimal
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from urllib.parse import quote
 
 from . import settings
-from .values import Money
 
 
 class Declined(Exception):
@@ -18,9 +18,10 @@ class NoAnswer(Exception):
     """The request may or may not have taken effect. Repeat it with the same key."""
 
 
-def charge(key: str, order: str, card: str, amount: Money) -> int:
+def charge(key: str, order: str, card: str, amount: Decimal) -> int:
     """Returns the id of the charge."""
-    return _post("/charges", key, {"reference": order, "card": card, "amount": amount})
+    cents = int(amount * 100)
+    return _post("/charges", key, {"reference": order, "card": card, "amount": cents})
 
 
 def refund(key: str, charge_id: int) -> None:

@@ -1,28 +1,30 @@
 """A show owns its seats. It handles one message at a time, so no seat can go to two buyers."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 
 import shardbus
 
 from .catalog import CATALOG_ID
 from .rejections import Rejected
-from .values import Money, Time
 
 
 @dataclass
 class Hold:
     seats: list[str]
-    number: int
+    expires: datetime
 
 
 @dataclass
 class ShowState:
-    starts: Time = ""
+    starts: datetime | None = None
     hold_seconds: float = 0
-    prices: dict[str, Money] = field(default_factory=dict)  # by seat
+    prices: dict[str, Decimal] = field(default_factory=dict)  # by seat
     holds: dict[str, Hold] = field(default_factory=dict)  # by cart
     sold: dict[str, str] = field(default_factory=dict)  # the order of each sold seat
-    holds_made: int = 0
 
     def taken(self, cart: str = "") -> set[str]:
         """Returns the seats that are sold, or held for any other cart than this one."""
@@ -32,11 +34,12 @@ class ShowState:
 
 @shardbus.host("show", shards=32, persistence="state", idle_timeout=300)
 class Show:
+    state: ShowState
+
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx
-        self.state = ShowState()
 
-    def open(self, starts: Time, prices: dict[str, Money], hold_seconds: float) -> None:
+    def open(self, starts: datetime, prices: dict[str, Decimal], hold_seconds: float) -> None:
         if self.state.prices:
             raise Rejected("show_exists", f"{self.ctx.id} is already on sale")
         if not prices or not hold_seconds > 0:
@@ -44,23 +47,22 @@ class Show:
         self.state = ShowState(starts, hold_seconds, prices)
         self.ctx.entity("catalog", CATALOG_ID).tell("add", {"show": self.ctx.id, "starts": starts})
 
-    def hold(self, cart: str, seats: list[str]) -> Money:
+    def hold(self, cart: str, seats: list[str]) -> Decimal:
         """Replaces the cart's hold and returns the price. It is safe to repeat."""
         state = self.get()
         if unknown := set(seats) - set(state.prices):
             raise Rejected("no_such_seat", " ".join(sorted(unknown)))
         if taken := set(seats) & state.taken(cart):
             raise Rejected("seat_taken", " ".join(sorted(taken)))
-        state.holds_made += 1
-        state.holds[cart] = Hold(seats, state.holds_made)
-        self.ctx.set_reminder(cart, state.hold_seconds, "expire",
-                              {"cart": cart, "number": state.holds_made})
-        return sum(state.prices[seat] for seat in seats)
+        expires = datetime.now(timezone.utc) + timedelta(seconds=state.hold_seconds)
+        state.holds[cart] = Hold(seats, expires)
+        self.ctx.set_reminder(cart, state.hold_seconds, "expire", {"cart": cart, "due": expires})
+        return sum((state.prices[seat] for seat in seats), Decimal(0))
 
-    def expire(self, cart: str, number: int) -> None:
+    def expire(self, cart: str, due: datetime) -> None:
         # The reminder of an earlier hold may have been on its way when that hold was replaced.
         hold = self.state.holds.get(cart)
-        if hold and hold.number == number:
+        if hold and hold.expires == due:
             del self.state.holds[cart]
 
     def sell(self, order: str, seats: list[str]) -> None:
@@ -85,9 +87,3 @@ class Show:
     def _end_hold(self, cart: str) -> None:
         self.state.holds.pop(cart, None)
         self.ctx.cancel_reminder(cart)
-
-    def save(self) -> ShowState:
-        return self.state
-
-    def load(self, state: ShowState) -> None:
-        self.state = state

@@ -1,26 +1,21 @@
-"""Money and times in the forms that are stored, since a state cannot hold Decimal or datetime."""
+"""Reads prices and times from the command line."""
 
 from datetime import datetime, timezone
 from decimal import Decimal, InvalidOperation
 
-Money = int  # cents
-Time = str  # ISO 8601 in UTC, so that the order of the texts is the order of the times
+CENT = Decimal("0.01")
 
 
-def money(text: str) -> Money:
+def money(text: str) -> Decimal:
     try:
-        cents = Decimal(text) * 100
-        if cents > 0 and cents % 1 == 0:
-            return int(cents)
+        price = Decimal(text)
+        if price > 0 and price % CENT == 0:
+            return price.quantize(CENT)
     except InvalidOperation:
         pass
     raise ValueError(f"{text!r} is not a price such as 49.50")
 
 
-def format_money(amount: Money) -> str:
-    return f"{Decimal(amount) / 100:.2f}"
-
-
-def time(text: str) -> Time:
+def time(text: str) -> datetime:
     """Reads an ISO 8601 time. One without an offset is local time."""
-    return datetime.fromisoformat(text).astimezone(timezone.utc).isoformat(timespec="minutes")
+    return datetime.fromisoformat(text).astimezone(timezone.utc)

@@ -53,7 +53,7 @@ def check_ledger(ledger, orders):
     assert entries.keys() <= orders.keys()
     for cart, order in orders.items():
         price = sum(PRICES[seat] for line in order.lines.values() for seat in line.seats)
-        expected = [(kind, price) for kind in LEDGER_OF[order.status]]
+        expected = [(kind, 100 * price) for kind in LEDGER_OF[order.status]]
         assert [(entry.kind, entry.amount) for entry in entries[cart]] == expected, (cart, order)
 
 

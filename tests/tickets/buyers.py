@@ -2,6 +2,7 @@
 
 import dataclasses
 import random
+from decimal import Decimal
 
 from tickets.order import Status
 from tickets.rejections import Rejected
@@ -10,7 +11,8 @@ from waiting import wait_until
 FRONT = [f"A{number}" for number in range(1, 7)]
 OPEN_SEATS = FRONT + [f"B{number}" for number in range(1, 35)]
 # The crowd leaves row Z to the scripted buyers, so that their results do not depend on timing.
-PRICES = {seat: 2000 + 25 * index for index, seat in enumerate([*OPEN_SEATS, "Z1", "Z2", "Z3"])}
+PRICES = {seat: 20 + Decimal("0.25") * index
+          for index, seat in enumerate([*OPEN_SEATS, "Z1", "Z2", "Z3"])}
 
 
 @dataclasses.dataclass

@@ -10,6 +10,7 @@ import itertools
 import os
 import sys
 import threading
+from datetime import datetime, timezone
 
 import buyers
 import pytest
@@ -31,6 +32,7 @@ CROWD = 24  # buyers in a round
 AT_ONCE = 12
 CHARGES_BEFORE_KILL = 4
 HOLD_SECONDS = 1
+STARTS = datetime(2030, 5, 1, 20, tzinfo=timezone.utc)
 
 
 class Sale:
@@ -64,7 +66,7 @@ class Sale:
     def run_round(self, number, victims):
         shows = [f"matinee-{number}", f"evening-{number}"]
         for show in shows:
-            self.offices[0].open_show(show, "2030-05-01T20:00+00:00", buyers.PRICES, HOLD_SECONDS)
+            self.offices[0].open_show(show, STARTS, buyers.PRICES, HOLD_SECONDS)
         self.shows += shows
         offices = itertools.cycle(self.offices)
         with contextlib.ExitStack() as stack:
