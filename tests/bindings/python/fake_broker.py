@@ -56,16 +56,16 @@ class FakeBroker(threading.Thread):
         self.greetings = []  # the maps of HELLO
         self._changed = threading.Condition()
         self._calls = collections.deque()
-        self._context = zmq.Context()
-        self._router = self._context.socket(zmq.ROUTER)
+        self._zmq = zmq.Context()
+        self._router = self._zmq.socket(zmq.ROUTER)
         self._router.setsockopt(zmq.LINGER, 0)
         self._router.setsockopt(zmq.RCVHWM, 0)
         self._router.setsockopt(zmq.SNDHWM, 0)  # a full ROUTER drops without a word
         self._router.setsockopt(zmq.IPV6, ":" in host)
-        self.before_bind(self._context, self._router)
+        self.before_bind(self._zmq, self._router)
         self.port = self._router.bind_to_random_port(f"tcp://{host}")
         self.address = f"tcp://{host}:{self.port}"
-        self._wake = self._context.socket(zmq.PULL)
+        self._wake = self._zmq.socket(zmq.PULL)
         self._wake.bind("inproc://wake")
         self._sessions = {}  # routing id -> Session
         self._counters = {}
@@ -88,13 +88,13 @@ class FakeBroker(threading.Thread):
         if self.is_alive():
             self.vanish()
         self._wake.close()
-        self._context.term()
+        self._zmq.term()
 
     def do(self, function):
         """Runs `function` on the broker's thread and waits for it."""
         done = threading.Event()
         self._calls.append((function, done))
-        push = self._context.socket(zmq.PUSH)
+        push = self._zmq.socket(zmq.PUSH)
         push.connect("inproc://wake")
         push.send(b"")
         push.close()

@@ -29,4 +29,4 @@ def interpreter(version):
 def test_values_on(version):
     subprocess.run([interpreter(version), "-m", "pytest", "-q", "-p", "no:cacheprovider",
                     "-m", "not full", *(f"{name}_test.py" for name in TESTS)],
-                   cwd=pathlib.Path(__file__).parent, check=True)
+                   cwd=pathlib.Path(__file__).parent, check=True, timeout=600)
