@@ -1,5 +1,6 @@
 """An error that arises after a handler started says that the effect may exist."""
 
+import msgpack
 import pytest
 import shardbus
 from fake_broker import FakeBroker
@@ -22,7 +23,7 @@ class Failing:
         return 1 << 70
 
     def undecodable(self):
-        return {(1, 2): 3}
+        return tuple.__new__(msgpack.ExtType, (-1, b"x"))  # a timestamp of one byte
 
     def oversized_text(self):
         raise ValueError("\u20ac\ud800" * 2000)

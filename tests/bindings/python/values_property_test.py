@@ -68,6 +68,8 @@ UNSUPPORTED = [
     (timedelta, [timedelta.max, 5000]), (Decimal, ["1", 1.5]), (Stage, ["paid"]),
     (typing.Union[str, Decimal], [Decimal(1)]), (typing.Optional[Odd], [Odd.NOTHING]),
     (Line, [subclass(Line)(1), {"qty": 1}]), (Line, [with_attribute(Line(1))]),
+    (list[tuple[int]], [[(1,)] * 40 + [last] for last in ((1,), [1], (Level.LOW,))]),
+    (dict, [OrderedDict({Rights.READ: "a", 1: "b"})]),
     (Growing, [Growing(1)]), (list, [(1,), {1}, deque(), subclass(list)()]),
     (dict, [Counter(), OrderedDict(), {Stage.PAID: 1}]), (set[int], [{Level.LOW}, frozenset()]),
     (deque, [deque(maxlen=2)]), (defaultdict[str, int], [defaultdict(list), {}]),

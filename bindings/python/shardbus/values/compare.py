@@ -22,6 +22,7 @@ ATOMS = frozenset({type(None), bool, int, float, str, bytes})
 SEQUENCES = (list, tuple, collections.deque)
 _PLAIN = ATOMS | {list, dict}
 _ABSENT = object()
+_MANY_ROWS = 32
 
 Path = tuple[Any, ...]  # empty, or the parent's path, the format of a step, and its key
 
@@ -115,6 +116,20 @@ def _same_atoms(old: Iterable[Any], new: Iterable[Any]) -> bool:
     return ATOMS.issuperset(types) and types == list(map(type, new)) and list(old) == list(new)
 
 
+def _same_rows(old: Iterable[Any], new: Iterable[Any]) -> bool:
+    """True for two tables of equal atoms, in which one row stands for all."""
+    cells = itertools.chain.from_iterable
+    return (all(set(map(type, rows)) in ({tuple}, {list}) for rows in (old, new))
+            and list(map(len, old)) == list(map(len, new))
+            and _same_atoms(list(cells(old)), list(cells(new))))
+
+
+def _rank(item: object) -> tuple[Any, ...]:
+    """Orders the items of a set, including those that differ only in the class of a part."""
+    form, parts = UNNAMED.pack(item), [_rank(part) for _, _, part in parts_of(item)]
+    return form, type(item).__qualname__, sorted(parts) if isinstance(item, frozenset) else parts
+
+
 class _Comparison:
     def __init__(self) -> None:
         self.found: list[Difference] = []
@@ -192,7 +207,9 @@ class _Comparison:
             if not _same_atoms(old.values(), new.values()):
                 self._items("[{!r}]", zip(old, old.values(), new.values()), path)
         elif isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
-            if not _same_atoms(old, new):
+            if len(old) > _MANY_ROWS and _same_rows(old, new):
+                self.compare(old[0], new[0], (path, "[{}]", 0))
+            elif not _same_atoms(old, new):
                 # In a trial, a `load` that appends leaves its items at the end.
                 tail = itertools.islice(new, max(len(new) - len(old), 0), None)
                 self._items("[{}]", zip(itertools.count(), old, tail), path)
@@ -200,11 +217,8 @@ class _Comparison:
             self._unordered(old, new, path)
 
     def _unordered(self, old: Any, new: Any, path: Path) -> None:
-        def rank(item: object) -> tuple[bytes, str]:
-            return UNNAMED.pack(item), type(item).__qualname__
-
         try:
-            pairs = zip(itertools.count(), sorted(old, key=rank), sorted(new, key=rank))
+            pairs = zip(itertools.count(), sorted(old, key=_rank), sorted(new, key=_rank))
         except TypeError:  # a set of other objects, in an attribute that is not stored
             return
         self._items("[{}]", pairs, path)
@@ -221,7 +235,7 @@ class _Comparison:
                                for found in differences(one, getattr(new, str(key), one))
                                if found.loss is Loss.TYPE]
         elif any(isinstance(old, kind) and isinstance(new, kind)
-                 for kind in (dict, (*SEQUENCES, set, frozenset))) and len(old) == len(new):
+                 for kind in (dict, (*SEQUENCES, set, frozenset))):
             self._container(old, new, path)
         else:
             self._shared_attributes(old, new, path)
