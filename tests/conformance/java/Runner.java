@@ -153,6 +153,9 @@ final class Runner {
   private static Options options(JsonNode command) {
     Options options = Options.of(JSON.convertValue(command.get("addresses"), String[].class))
         .connectTimeout(timeout(command)).name(command.path("name").asText());
+    if (command.path("values").asBoolean()) {
+      options.portableKeys();
+    }
     return command.has("client_key") || command.has("server_key")
         ? options.keys(path(command, "client_key"), path(command, "server_key")) : options;
   }

@@ -11,6 +11,8 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -25,7 +27,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Stored data meets a class that has changed since. */
 final class ChangedTypeCases {
-  private static final Codec PLAIN = new Codec(mapper -> {});
+  private static final Codec PLAIN = new Codec(Purpose.MESSAGE, true, mapper -> {});
 
   enum Stage { OPEN, PAID }
 
@@ -72,7 +74,7 @@ final class ChangedTypeCases {
         {"wide", "1.5", "NaN", (1L << 53) + 1}, {"narrow", 0.1, 16_777_217}, {"tiny", 200},
         {"count", 2.0, "5", "", true, BigInteger.ONE.shiftLeft(63)}, {"small", 1L << 32},
         {"letter", 65, ""}, {"stage", 1, "1", "GONE"}, {"price", 0.1, 5, ""}, {"id", ""},
-        {"at", 5, "2027-03-01T18:30:00Z"}, {"blob", "text", List.of(1)}, {"flags", List.of(5)},
+        {"at", 5, "2027-03-01T18:30:00"}, {"blob", "text", List.of(1)}, {"flags", List.of(5)},
         {"floats", List.of(0.1)}, {"set", List.of("a", "a")}, {"pair", List.of(1, "x", 2)},
         {"texts", List.of(5)}, {"byText", Map.of(3, 1)}, {"byNumber", Map.of("007", 1)},
         {"maybe", "5"}, {"counter", "5"}, {"ratio", "1.5"}, {"rank", "5", 1.5}};
@@ -84,6 +86,21 @@ final class ChangedTypeCases {
         refused("at " + change[0], () -> store.recover(PLAIN.encode(tagLast)));
       }
     }
+  }
+
+  public static void storedTimeLoadsAsAnyTimeUnlessStrictStateWouldLoseItsZone() {
+    record State(Instant at, OffsetDateTime offset, ZonedDateTime zoned) {}
+
+    Store<State> store = Store.of(State.class);
+    String paris = "1970-01-01T01:00:00+01:00[Europe/Paris]";
+    for (Object time : List.of(Instant.EPOCH, "1970-01-01T01:00:00+01:00", paris)) {
+      equal(Instant.EPOCH, store.recover(stored("at", time)).at());
+      equal(Instant.EPOCH, store.recover(stored("offset", time)).offset().toInstant());
+      equal(Instant.EPOCH, store.recover(stored("zoned", time)).zoned().toInstant());
+    }
+    Store<State> strict = Store.of(Store.type(State.class, null).durable().strictState());
+    refused("at at", () -> strict.recover(stored("at", paris)));
+    refused("at offset", () -> strict.recover(stored("offset", paris)));
   }
 
   public static void widenedFieldLoads() {

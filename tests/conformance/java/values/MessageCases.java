@@ -5,6 +5,7 @@ import static io.shardbus.Cases.refused;
 
 import java.math.BigDecimal;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Date;
@@ -44,8 +45,21 @@ final class MessageCases {
     equal(List.of(Map.of("$type", "Cash", "amount", 5)), plain(List.of(new Cash(5))));
   }
 
+  public static void zonedTimeArrivesAsAnyTime() {
+    ZonedDateTime zoned = ZonedDateTime.parse("2027-10-31T02:30:00+01:00[Europe/Paris]");
+    equal(zoned.toInstant(), CODEC.decode(CODEC.encode(zoned), Instant.class));
+    equal(zoned.toOffsetDateTime(), CODEC.decode(CODEC.encode(zoned), OffsetDateTime.class));
+  }
+
+  public static void scalarKeysAreTextByDefault() {
+    for (Object key : List.of(3, 3L, 2.5, true)) {
+      equal(CODEC.encode(Map.of(key.toString(), 7)), CODEC.encode(Map.of(key, 7)));
+    }
+  }
+
   public static void keysHaveTheFormsOfTheirValues() {
-    equal("810307", HexFormat.of().formatHex(CODEC.encode(Map.of(3L, 7))));
+    Codec portable = new Codec(Purpose.MESSAGE, true, mapper -> {});
+    equal("810307", HexFormat.of().formatHex(portable.encode(Map.of(3L, 7))));
     equal("81d6ff0000000007", HexFormat.of().formatHex(CODEC.encode(Map.of(Instant.EPOCH, 7))));
     equal(Map.of(List.of(1), 7), plain(Map.of(List.of(1), 7)));
   }

@@ -24,8 +24,12 @@ final class Codec {
   }
 
   Codec(Purpose purpose, Consumer<ObjectMapper> customizer) {
+    this(purpose, purpose.isStored(), customizer);
+  }
+
+  Codec(Purpose purpose, boolean portableKeys, Consumer<ObjectMapper> customizer) {
     this.purpose = purpose;
-    mapper = ValueModel.mapper(purpose);
+    mapper = ValueModel.mapper(purpose, portableKeys);
     customizer.accept(mapper);
   }
 

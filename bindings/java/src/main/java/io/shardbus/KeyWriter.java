@@ -18,10 +18,12 @@ import org.msgpack.jackson.dataformat.MessagePackSerializedString;
 
 /** Writes a map key in the form of its value, where Jackson would write its toString. */
 final class KeyWriter extends DelegatingWriter {
+  private final boolean portable;
   private final boolean textIsUnreadable;
 
-  KeyWriter(JsonSerializer<?> standard, boolean textIsUnreadable) {
+  KeyWriter(JsonSerializer<?> standard, boolean portable, boolean textIsUnreadable) {
     super(standard);
+    this.portable = portable;
     this.textIsUnreadable = textIsUnreadable;
   }
 
@@ -44,6 +46,9 @@ final class KeyWriter extends DelegatingWriter {
   }
 
   private boolean hasOwnForm(Object key, SerializerProvider provider) throws IOException {
+    if (!portable && (key instanceof Number || key instanceof Boolean)) {
+      return false; // a receiver may rely on the text that 0.2.0 sent
+    }
     if (key instanceof BigInteger number) {
       return Generator.fits(number);
     }

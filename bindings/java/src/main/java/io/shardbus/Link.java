@@ -53,8 +53,8 @@ final class Link {
     this.role = role;
     final Keys keys =
         options.clientKey == null ? null : new Keys(options.clientKey, options.serverKey);
-    codec = new Codec(options.mapper);
-    operationCodec = new Codec(Purpose.OPERATION, options.mapper);
+    codec = new Codec(Purpose.MESSAGE, options.portableKeys, options.mapper);
+    operationCodec = new Codec(Purpose.OPERATION, options.portableKeys, options.mapper);
     oldOperationCodec = new Codec(Purpose.OLD_OPERATION, options.mapper);
     capacity = new Capacity(options.queueMessages, options.queueBytes);
     queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null);

@@ -21,6 +21,7 @@ public final class Options {
   long queueMessages = 65_536;
   long queueBytes = 256 << 20;
   int threads = 64;
+  boolean portableKeys;
   Consumer<ObjectMapper> mapper = unchanged -> {};
 
   private Options(List<Address> addresses) {
@@ -93,6 +94,15 @@ public final class Options {
    */
   public Options threads(int count) {
     threads = (int) Checks.range("threads", count, 1, 16_384);
+    return this;
+  }
+
+  /**
+   * Sends map keys that are numbers or booleans as such, as the other languages do. By default,
+   * payloads and replies have them as text.
+   */
+  public Options portableKeys() {
+    portableKeys = true;
     return this;
   }
 

@@ -50,16 +50,18 @@ final class Times {
 
   private Times() {}
 
-  static void register(SimpleModule module) {
+  /** Other languages have one type for all times, so any of their forms may arrive. */
+  static void register(SimpleModule module, boolean strict) {
     add(module, Instant.class, Times::writeInstant, (parser, exact) ->
-        !exact && parser.hasToken(JsonToken.VALUE_STRING)
-            ? Instant.parse(parser.getText()) : timestamp(parser));
+        !(exact && strict) && parser.hasToken(JsonToken.VALUE_STRING)
+            ? Instant.parse(withoutZone(parser.getText())) : timestamp(parser));
     add(module, Duration.class, Times::writeDuration, (parser, exact) ->
         parser.isExpectedNumberIntToken() ? Duration.ofNanos(parser.getLongValue()) : null);
     addZoned(module, OffsetDateTime.class, DateTimeFormatter.ISO_OFFSET_DATE_TIME,
-        OffsetDateTime::from);
+        OffsetDateTime::from, (parser, exact) ->
+            exact && strict ? parser.getText() : withoutZone(parser.getText()));
     addZoned(module, ZonedDateTime.class, DateTimeFormatter.ISO_ZONED_DATE_TIME,
-        ZonedDateTime::from);
+        ZonedDateTime::from, (parser, exact) -> parser.getText());
     // Unlike toString, the formatters always write the seconds, which other languages need.
     addText(module, LocalDateTime.class, DateTimeFormatter.ISO_LOCAL_DATE_TIME::format,
         LocalDateTime::parse);
@@ -83,6 +85,11 @@ final class Times {
           .unpackTimestamp(new ExtensionTypeHeader(TIMESTAMP, extension.getData().length));
     }
     return null;
+  }
+
+  private static String withoutZone(String time) {
+    int start = time.indexOf('[');
+    return start > 0 && time.endsWith("]") ? time.substring(0, start) : time;
   }
 
   private static void writeInstant(Instant time, JsonGenerator out) throws IOException {
@@ -110,13 +117,13 @@ final class Times {
     }
   }
 
-  private static <T extends TemporalAccessor> void addZoned(
-      SimpleModule module, Class<T> type, DateTimeFormatter format, TemporalQuery<T> from) {
+  private static <T extends TemporalAccessor> void addZoned(SimpleModule module, Class<T> type,
+      DateTimeFormatter format, TemporalQuery<T> from, Reader<String> text) {
     add(module, type, (time, out) -> out.writeString(format.format(time)), (parser, exact) -> {
       if (parser.hasToken(JsonToken.VALUE_STRING)) {
-        return format.parse(parser.getText(), from);
+        return format.parse(text.read(parser, exact), from);
       }
-      Instant time = exact ? null : timestamp(parser);
+      Instant time = timestamp(parser);
       return time == null ? null : from.queryFrom(time.atZone(ZoneOffset.UTC));
     });
   }

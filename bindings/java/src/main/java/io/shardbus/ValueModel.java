@@ -43,14 +43,16 @@ final class ValueModel extends SimpleModule {
   private static final long serialVersionUID = 1;
 
   private final Purpose purpose;
+  private final boolean portableKeys;
 
-  private ValueModel(Purpose purpose) {
+  private ValueModel(Purpose purpose, boolean portableKeys) {
     this.purpose = purpose;
-    Times.register(this);
+    this.portableKeys = portableKeys;
+    Times.register(this, purpose == Purpose.STRICT_STATE);
     addDeserializer(Object.class, new Untyped());
   }
 
-  static ObjectMapper mapper(Purpose purpose) {
+  static ObjectMapper mapper(Purpose purpose, boolean portableKeys) {
     ObjectMapper mapper =
         new ObjectMapper(new MessagePackFactory().setReuseResourceInParser(false))
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -74,7 +76,7 @@ final class ValueModel extends SimpleModule {
               ContextAttributes.getEmpty().withSharedAttribute(Source.class, Source.STORE))
           .addHandler(new UnknownKeys());
     }
-    return mapper.registerModule(new ValueModel(purpose));
+    return mapper.registerModule(new ValueModel(purpose, portableKeys));
   }
 
   @Override
@@ -86,7 +88,7 @@ final class ValueModel extends SimpleModule {
       return;
     }
     ObjectMapper mapper = context.getOwner();
-    context.addBeanSerializerModifier(new Writers(mapper, purpose));
+    context.addBeanSerializerModifier(new Writers(mapper));
     context.addBeanDeserializerModifier(new Readers(mapper, purpose));
     context.addKeyDeserializers(KeyReader::ifMissing);
     if (purpose.isStored()) {
@@ -95,15 +97,13 @@ final class ValueModel extends SimpleModule {
     }
   }
 
-  private static final class Writers extends BeanSerializerModifier {
+  private final class Writers extends BeanSerializerModifier {
     private static final long serialVersionUID = 1;
 
     private final ObjectMapper mapper;
-    private final Purpose purpose;
 
-    Writers(ObjectMapper mapper, Purpose purpose) {
+    Writers(ObjectMapper mapper) {
       this.mapper = mapper;
-      this.purpose = purpose;
     }
 
     @Override
@@ -130,7 +130,8 @@ final class ValueModel extends SimpleModule {
     public JsonSerializer<?> modifyKeySerializer(SerializationConfig config, JavaType type,
         BeanDescription bean, JsonSerializer<?> standard) {
       return standard instanceof StdKeySerializers.Default
-          ? new KeyWriter(standard, purpose.isStored() && !KeyReader.readsText(mapper, type))
+          ? new KeyWriter(standard, portableKeys,
+              purpose.isStored() && !KeyReader.readsText(mapper, type))
           : standard;
     }
   }
