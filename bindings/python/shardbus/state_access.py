@@ -15,6 +15,7 @@ from .values import hints
 from .values.codec import Declaration, Unwritable
 from .values.packing import UNNAMED
 from .values.records import declared_record
+from .values.stand_in import Place, empty_places
 from .values.states import DeclaredStateCodec, SavedStateCodec
 
 LOG = logging.getLogger("shardbus")
@@ -29,9 +30,13 @@ class SavedState:
         self._cls, self._scope, self._options = cls, scope, options
         self.strict = options.strict_state
         self._codec: SavedStateCodec | None = None
+        self._empty: set[Place] | None = None  # in a new entity
 
     def construct(self, context: object) -> Any:
-        return self._cls(context)
+        entity = self._cls(context)
+        if self._empty is None:
+            self._empty = empty_places(entity) if hasattr(self._cls, "load") else set()
+        return entity
 
     def may_save(self, entity: Any) -> bool:
         """Decides without running application code, which the driver's thread must not do."""
@@ -45,7 +50,8 @@ class SavedState:
     def codec(self, entity: Any) -> SavedStateCodec:
         if self._codec is None:
             declared = Declaration.of(entity.load, "load", self._scope)
-            self._codec = SavedStateCodec(declared, self.strict, self._options.durable)
+            self._codec = SavedStateCodec(declared, self.strict, self._options.durable,
+                                          self._empty or set())
         return self._codec
 
     def hand_over(self, entity: Any, state: object) -> bytes | None:

@@ -9,6 +9,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
+from functools import partial
 from typing import Any, Optional, Union
 from uuid import UUID
 
@@ -168,6 +169,23 @@ def test_a_declared_type_comes_back_in_a_state_an_event_and_a_move(hint, value):
     for entity in (recovered(cls, state=state), moved(cls, state=state),
                    replayed(cls, emitted(cls, state))):
         assert repr(entity.state) == repr(state)
+
+
+def test_an_added_member_of_a_union_cannot_take_the_data_of_another():
+    stored = saved(assigning(list[Line]), state=[Line(1)])
+    with pytest.raises(Refused, match="fits Twin and Line"):
+        loaded(assigning(list[Union[Twin, Line]]), stored)
+
+
+def test_factories_that_are_written_alike_are_the_same():
+    @dataclass
+    class State:
+        stock: defaultdict = field(default_factory=lambda: defaultdict(lambda: 5))
+        recent: defaultdict = field(default_factory=lambda: defaultdict(partial(deque, maxlen=3)))
+
+    assert recovered(declaring(State), state=State(defaultdict(lambda: 5))).state.stock["a"] == 5
+    with pytest.raises(Refused, match="state.stock would lose its default_factory"):
+        saved(declaring(State), state=State(defaultdict(lambda: 6)))
 
 
 def test_a_container_has_the_settings_of_its_fields_default():

@@ -13,6 +13,7 @@ import pytest
 import shardbus
 from fake_broker import FakeBroker
 from msgpack import Timestamp
+from shardbus.values.convert import reply_converter
 from stored_entity import record, recovered
 
 Size = enum.Enum("Size", {"SMALL": "s"})
@@ -117,3 +118,8 @@ def test_an_annotation_may_name_what_only_type_checkers_import():
     with FakeBroker() as broker, shardbus.Worker(broker.address, [lazy]) as worker:
         assert worker.entity("lazy", "l").ask("add", {"other": [1], "price": "2"}) == [[1], "3"]
     assert names["reasons"]
+
+
+def test_a_time_in_an_unknown_zone_arrives_with_its_offset():
+    arrived = reply_converter(datetime)("2027-03-01T19:30:00+01:00[GMT+01:00]", "reply")
+    assert arrived.isoformat() == "2027-03-01T19:30:00+01:00"

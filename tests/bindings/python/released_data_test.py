@@ -4,9 +4,10 @@ import json
 import pathlib
 
 import pytest
+from msgpack import unpackb
 from released_data import EVENTS, ORDER, STATES, Order
 from shardbus.values import packing
-from stored_entity import declaring, emitted, loaded, recovered, replayed
+from stored_entity import declaring, emitted, loaded, recovered, replayed, saved
 
 FIXTURE = json.loads(pathlib.Path(__file__).with_name("released_data.json").read_text())
 WRITTEN = {name: bytes.fromhex("".join(lines)) for name, lines in FIXTURE.items()}
@@ -22,6 +23,14 @@ def test_a_state(name):
 def test_an_event(name):
     cls, event = EVENTS[name]
     assert replayed(cls, [WRITTEN[name]]).state == replayed(cls, emitted(cls, event)).state == event
+
+
+def test_an_older_worker_can_read_a_union_that_it_could_write():
+    written = {"annotated": saved(STATES["annotated"][0], state=ORDER),
+               "named event": emitted(*EVENTS["named event"])[0]}
+    for name, data in written.items():
+        new, old = (unpackb(one, strict_map_key=False) for one in (data, WRITTEN[name]))
+        assert new == {**old, "seats": [9, 10]}
 
 
 def test_a_saved_state_can_become_a_declared_one():

@@ -12,7 +12,7 @@ from . import compare, hints, variants
 from .compare import Difference, Loss
 from .convert import converter
 from .dict_style import expects_dict
-from .packing import UNNAMED, Writer, is_new_kind, unpack
+from .packing import UNNAMED, NewKind, OldKindsWriter, Writer, is_new_kind, unpack
 from .readers import Rules
 from .records import record_of
 
@@ -70,10 +70,17 @@ class Codec:
         # Code that rebuilds its records by hand does not expect their names.
         self._writer = self._naming if self._converter else UNNAMED
         self._named = self._writer.named_in(declared.hint, declared.names)
+        # In a rolling upgrade, a worker of 0.2.0 reads this data, and takes no nested `$type`.
+        self._compatible = OldKindsWriter(
+            lambda union: union.has_map or variants.is_ambiguous(union), declared.names)
+        self._always_named = self._named & self._compatible.named_in(declared.hint, declared.names)
 
     def pack(self, value: object) -> bytes:
         """Does not check that the value comes back."""
         try:
+            if not self._strict and (self._converter or self._named):
+                with contextlib.suppress(NewKind):
+                    return self._compatible.pack(variants.with_names(value, self._always_named))
             if self._named:
                 return self._naming.pack(variants.with_names(value, self._named))
             return self._writer.pack(value)

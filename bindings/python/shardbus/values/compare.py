@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import collections
 import enum
+import functools
 import gc
 import itertools
 import reprlib
 from collections.abc import Iterable
 from datetime import datetime, time
 from decimal import Decimal
+from types import CodeType, FunctionType, MemberDescriptorType
 from typing import Any, NamedTuple
 
 import msgpack
@@ -93,13 +95,26 @@ def differences(old: object, new: object) -> list[Difference]:
     return comparison.found
 
 
-def _setting(value: Any) -> object:
-    if isinstance(value, collections.deque):
-        return value.maxlen
-    factory = value.default_factory
-    if hasattr(factory, "__code__") and not hasattr(factory, "__self__"):
-        return factory.__code__, factory.__closure__, factory.__defaults__  # each lambda is new
-    return factory
+def attributes_of(value: object) -> dict[str, Any]:
+    slots = {name: getattr(value, name) for base in type(value).__mro__
+             if "__slots__" in vars(base) for name, member in vars(base).items()
+             if type(member) is MemberDescriptorType and hasattr(value, name)}
+    return {**getattr(value, "__dict__", {}), **slots}
+
+
+def setting_of(value: Any) -> object:
+    return value.maxlen if isinstance(value, collections.deque) else _recipe(value.default_factory)
+
+
+def _recipe(factory: Any) -> object:
+    """Is equal for two factories that are written alike. Calling one could have effects."""
+    if isinstance(factory, functools.partial):
+        return [*map(_recipe, (factory.func, *factory.args))], factory.keywords
+    if isinstance(factory, FunctionType):
+        return _recipe(factory.__code__), factory.__closure__, factory.__defaults__
+    if isinstance(factory, CodeType):
+        return factory.co_code, factory.co_names, [*map(_recipe, factory.co_consts)]
+    return None if factory is None else (type(factory), factory)
 
 
 def _same_scalar(old: Any, new: Any) -> bool:
@@ -150,7 +165,7 @@ class _Comparison:
                 self._add(Loss.CONTENT, path, old, new)
         elif isinstance(old, (dict, *SEQUENCES, set, frozenset)):
             if cls in (collections.defaultdict, collections.deque) and (
-                    _setting(old) != _setting(new)):
+                    setting_of(old) != setting_of(new)):
                 self._add(Loss.SETTING, path, old, new)
             self._container(old, new, path)
             if getattr(old, "__dict__", None):
@@ -159,11 +174,16 @@ class _Comparison:
             self._shared_attributes(old, new, path)
         elif cls.__eq__ is not object.__eq__ and not callable(old) and (old == new) is False:
             self._add(Loss.CONTENT, path, old, new)
+        elif cls.__eq__ is object.__eq__:
+            self._shared_attributes(old, new, path)
 
     def _shared_attributes(self, old: object, new: object, path: Path) -> None:
-        if hasattr(old, "__dict__") and hasattr(new, "__dict__") and self._enter(old, new):
-            for name in vars(old).keys() & vars(new).keys():
-                self.compare(vars(old)[name], vars(new)[name], (path, ".{}", name))
+        if type(new) in _PLAIN:
+            return
+        before, after = attributes_of(old), attributes_of(new)
+        if before and after and self._enter(old, new):
+            for name in before.keys() & after.keys():
+                self.compare(before[name], after[name], (path, ".{}", name))
 
     def _add(self, loss: Loss, path: Path, old: Any, new: Any) -> None:
         self.found.append(Difference(loss, path, old, new))

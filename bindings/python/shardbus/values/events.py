@@ -51,6 +51,7 @@ class EventCodec(Codec):
         self._by_name = {name: convert for name, kind in kinds.items()
                          if (convert := converter(kind, declared.names, self._rules))}
         self._named.update(map(hints.origin, kinds.values()))
+        self._always_named.update(map(hints.origin, kinds.values()))
         self._expected: set[type] = set()
 
     def encode(self, event: object) -> tuple[bytes, Any]:

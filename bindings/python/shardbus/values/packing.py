@@ -40,7 +40,8 @@ def _refuse(value: object) -> None:
 class Writer:
     """`names_members` says whether the members of a union in a field are written with `$type`."""
 
-    def __init__(self, names_members: Callable[[list[Record]], bool], scope: hints.Names) -> None:
+    def __init__(self, names_members: Callable[[variants.Choice], bool],
+                 scope: hints.Names) -> None:
         self._names_members = names_members
         self._scope = scope
         self._idle: collections.deque[msgpack.Packer] = collections.deque(maxlen=4)
@@ -62,7 +63,7 @@ class Writer:
 
     def named_in(self, hint: Any, names: hints.Names) -> set[type]:
         unions = filter(self._names_members, variants.unions_in(hint, names))
-        return {record.cls for union in unions for record in union}
+        return {record.cls for union in unions for record in union.records}
 
     def _find_form(self, cls: Any) -> Form:
         if cls is variants.Named:
@@ -111,25 +112,25 @@ class Writer:
         return (1, item.encode()) if isinstance(item, str) else (2, self.pack(item))
 
 
-class _NewKind(Exception):
-    pass
+class NewKind(Exception):
+    """The value has a part that 0.2.0 could not write."""
 
 
-class _OldKindsWriter(Writer):
+class OldKindsWriter(Writer):
     def _find_form(self, cls: Any) -> Form:
         if is_new_kind(cls):
-            raise _NewKind
+            raise NewKind
         return super()._find_form(cls)
 
 
-class _UnsortedWriter(_OldKindsWriter):
+class _UnsortedWriter(OldKindsWriter):
     def _set(self, items: Any) -> list[Any]:
         return list(items)
 
 
 UNNAMED = Writer(lambda union: False, {})
 _NAMED = Writer(lambda union: True, {})
-_COMPATIBLE = _OldKindsWriter(variants.is_ambiguous, {})
+_COMPATIBLE = OldKindsWriter(variants.is_ambiguous, {})
 _AS_0_2 = _UnsortedWriter(lambda union: False, {})
 
 
@@ -141,7 +142,7 @@ def pack(value: object) -> bytes:
     """
     try:
         return _COMPATIBLE.pack(value)
-    except _NewKind:
+    except NewKind:
         pass
     return _NAMED.pack(value)
 
@@ -150,7 +151,7 @@ def pack_as_0_2(value: object) -> bytes | None:
     """Returns None if that release could not send the value."""
     try:
         return _AS_0_2.pack(value)
-    except _NewKind:
+    except NewKind:
         return None
 
 

@@ -206,6 +206,11 @@ class UnionReader:
             return value
         if is_map and self._rules.checked and len(self._records) > 1:
             return self._only_fit(self._parts, value)
+        if is_map and self._rules.stored and len(self._records) > 1:
+            # A member that was added since the write must not take another's data.
+            exact = [part for part in self._records if part.record.fields.keys() == value.keys()]
+            if exact:
+                return self._only_fit(exact, value)
         failures: list[str] = []
         passes = self._takes_others and not is_map
         for part in self._parts:

@@ -74,6 +74,8 @@ def _read_datetime(value: Any, stored: bool) -> datetime:
     try:
         rules = ZoneInfo(zone)
     except (KeyError, OSError):
+        if moment.tzinfo and not stored:  # such as Java's GMT+01:00
+            return moment
         raise Inexact(f"the time zone {zone!r} is unknown; install or update tzdata") from None
     for fold in (0, 1):
         zoned = moment.replace(tzinfo=rules, fold=fold)

@@ -6,10 +6,11 @@ from typing import Any
 
 from . import compare, variants
 from .codec import Codec, Declaration
-from .compare import Difference
-from .packing import unpack
+from .compare import Difference, attributes_of
+from .packing import is_new_kind, unpack
 from .records import declared_record
-from .trial import Trials, attributes_of
+from .stand_in import Place, near_parts
+from .trial import Trials
 
 
 class DeclaredStateCodec(Codec):
@@ -47,14 +48,15 @@ class SavedStateCodec(Codec):
 
     what = "state"
 
-    def __init__(self, declared: Declaration, strict: bool, durable: bool) -> None:
+    def __init__(self, declared: Declaration, strict: bool, durable: bool,
+                 empty: set[Place]) -> None:
         super().__init__(declared, strict)
         self._durable = durable
-        self._trials = Trials()
+        self._trials = Trials(empty)
 
     def encode(self, entity: Any, state: object) -> bytes:
         if (type(state) is tuple and self._converter is None
-                and not any(state is item for item in attributes_of(entity).values())):
+                and not any(state is item for _, item in near_parts(attributes_of(entity)))):
             state = list(state)  # as in `return self.a, self.b`
         data = self.pack(state)
         losses = self._trials.suspects(entity)
@@ -71,6 +73,12 @@ class SavedStateCodec(Codec):
 
     def load(self, entity: Any, data: bytes) -> Any:
         return entity.load(self.restore(unpack(data)))
+
+    def _may_be_intended(self, found: Difference) -> bool:
+        """In a move, 0.2.0 let `load` rebuild a record that its annotation leaves open."""
+        by_hand = (not self._durable and not self._strict and found.loss is compare.Loss.TYPE
+                   and type(found.new) is dict and not is_new_kind(type(found.old)))
+        return by_hand or super()._may_be_intended(found)
 
     def _matters(self, found: Difference) -> bool:
         """Since 0.1.0 a tuple may move as a list. A worker that stops loses what is refused."""

@@ -9,72 +9,26 @@ from __future__ import annotations
 import collections
 import contextlib
 import contextvars
-import copy
-import enum
 import inspect
 import itertools
 import types
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .compare import ATOMS, SEQUENCES, Difference, Loss, Path, differences, parts_of
+from .compare import Difference, Loss, Path, attributes_of, differences, setting_of
 from .packing import UNNAMED
-from .records import record_of
-from .scalars import scalar_of
+from .stand_in import Place, stand_in_for
 
 _DETAILED_TRIALS = 32
 _MAX_YIELDS = 100
 
 
-class _Inert:
-    """Takes the place of the context, a connection or a lock, and does nothing."""
-
-    def __getattr__(self, name: str) -> Any:
-        return self
-
-    def __call__(self, *arguments: object, **named: object) -> Any:
-        return self
-
-    def __await__(self) -> Iterator[None]:
-        return iter(())
-
-    def __exit__(self, *error: object) -> None:
-        pass
-
-    __enter__ = __aenter__ = __aexit__ = __call__
-
-
-def attributes_of(entity: object) -> dict[str, Any]:
-    slots = {name: getattr(entity, name) for base in type(entity).__mro__
-             if "__slots__" in vars(base) for name, member in vars(base).items()
-             if type(member) is types.MemberDescriptorType and hasattr(entity, name)}
-    return {**getattr(entity, "__dict__", {}), **slots}
-
-
-def _copy_of_data(value: object) -> Any:
-    replaced: dict[int, Any] = {}
-    seen, waiting = set(), [value]
-    while waiting:
-        item: Any = waiting.pop()
-        cls: Any = type(item)
-        if cls in ATOMS or id(item) in seen:
-            continue
-        seen.add(id(item))
-        if record_of(cls) or issubclass(cls, (dict, *SEQUENCES, set, frozenset)):
-            waiting += [part for _, _, part in parts_of(item)]
-            waiting += attributes_of(item).values()
-        elif not (scalar_of(cls) or issubclass(cls, (enum.Enum, type, bytearray))):
-            replaced[id(item)] = _Inert()
-    return copy.deepcopy(value, replaced)
-
-
-def _attributes_after_load(entity: Any, state: object) -> dict[str, Any]:
+def _attributes_after_load(entity: Any, state: object, losses: list[Difference],
+                           empty: set[Place]) -> dict[str, Any]:
     """If `load` cannot finish without the entity's resources, what it has done so far counts."""
     stand_in: Any = None
     with contextlib.suppress(Exception):
-        stand_in = object.__new__(type(entity))
-        for name, item in _copy_of_data(attributes_of(entity)).items():
-            object.__setattr__(stand_in, name, item)
+        stand_in = stand_in_for(entity, {id(one.old) for one in losses}, empty)
         result = stand_in.load(state)
         if inspect.iscoroutine(result):
             with contextlib.closing(result):
@@ -101,7 +55,8 @@ def _outline(path: Path, keys: bool) -> tuple[Any, ...]:
 class Trials:
     """Remembers what the `load` of one class has rebuilt, so that it is rarely run."""
 
-    def __init__(self) -> None:
+    def __init__(self, empty: set[Place]) -> None:
+        self._empty = empty
         self._passed: set[object] = set()
         self._count = 0
 
@@ -118,10 +73,14 @@ class Trials:
             matters: Callable[[Difference], bool]) -> Difference | None:
         """Returns a loss that `load(state)` does not repair, with its path from the entity."""
         if not hasattr(type(entity), "__del__"):  # which could release what the entity uses
-            after = contextvars.Context().run(_attributes_after_load, entity, state)
+            after = contextvars.Context().run(
+                _attributes_after_load, entity, state, losses, self._empty)
             before = types.SimpleNamespace(**attributes_of(entity))
             unwritten = {one.path[-1] for one in losses if one.loss is Loss.ATTRIBUTE}
+            given = [None, *(setting_of(one.new) for one in losses if one.loss is Loss.SETTING)]
             for found in filter(matters, differences(before, types.SimpleNamespace(**after))):
+                if found.loss is Loss.SETTING and setting_of(found.new) not in given:
+                    continue  # `load` chose it
                 # Other differences are the choice of `load`, such as a cache that it resets.
                 if (form := _form_of(found.old)) and (
                         found.path[-1] in unwritten if found.loss is Loss.ATTRIBUTE

@@ -37,13 +37,21 @@ class Named:
         self.value = value
 
 
+class Choice(typing.NamedTuple):
+    """The members of a union that are written as maps."""
+
+    records: list[Record]
+    has_map: bool
+
+
 def unions_in(hint: Any, names: hints.Names,
-              parents: tuple[Any, ...] = ()) -> Iterator[list[Record]]:
-    """Yields the records of each union that has several maps. It does not look into records."""
+              parents: tuple[Any, ...] = ()) -> Iterator[Choice]:
+    """Yields each union that has several maps. It does not look into records."""
     members = [member for member in hints.alternatives(hint, names) if member not in parents]
     records = [record for record in map(declared_record, members) if record]
-    if records and len(records) + any(map(hints.is_map, members)) > 1:
-        yield records
+    has_map = any(map(hints.is_map, members))
+    if len(records) + has_map > 1:
+        yield Choice(records, has_map)
     for member in members:
         cls = hints.class_of(member)
         if cls in hints.MAPS or cls in hints.COLLECTIONS:
@@ -54,14 +62,16 @@ def unions_in(hint: Any, names: hints.Names,
                 yield from unions_in(part, hints.names_of(cls, names), (*parents, member))
 
 
-def is_ambiguous(union: list[Record]) -> bool:
+def is_ambiguous(union: Choice) -> bool:
     """True if a member without its name would be read as an earlier one."""
     return any(earlier.required <= later.fields.keys() <= earlier.fields.keys()
-               for earlier, later in itertools.combinations(union, 2))
+               for earlier, later in itertools.combinations(union.records, 2))
 
 
 def with_names(value: Any, classes: Collection[type]) -> Any:
     """Wraps the instances of these classes, in any depth of containers."""
+    if not classes:
+        return value
     if type(value) in classes:
         return Named(value)
     if isinstance(value, dict):
