@@ -29,7 +29,7 @@ def test_a_changed_header_is_checked_through_a_source():
 
 def test_a_public_header_is_compiled_when_something_that_it_includes_has_changed():
     public = ROOT / "include/shardbus"
-    assert check_headers.headers(None) == sorted([*public.glob("*.hpp"), *public.glob("c/*.h")])
+    assert check_headers.headers(None) == sorted([*public.rglob("*.hpp"), *public.glob("c/*.h")])
     assert check_headers.headers({ROOT / "README.md"}) == [public / "shardbus.hpp"]
     chosen = set(check_headers.headers({public / "options.hpp"}))
     assert chosen >= {public / "options.hpp", public / "node.hpp"}

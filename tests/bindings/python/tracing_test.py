@@ -5,6 +5,7 @@ import queue
 import subprocess
 import sys
 
+import msgpack
 import pypi
 import pytest
 import shardbus
@@ -123,7 +124,7 @@ def cluster(tmp_path_factory):
 def old_protocol():
     """Its worker offers no features, so it gets plain messages instead of turns."""
     def hello(self):
-        fields = client.unpack(session.Session._hello(self))[3]
+        fields = msgpack.unpackb(session.Session._hello(self))[3]
         return wire.envelope(wire.Kind.HELLO, {**fields, "features": []})
 
     with Cluster([], [Leaf, Relay]) as running:
