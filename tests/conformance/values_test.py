@@ -69,10 +69,18 @@ def test_a_state_and_events_are_recovered(hosts, reader, writer):
     assert hosts.ask(reader, "account", writer, "get") == 70
 
 
-@pytest.mark.parametrize("time", [SAMPLE["at"], "2027-03-01T19:30:00.123+01:00"],
+@pytest.mark.parametrize("time", [SAMPLE["at"], "2027-03-01T18:30:00.123Z"],
                          ids=["timestamp", "text"])
 def test_a_payload_becomes_native_values(hosts, reader, time):
     entity = f"{reader} {time}"
     assert hosts.ask(reader, "showcase", entity, "check") != []
     hosts.ask(reader, "showcase", entity, "put", {**SAMPLE, "at": time})
     assert hosts.ask(reader, "showcase", entity, "check") == []
+
+
+@pytest.mark.parametrize("zone", ["+01:00", "+01:00[Europe/Paris]"])
+def test_a_zoned_time_is_kept_or_becomes_its_instant(hosts, reader, zone):
+    text = f"2027-03-01T19:30:00{zone}"
+    hosts.ask(reader, "showcase", reader + zone, "put", {**SAMPLE, "at": text})
+    time = hosts.ask(reader, "showcase", reader + zone, "get")["at"]
+    assert time in (text, msgpack.Timestamp(SAMPLE["at"].seconds))

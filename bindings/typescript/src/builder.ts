@@ -16,7 +16,8 @@ function pairsOf(value: unknown): Pairs | undefined {
   return kindOf(value) === "record" ? Object.entries(value as Fields) : undefined;
 }
 
-function parseTime(text: string): Date | undefined {
+function parseTime(zoned: string): Date | undefined {
+  const text = zoned.replace(/\[[^[\]]+\]$/, ""); // the offset fixes the instant
   const [day, time] = [RFC_3339.exec(text)?.[1], new Date(text)];
   // Date takes 30 February for a day in March.
   return day && !Number.isNaN(time.getTime()) && new Date(day).toISOString().startsWith(day)

@@ -48,7 +48,8 @@ WideInteger read_rfc_3339(std::string_view text) {
   const char zone = take_one_of(text, "Zz+-");
   if (zone == '+') time -= take_hours_and_minutes(text);
   if (zone == '-') time += take_hours_and_minutes(text);
-  if (!text.empty()) throw msgpack::type_error();
+  const bool names_zone = text.starts_with('[') && text.ends_with(']');
+  if (!text.empty() && !names_zone) throw msgpack::type_error();
   return WideInteger{time.time_since_epoch().count()} * kNanosecondsPerSecond + fraction;
 }
 
