@@ -23,7 +23,7 @@ std::string kind_of(const msgpack::object& value) {
     case msgpack::type::MAP:
       return "map";
     default:
-      return "extension";
+      return value.via.ext.type() == -1 ? "timestamp" : "extension";
   }
 }
 

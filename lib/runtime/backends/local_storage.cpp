@@ -27,7 +27,10 @@ void recover_entity(Entity& entity, const TypeOptions& options, const Recovery& 
   }
   for (const store::Event& event : stored.events) {
     const auto bytes = upgraded(options, StoredKind::event, event.version, event.data, buffer);
-    entity.apply_stored_event(bytes).check();
+    const Status applied = entity.apply_stored_event(bytes);
+    if (applied) continue;
+    throw ResultError(
+        {applied.code(), "event " + std::to_string(event.revision) + ": " + applied.text()});
   }
 }
 

@@ -1,6 +1,7 @@
 // Stored data against a type that has changed.
 #include "entities.hpp"
 #include "release_0_2.hpp"
+#include "shardbus/upgrade.hpp"
 
 namespace shardbus::stored_test {
 
@@ -81,6 +82,13 @@ TEST(ChangedType, LoadDoesNotNarrowWhatWasSaved) {
   EXPECT_TRUE(entity->load(stored(5).value()));
   EXPECT_FALSE(entity->load(stored(INT64_MAX).value()));
   EXPECT_TRUE((make<Saving<int, unsigned>>()->load(stored(-1).value())));
+}
+
+TEST(ChangedType, AnUpgradeThatMisreadsTheOldFormFails) {
+  const std::string line = stored(Line{7}).value();
+  EXPECT_EQ(unpack_stored<Line>(line).value().qty, 7);
+  EXPECT_FALSE(unpack_stored<Renamed>(line));
+  EXPECT_FALSE(unpack_stored<Line>(detail::with_type_name("Refund", line)));
 }
 
 TEST(ChangedType, DataOfRelease02Loads) {
