@@ -48,8 +48,13 @@ Handle connect_blocking(const DriverOptions& options) {
 }  // namespace
 
 struct Dialer::Attempt {
+  ~Attempt() {
+    if (thread.joinable()) thread.detach();
+  }
+
   Handle handle;
   bool finished = false;
+  std::thread thread;
 };
 
 struct Dialer::Shared {
@@ -77,12 +82,13 @@ std::shared_ptr<Dialer::Attempt> Dialer::start() {
     if (!attempt->finished || PQstatus(attempt->handle.get()) == CONNECTION_OK) return attempt;
   }
   auto attempt = std::make_shared<Attempt>();
-  transport::start_thread("sb-store-dial", [shared = shared_, attempt] {
+  attempt->thread = transport::start_thread("sb-store-dial", [shared = shared_, attempt] {
     Handle handle = connect_blocking(shared->options);
     const std::lock_guard lock(shared->mutex);
-    *attempt = {std::move(handle), true};
+    attempt->handle = std::move(handle);
+    attempt->finished = true;
     shared->changed.notify_all();
-  }).detach();
+  });
   return attempt;
 }
 
@@ -99,6 +105,8 @@ Handle Dialer::dial(milliseconds limit) {
     fail(Errc::store_unavailable, "cannot connect to " + shared_->options.location +
                                       ": no answer for " + std::to_string(limit.count()) + " ms");
   }
+  // The thread frees its OpenSSL state as it ends, which must not overlap with the exit handlers.
+  attempt->thread.join();
   Handle handle = std::move(attempt->handle);
   if (PQstatus(handle.get()) != CONNECTION_OK) report_refusal(shared_->options, handle.get());
   return handle;
