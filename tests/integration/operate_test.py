@@ -215,6 +215,7 @@ def test_a_drain_whose_node_dies_or_that_is_taken_back_is_not_done():
     with Cluster("--failure-timeout", "20s") as cluster, \
             concurrent.futures.ThreadPoolExecutor() as pool:
         first = cluster.add("a")
+        cluster.add("c")  # without a majority, the coordinator would soon take no command
         for how, why in (("kill", "b ended while it was drained"),
                          ("uncordon", "took the drain of b back")):
             other = cluster.add("b")

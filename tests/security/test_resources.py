@@ -89,6 +89,8 @@ def test_a_node_without_descriptors_does_not_spin(rig):
         assert cpu_seconds(node.process.pid) - before < 0.15
 
 
+@pytest.mark.skipif(os.environ.get("SHARDBUS_SANITIZER") == "address",
+                    reason="UBSan needs a pipe of its own to check an object's type")
 @pytest.mark.parametrize("free", [1, 2, 3])
 def test_shardbusd_refuses_to_start_with_almost_no_descriptors(free):
     done = run_daemon("--listen", "127.0.0.1:0", preexec_fn=limit_descriptors(3 + free))
