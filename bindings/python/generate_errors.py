@@ -17,12 +17,12 @@ HEAD = '''"""One exception class per error of the protocol.
 Written by generate_errors.py; do not edit.
 """
 
-from .errors import ShardbusError
+from .errors import ApplicationError, ShardbusError
 '''
 
 CLASS = '''
 
-class {camel}(ShardbusError{also}):
+class {camel}({base}{also}):
     """{sentence}"""
 
     code = {code}
@@ -40,9 +40,10 @@ def generate():
         classes.append(camel)
         # Code that catches Python's own TimeoutError should see ours as well.
         also = ", TimeoutError" if name == "timeout" else ""
+        base = "ApplicationError" if name == "rejected" else "ShardbusError"
         about = sentence[0].upper() + sentence[1:] + "."
         text += CLASS.format(camel=camel, also=also, sentence=about, code=code, name=name,
-                             retry=retry, happened=happened == "true")
+                             base=base, retry=retry, happened=happened == "true")
     listed = "".join(f"    {camel},\n" for camel in classes)
     return f"{text}\n\nALL = (\n{listed})\n"
 

@@ -24,7 +24,8 @@ from .errors import Refusal, ShardbusError, error_from_code
 from .events import AsyncEventSubscription, EventSubscription
 from .flights import ReadCacheStats
 from .hashing import shard_of
-from .marks import batch, on_activate, on_deactivate, read_only, reentrant
+from .marks import batch, cancellable, on_activate, on_deactivate, read_only, reentrant
+from .message_identity import CallingEntity
 from .placement import RebalancePolicy
 from .read_cache import ReadCache, SingleFlight
 from .retry import RetryPolicy
@@ -45,5 +46,6 @@ __all__ = [
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
+    "CallingEntity", "cancellable",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

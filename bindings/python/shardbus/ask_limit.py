@@ -1,7 +1,8 @@
 """Limits a worker's open asks, so that it always has credit left for replies.
 
-A node renews a session's credit only while open asks hold at most half of it. Replies need the same
-credit, so a worker that exceeded that share with asks to its own entities would deadlock.
+A node without the `calls` feature renews a session's credit only while open asks hold at most half
+of it. Replies need the same credit, so a worker that exceeded that share with asks to its own
+entities would deadlock.
 """
 
 from __future__ import annotations

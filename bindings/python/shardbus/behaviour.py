@@ -10,7 +10,9 @@ from . import checks, wire
 from .error_table import InvalidArgument
 from .marks import Marks
 
-YEAR_SECONDS = 365 * 86_400
+YEAR_DAYS = 365
+MAX_DELAY_DAYS = 36_500
+MAX_CONCURRENCY = 1_000_000
 MAX_COUNT = (1 << 32) - 1
 MAX_MAILBOX = 1_000_000
 MAX_OPERATION_WINDOW = 10_000_000
@@ -20,15 +22,15 @@ _ACCESS = ("", "read_only", "reentrant")
 _DEFAULTS = {
     "idle_timeout_ms": 0, "max_active": 0, "eviction": 0, "on_failure": 0,
     "restart_backoff_ms": 100, "restart_backoff_max_ms": 10_000, "slow_handler_ms": 1000,
-    "mailbox_messages": 1000, "operation_window": 250_000, "singletons": [],
+    "mailbox_messages": 1000, "operation_window": 250_000, "singletons": [], "max_concurrency": 0,
 }
 
 
-def milliseconds(what: str, seconds: object) -> int:
+def milliseconds(what: str, seconds: object, days: int = YEAR_DAYS) -> int:
     """Rounds up, so that a short delay does not turn into 0, which often means never."""
     if (isinstance(seconds, bool) or not isinstance(seconds, (int, float))
-            or not 0 <= seconds <= YEAR_SECONDS):
-        raise InvalidArgument(f"{what}={seconds!r}: use 0 to {YEAR_SECONDS} seconds (a year)")
+            or not 0 <= seconds <= days * 86_400):
+        raise InvalidArgument(f"{what}={seconds!r}: use 0 to {days * 86_400} seconds ({days} days)")
     return math.ceil(round(seconds * 1000, 9))
 
 
@@ -40,7 +42,7 @@ def choice(what: str, value: object, options: Sequence[str]) -> int:
 
 def settings(*, idle_timeout: float | None, max_active: int | None, eviction: str, on_failure: str,
              restart_backoff: float, restart_backoff_max: float, slow_handler: float | None,
-             mailbox_messages: int, operation_window: int,
+             mailbox_messages: int, operation_window: int, max_concurrency: int | None,
              singletons: Iterable[str | bytes]) -> dict[str, Any]:
     """Returns the keys that differ from the defaults."""
     keys = {
@@ -54,6 +56,8 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
         "mailbox_messages": checks.whole("mailbox_messages", mailbox_messages, 1, MAX_MAILBOX),
         "operation_window": checks.whole("operation_window", operation_window, 1,
                                          MAX_OPERATION_WINDOW),
+        "max_concurrency": checks.whole("max_concurrency", max_concurrency or 0, 0,
+                                        MAX_CONCURRENCY),
         "singletons": _singletons(singletons),
     }
     if restart_backoff > restart_backoff_max:
@@ -64,7 +68,8 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
 
 def with_methods(keys: Mapping[str, Any], marks: Mapping[str, Marks]) -> dict[str, Any]:
     methods = [[checks.text("method", name, 1, wire.METHOD_BYTES), _ACCESS.index(mark.access),
-                mark.batch] for name, mark in marks.items() if not mark.hook]
+                mark.batch, *([True] if mark.coalesce else [])]
+               for name, mark in marks.items() if not mark.hook and (mark.access or mark.batch)]
     return {**keys, "methods": methods} if methods else dict(keys)
 
 

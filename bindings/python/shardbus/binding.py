@@ -232,9 +232,13 @@ class EntityClass:
         self._reserved = reserved.union(self.on_activate, self.on_deactivate)
         for name, mark in marks.items():
             if name in reserved or not (mark.hook or self.has_handler(name)):
+                what = mark.hook or mark.access or ("batch" if mark.batch else "cancellable")
                 raise InvalidArgument(f"{cls.__name__}.{name} is not a handler, so it cannot be "
-                                      f"{mark.hook or mark.access or 'batch'}; rename the method "
-                                      "or remove the decorator")
+                                      f"{what}; rename the method or remove the decorator")
+            if (mark.coalesce and mark.batch) or (mark.cancellable and mark.hook):
+                both = f"{mark.hook} and cancellable" if mark.hook else "batch and coalesce"
+                raise InvalidArgument(f"{cls.__name__}.{name} is marked both {both}; remove one")
+        self.cancellable = {name for name, mark in marks.items() if mark.cancellable}
         self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
         self.read_only = {name for name, mark in marks.items() if mark.access == "read_only"}
         self.overlaps = any(mark.access for mark in marks.values())

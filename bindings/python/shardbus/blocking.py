@@ -9,7 +9,7 @@ import math
 import os
 import threading
 import time
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from concurrent.futures import Future
 from typing import Any
 
@@ -87,12 +87,19 @@ class _Waiters(list[Any]):
 class AskFuture(Future[Any]):
     """The result of `ask_future`."""
 
-    def __init__(self, target: Hashable) -> None:
+    def __init__(self, target: Hashable, withdraw: Callable[[], None]) -> None:
         super().__init__()
+        self.withdraw = withdraw
         waiters = _Waiters()
         self._target = waiters.target = target
         self._waiters = waiters
         self._finished: Event | None = None
+
+    def cancel(self) -> bool:
+        cancelled = super().cancel()
+        if cancelled:
+            self.withdraw()
+        return cancelled
 
     def result(self, timeout: float | None = None) -> Any:
         return super().result(self._wait(timeout))

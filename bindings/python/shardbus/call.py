@@ -9,6 +9,7 @@ from .error_table import ConfigMismatch
 from .errors import ShardbusError
 
 if TYPE_CHECKING:
+    from .outbox import Outbox
     from .tell_ledger import Batch
 
 # Called once, with the reply's payload or the error.
@@ -20,6 +21,14 @@ class Origin(NamedTuple):
 
     epoch: int  # of the session in which that number is valid
     durable: bool
+
+
+class AskHandle:
+    """Follows an ask through its attempts and routes, so that its caller can cancel it."""
+
+    cancelled = False  # set by any thread; from then on, no attempt is sent
+    outbox: Outbox | None = None  # that has the newest attempt, under `correlation`
+    correlation = 0
 
 
 class Call(NamedTuple):
@@ -35,6 +44,7 @@ class Call(NamedTuple):
     generation: tuple[int, ...] | None = None  # of the shard's owner that it is sent to, if known
     repeats: bool = False  # an earlier attempt may have taken effect
     origin: Origin | None = None
+    handle: AskHandle | None = None
     batch: Batch | None = None  # that counts this tell until a node confirms it
 
     def in_batch(self, batch: Batch) -> Call:

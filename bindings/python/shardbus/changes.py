@@ -6,12 +6,11 @@ from typing import Any
 
 from . import wire
 from .error_table import TooLarge
+from .replies import Answer, encode_answer
 
 CHANGES_BYTES = 256 << 20
 _ITEM_OVERHEAD = 64
 
-# An error code and its text, or 0 and a payload.
-Answer = tuple[int, bytes]
 Port = tuple[int, int]
 
 
@@ -47,5 +46,4 @@ class Changes:
 
 
 def envelope_of(port: Port, answer: Answer) -> bytes:
-    code, data = answer
-    return wire.error(list(port), code, data.decode()) if code else wire.reply(list(port), data)
+    return encode_answer(list(port), answer)

@@ -17,7 +17,7 @@ from .addresses import listed
 from .admin import Admin, BlockingAdmin
 from .ask_limit import AskLimit
 from .blocking import OPEN_ASKS, AskFuture
-from .call import Call, Done
+from .call import AskHandle, Call, Done
 from .control import AsyncControl, Control
 from .credentials import KeyPath, credentials
 from .error_table import InvalidArgument, Stopped, TooLarge, WouldDeadlock
@@ -71,7 +71,8 @@ def new_sender() -> int:
 
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
               operation: Optional[EntityId], pack: Callable[[Any], bytes] = packing.pack,
-              deadline: Optional[float] = None, done: Optional[Done] = None) -> Call:
+              deadline: Optional[float] = None, done: Optional[Done] = None,
+              handle: Optional[AskHandle] = None) -> Call:
     headers = None
     if OPENTELEMETRY in sys.modules or current_traces() is not None:  # saves a call
         headers = outgoing_headers(type_name)
@@ -85,7 +86,7 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
         checks.text("method", method, 0, wire.METHOD_BYTES)
     # Half the cost of the constructor.
     return tuple.__new__(Call, (type_name, entity_id, method, payload, deadline, done, headers,
-                                None, False, None, None))
+                                None, False, None, handle, None))
 
 
 class Caller:
@@ -154,13 +155,13 @@ class Caller:
         scope = SCOPE.get()
         return call if scope is None else scope.stamp(call, self, waits)
 
-    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy], result: Any,
+    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy],
                     older: Optional[bytes] = None) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
         if older is not None and older != call.payload:
-            call = with_older_form(self._own_link(), policy, call, older, result.cancelled)
+            call = with_older_form(self._own_link(), policy, call, older)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
-            call = RetriedAsk(self._own_link(), policy, call, result.cancelled).attempt()
+            call = RetriedAsk(self._own_link(), policy, call).attempt()
         self.submit(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
@@ -173,7 +174,8 @@ class Caller:
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                    operation: Optional[EntityId], reply_type: Any = None,
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
-        result = AskFuture(address)
+        handle = AskHandle()
+        result = AskFuture(address, functools.partial(self._own_link().queue.cancel, handle))
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 
@@ -191,11 +193,12 @@ class Caller:
                 OPEN_ASKS.pop(result, None)
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-        call = make_call(*address, method, value, operation, deadline=deadline, done=done)
+        call = make_call(*address, method, value, operation, deadline=deadline, done=done,
+                         handle=handle)
         older = None if operation is None else packing.pack_as_0_2(value)
         OPEN_ASKS[result] = self
         try:
-            self._submit_ask(self._stamped(call, waits), retry, result, older)
+            self._submit_ask(self._stamped(call, waits), retry, older)
         except BaseException:
             OPEN_ASKS.pop(result, None)
             raise
@@ -210,12 +213,12 @@ class Caller:
             inbox = self._inbox = Inbox(loop)
         type_name, entity_id = address
         limit, group = self._ask_limits.get(loop), (type_name, method)
-        outcome = loop.create_future()
+        outcome, handle = loop.create_future(), AskHandle()
         done = functools.partial(inbox.post, _end_awaited_ask, outcome, limit, group)
         try:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
-                             done=done)
+                             done=done, handle=handle)
             older = None if operation is None else packing.pack_as_0_2(value)
             call = self._stamped(call, True)
             if limit is not None:
@@ -223,13 +226,16 @@ class Caller:
                     timeout = round(max(0.0, call.deadline - clock.now()), 3)
                 await limit.acquire(group, timeout)
             try:
-                self._submit_ask(call, retry, outcome, older)
+                self._submit_ask(call, retry, older)
             except ShardbusError as refusal:
                 _end_awaited_ask(outcome, limit, group, None, refusal)
             payload, error = await outcome
             if error is not None:
                 raise error
             return _decode_reply(payload, reply_type)
+        except asyncio.CancelledError:
+            self.link.queue.cancel(handle)
+            raise
         except ShardbusError as failure:
             failure._from_call = True
             raise
@@ -276,14 +282,23 @@ class Entity:
         """
         if threading.current_thread() is self._caller.link:
             raise WouldDeadlock("use ask_future in callbacks")
-        return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
-                                       reply_type, retry, waits=True).result()
+        future = self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
+                                         reply_type, retry, waits=True)
+        scope = SCOPE.get()
+        try:
+            if scope is None or scope.signal is None:
+                return future.result()
+            with scope.signal.calling(future.withdraw):
+                return future.result()
+        except BaseException:
+            future.cancel()  # if the wait was interrupted, as by Ctrl-C
+            raise
 
     async def ask_async(self, method: str, payload: Any = None,
                         timeout: Optional[float] = DEFAULT_TIMEOUT,
                         operation: Optional[EntityId] = None, *, reply_type: Any = None,
                         retry: Optional[RetryPolicy] = None) -> Any:
-        """The awaitable form of `ask`. Cancelling it does not recall a message that was sent."""
+        """The awaitable form of `ask`. Cancelling it removes the call if that has not started."""
         return await self._caller.ask_async((self.type, self.id), method, payload, timeout,
                                             operation, reply_type, retry)
 

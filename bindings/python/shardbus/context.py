@@ -7,11 +7,11 @@ import contextlib
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import behaviour, checks, replies, tracing, wire
+from . import behaviour, blocking, checks, message_identity, replies, tracing, wire
 from .client import Entity, EntityId, make_call
-from .error_table import ConfigMismatch, InvalidArgument, NoReply
+from .error_table import ConfigMismatch, InvalidArgument, NoReply, Rejected
 from .errors import ShardbusError
-from .scope import SCOPE
+from .scope import SCOPE, Scope
 
 if TYPE_CHECKING:
     from .worker import Worker
@@ -22,20 +22,13 @@ _PASSIVATE, _SET_TIMER, _CANCEL_TIMER = range(3)
 _Result = TypeVar("_Result")
 
 
-def _period(what: str, name: str, seconds: float) -> int:
-    period = behaviour.milliseconds("seconds", seconds)
-    if not period:
-        raise InvalidArgument(f"{what} {name!r} has period {seconds}; use at least 0.001 s")
-    return period
-
-
 class ReplyPort:
     """Answers one ask, now or later, from any thread. The first answer counts.
 
     A handler gets one through a parameter with this annotation; its return value is then ignored.
     """
 
-    _refusal: str | None = None  # of a tell
+    _refusal: ShardbusError | None = None  # of a tell
 
     def __init__(self, context: Context, address: Any) -> None:
         self._context = context
@@ -61,7 +54,9 @@ class ReplyPort:
 
     def send(self, value: Any = None) -> None:
         """Replies. If the value cannot be encoded, this raises and the port stays valid."""
-        if self._open:
+        if isinstance(value, Rejected):
+            self.fail(value)
+        elif self._open:
             self._context._reply(self._address, value)
             self._open, self._answered = False, True
 
@@ -69,8 +64,8 @@ class ReplyPort:
         if self._open:
             self._open, self._answered = False, True
             self._context._fail(self._address, error)
-        elif self._address is None:
-            self._refusal = replies.describe(error)
+        elif self._address is None and self._refusal is None:
+            self._refusal = error
 
 
 class Context:
@@ -114,6 +109,45 @@ class Context:
         trace = tracing.handled()
         return trace and trace.tracestate
 
+    @property
+    def caller(self) -> message_identity.CallingEntity | None:
+        """The entity that sent the message being handled. None if a client sent it."""
+        scope = self._handling()
+        # An older node would pass on whatever a client claims.
+        if scope is None or not self._worker._session.has_calls:
+            return None
+        return message_identity.caller_in(scope.headers or {})
+
+    @property
+    def message_id(self) -> str:
+        """An id that retries and redeliveries keep, for use as an idempotency key."""
+        self._need_lifecycle("read a message id")
+        scope = self._handling()
+        if scope is None:
+            raise RuntimeError(f"{self.type} {self.id!r} is not handling a message here; read "
+                               "message_id in the handler and pass it on")
+        if scope.message_id is None:
+            scope.message_id = message_identity.message_id(self.type, self.id_bytes,
+                                                           scope.headers or {})
+        return scope.message_id
+
+    @property
+    def cancelled(self) -> bool:
+        """True in a `@cancellable` handler once nobody waits for its reply."""
+        return self.wait_cancelled(0)
+
+    def wait_cancelled(self, timeout: float | None = None) -> bool:
+        """Blocks until `cancelled` is true, or for `timeout` seconds, and returns its value."""
+        scope, event = self._handling(), blocking.Event()
+        checks.seconds(timeout)
+        if scope is not None and scope.signal is not None:
+            with scope.signal.calling(event.set) as was_set:
+                return was_set or event.wait(timeout)
+        if timeout is None:
+            raise RuntimeError(f"{self.type} {self.id!r} would wait for ever; mark the handler "
+                               "with @shardbus.cancellable, or pass a timeout")
+        return event.wait(timeout)
+
     def entity(self, type_name: str, entity_id: EntityId) -> Entity:
         return self._worker.entity(type_name, entity_id)
 
@@ -140,12 +174,12 @@ class Context:
 
         Timers move with the shard, and end with passivation or a restart.
         """
-        self._timer(name, behaviour.milliseconds("seconds", seconds), 0, method, payload)
+        self._timer(name, self._delay(seconds), 0, method, payload)
 
     def set_periodic_timer(self, name: str, seconds: float, method: str,
                            payload: Any = None) -> None:
         """The same every `seconds`. Ticks that a busy entity misses are not made up."""
-        period = _period("timer", name, seconds)
+        period = self._period("timer", name, seconds)
         self._timer(name, period, period, method, payload)
 
     def cancel_timer(self, name: str) -> None:
@@ -169,13 +203,13 @@ class Context:
 
     def set_reminder(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
         """Like `set_timer`, but it activates a passivated entity and survives any restart."""
-        self._reminder(_SET_TIMER, name, behaviour.milliseconds("seconds", seconds), 0, method,
+        self._reminder(_SET_TIMER, name, self._delay(seconds), 0, method,
                        self._own_message("reminder", name, method, payload))
 
     def set_periodic_reminder(self, name: str, seconds: float, method: str,
                               payload: Any = None) -> None:
         """The same every `seconds`."""
-        period = _period("reminder", name, seconds)
+        period = self._period("reminder", name, seconds)
         self._reminder(_SET_TIMER, name, period, period, method,
                        self._own_message("reminder", name, method, payload))
 
@@ -184,6 +218,27 @@ class Context:
         self._reminder(_CANCEL_TIMER, name)
 
     # --- internals ---
+
+    def _handling(self) -> Scope | None:
+        scope = SCOPE.get()
+        return scope if scope and scope.context is self and scope.is_invoke else None
+
+    def _need_lifecycle(self, action: str) -> None:
+        if self._activation is None:
+            raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
+                                 "the lifecycle feature; upgrade the node")
+
+    def _delay(self, seconds: float) -> int:
+        """A time in the past is due now."""
+        past = isinstance(seconds, (int, float)) and seconds < 0
+        days = behaviour.MAX_DELAY_DAYS if self._worker._session.has_calls else behaviour.YEAR_DAYS
+        return behaviour.milliseconds("seconds", 0 if past else seconds, days)
+
+    def _period(self, what: str, name: str, seconds: float) -> int:
+        period = self._delay(seconds)
+        if not period:
+            raise InvalidArgument(f"{what} {name!r} has period {seconds}; use at least 0.001 s")
+        return period
 
     def _reminder(self, what: int, name: str, delay_ms: int = 0, period_ms: int = 0,
                   method: str = "", payload: bytes = b"") -> None:
@@ -210,9 +265,7 @@ class Context:
     def _effect(self, action: str, what: int, name: str = "", delay_ms: int = 0,
                 period_ms: int = 0, method: str = "", payload: bytes = b"") -> None:
         checks.text("timer name", name, 0, TIMER_NAME_BYTES)
-        if self._activation is None:
-            raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
-                                 "the lifecycle feature; upgrade the node")
+        self._need_lifecycle(action)
         if not self._ended:
             self._send_effect(wire.envelope(wire.Kind.EFFECT, self._activation, what, name.encode(),
                                             delay_ms, period_ms, method, payload))
@@ -221,7 +274,9 @@ class Context:
         self._worker._send_effect(envelope, self.epoch)
 
     def _reply(self, address: wire.Correlation, value: object) -> None:
-        if address is not None and not self._discarded:
+        if address is not None and self._discarded:
+            self._worker._drop_answers(1)
+        elif address is not None:
             welcome = self._worker._session.welcome
             limit = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
             self._worker.answer(replies.encode_reply(address, value, limit), self.epoch)

@@ -14,6 +14,7 @@ from .activation import Activation
 from .binding import EntityClass
 from .durable_context import SAVE_METHOD, DurableContext
 from .durable_turn import DurableTurn
+from .errors import Refusal
 from .invocation import Invocation
 from .job import ANY, THREAD, Job, Step
 from .journal import Journal
@@ -112,15 +113,19 @@ class DurableActivation(Activation):
 
 def _handler_failed(job: Invocation, error: BaseException) -> Failure | None:
     """A refusal rolls back too, unless it came before the handler."""
-    ran = job.handler_ran(error)
-    return job.failed(error) or (Failure(FAILED, str(error)) if ran else None)
+    ran, turn = job.handler_ran(error), cast(DurableTurn, job.scope)
+    failure = job.failed(error)
+    if failure or not ran:
+        return failure
+    turn.declined = not isinstance(error, (Refusal, TypeError))  # the latter: wrong arguments
+    return turn.refuse(str(error))
 
 
 def _check_port(job: Job) -> None:
     turn = cast(DurableTurn, job.scope)
     port = turn.port
     if port is not None and port._refusal is not None:  # a tell has no answer that would show it
-        turn.call_failed(port._refusal)
+        turn.call_failed(replies.answer_of(port._refusal))
     elif port is not None and port.valid:
         turn.context._keep(port)
 
@@ -140,8 +145,8 @@ def _record_state(job: Job) -> Failure | None:
     turn = cast(DurableTurn, job.scope)
     if turn.failure is not None:
         if turn.is_invoke or turn.reason is not None:
-            return Failure(FAILED, turn.failure)
-        raise RuntimeError(turn.failure)  # which discards the new object
+            return turn.refuse(turn.failure.text)
+        raise RuntimeError(turn.failure.text)  # which discards the new object
     if job.value is not _NOT_SAVED:
         turn.context._journal.save(job.value, turn.changes)
     return None

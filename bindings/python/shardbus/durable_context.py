@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, cast
 
 from . import checks, replies, wire
 from .call import Call, Origin
-from .changes import Answer, Port, envelope_of
+from .changes import Port, envelope_of
 from .client import Caller, Entity, EntityId
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
-from .error_table import HandlerFailed, StaleOwner, TooLarge, UnknownOutcome
+from .error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
 from .errors import ShardbusError
-from .reports import FAILED, Failure
+from .replies import Answer
 from .scope import SCOPE, Scope
 from .values import packing
 
@@ -163,8 +163,7 @@ class DurableContext(Context):
 
     def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
         if address is not None:
-            code, text = replies.code_and_text(error)
-            self._answer(address, (code, Failure(FAILED, text).data))
+            self._answer(address, replies.answer_of(error))
 
     def _answer(self, address: Any, answer: Answer) -> None:
         port = (address[0], address[1])
@@ -173,12 +172,15 @@ class DurableContext(Context):
             if turn is None or port not in turn.answers:
                 turn = next((other for other in self._open if port in other.answers), turn)
             unsaved = turn is None or (turn.sealed and turn.writes)
-            if unsaved and not (answer[0] or self._rolled_back or self._discarded):
+            reveals_state = answer[0] in (0, Rejected.code)
+            if unsaved and reveals_state and not (self._rolled_back or self._discarded):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
-            elif not self._discarded:
-                if self._rolled_back and not answer[0]:
+            elif self._discarded:
+                self._worker._drop_answers(1)
+            else:
+                if self._rolled_back and reveals_state:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
                 self._worker.answer(envelope_of(port, answer), self.epoch)
@@ -226,7 +228,8 @@ class _EntityCaller(Scope):
 
     def __init__(self, context: DurableContext) -> None:
         self.context = context
-        self.gate = self.runner = self.sender = None
+        self.gate = self.runner = self.sender = self.signal = None
+        self.is_invoke = False
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.context._worker, name)

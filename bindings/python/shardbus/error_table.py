@@ -3,7 +3,7 @@
 Written by generate_errors.py; do not edit.
 """
 
-from .errors import ShardbusError
+from .errors import ApplicationError, ShardbusError
 
 
 class Timeout(ShardbusError, TimeoutError):
@@ -393,6 +393,24 @@ class RevisionConflict(ShardbusError):
     may_have_happened = False
 
 
+class Rejected(ApplicationError):
+    """The entity rejected the call."""
+
+    code = 44
+    name = "rejected"
+    retry = "no"
+    may_have_happened = False
+
+
+class Cancelled(ShardbusError):
+    """The caller cancelled the ask."""
+
+    code = 45
+    name = "cancelled"
+    retry = "no"
+    may_have_happened = True
+
+
 ALL = (
     Timeout,
     UnknownOutcome,
@@ -437,4 +455,6 @@ ALL = (
     StoreCorrupt,
     RecoveryFailed,
     RevisionConflict,
+    Rejected,
+    Cancelled,
 )

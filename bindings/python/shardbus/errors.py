@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 
 class ShardbusError(Exception):
     """An error of the protocol, or one that this version does not know.
@@ -24,6 +26,15 @@ class ShardbusError(Exception):
 
     def __str__(self) -> str:
         return f"{self.name}: {self.text or type(self).__doc__}"
+
+
+class ApplicationError(ShardbusError):
+    """What `Rejected` adds to an error: the application's name for it, and any value as details."""
+
+    def __init__(self, name: str, details: Any = None):
+        super().__init__(name)
+        self.reason = name
+        self.details = details
 
 
 class Refusal(Exception):

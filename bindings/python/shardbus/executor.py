@@ -30,6 +30,7 @@ class Executor:
     def __init__(self, pool: Pool, loop: HandlerLoop) -> None:
         self._pool = pool
         self._loop = loop
+        self.cover_for = pool.cover_for
         self._closed = False
         self._no_variables = contextvars.Context()
         self._unstarted: dict[asyncio.Task[None], Job] = {}  # used on the loop only

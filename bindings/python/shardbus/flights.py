@@ -34,10 +34,6 @@ class Flight:
         self.waiters: dict[Wake, None] = {}
         self.outcome: bytes | ShardbusError | None = None
 
-    def cancelled(self) -> bool:
-        """Retries ask this, as they would ask a future."""
-        return False
-
 
 class Flights:
     """All methods are thread-safe."""

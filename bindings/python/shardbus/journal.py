@@ -76,6 +76,18 @@ class Journal:
             self._stored = data
         changes.state, self._state_revision = data, self.revision
 
+    def matches_store(self) -> bool:
+        """False if in doubt. A state that is built from events changes only with an event."""
+        if self._options.persistence == "events":
+            return True
+        if self._stored is None or self._kind.is_async("save"):
+            return False
+        state, entity = self._kind.state, self._entity
+        try:
+            return state.codec(entity).encode(entity, state.save(entity)) == self._stored
+        except Exception:  # the handler left it half changed
+            return False
+
     def release(self) -> None:
         """The entity refers to its context, so it would otherwise wait for the cycle collector."""
         self._entity = self._stored = None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, overload
@@ -22,11 +23,39 @@ class Marks(NamedTuple):
     access: str = ""  # "read_only", "reentrant", or empty for exclusive
     batch: int = 0
     hook: str = ""  # "on_activate" or "on_deactivate"
+    coalesce: bool = False
+    cancellable: bool = False
 
 
-def read_only(method: _Method) -> _Method:
-    """Lets the handler start while other read-only handlers of its entity are waiting."""
-    return _mark(method, "access", "read_only")
+@overload
+def read_only(method: _Method) -> _Method: ...
+
+
+@overload
+def read_only(*, coalesce: bool = False) -> Callable[[_Method], _Method]: ...
+
+
+def read_only(method: Any = None, *, coalesce: bool = False) -> Any:
+    """Lets the handler start while other read-only handlers of its entity are waiting.
+
+    With `coalesce`, identical asks that wait together share one execution.
+    """
+    checks.flag("coalesce", coalesce)
+    if isinstance(method, bool):
+        raise InvalidArgument(f"@read_only({method}) needs a keyword; write coalesce={method}")
+    if method is None:
+        return functools.partial(read_only, coalesce=coalesce)
+    _mark(method, "access", "read_only")
+    return _mark(method, "coalesce", True) if coalesce else method
+
+
+def cancellable(method: _Method) -> _Method:
+    """Signals the running handler when its caller cancels the ask.
+
+    An `async def` handler gets CancelledError. A `def` handler reads `ctx.cancelled` or calls
+    `ctx.wait_cancelled`, and gives up by raising `shardbus.Cancelled`.
+    """
+    return _mark(method, "cancellable", True)
 
 
 def reentrant(method: _Method) -> _Method:
@@ -73,7 +102,7 @@ def marks_in(cls: type) -> dict[str, Marks]:
     for base in reversed(cls.__mro__):
         for name, member in vars(base).items():
             own, old = _marks_of(member, name), found.get(name, Marks())
-            found[name] = Marks(own.access, own.batch or old.batch, own.hook or old.hook)
+            found[name] = own._replace(batch=own.batch or old.batch, hook=own.hook or old.hook)
     return {name: marks for name, marks in found.items()
             if any(marks) and callable(getattr(cls, name))}
 

@@ -9,7 +9,7 @@ from typing import Any
 from . import wire
 from .answer_backlog import AnswerBacklog
 from .call import Call, cannot_deduplicate
-from .error_table import Expired, NotAuthorised, StaleOwner, UnknownOutcome
+from .error_table import Cancelled, Expired, NotAuthorised, StaleOwner, UnknownOutcome
 from .open_asks import Ask, OpenAsks
 from .tell_ledger import SentTells, refuse
 
@@ -33,6 +33,7 @@ class Outbox:
         # Correlations of asks, tells as Call, answers of a worker as bytes.
         self.waiting: collections.deque[int | Call | bytes] = collections.deque()
         self.ready: collections.deque[bytes] = collections.deque()  # for the next frames
+        self.may_withdraw = False  # the node has the `calls` feature
         self._answers = answers
         self._counters = counters
         self._peer = peer
@@ -60,6 +61,8 @@ class Outbox:
         if self.waiting:
             welcome = None
         item = call if call.done is None else self.asks.add(call)
+        if call.handle is not None and isinstance(item, int):
+            call.handle.outbox, call.handle.correlation = self, item
         if welcome is not None and (self._send_ask(item, call, now, welcome)
                                     if isinstance(item, int) else self._send_tell(call)):
             self.flushed += 1
@@ -83,16 +86,19 @@ class Outbox:
         most_payload, payload_bytes = welcome.payload_bytes, 0
         try:
             while source and count < most_count and type(call := source[0]) is Call:
-                name, entity_id, method, payload, deadline, done, headers, _, repeats, origin, _ = (
-                    call)
+                (name, entity_id, method, payload, deadline, done, headers, _, repeats, origin,
+                 handle, _) = call
                 left = 0 if deadline is None else int((deadline - now) * 1000)
                 if (done is None or repeats or origin or len(payload) > most_payload
+                        or (handle is not None and handle.cancelled)
                         or (deadline is not None and not 0 < left <= wire.TIME_LEFT_MS)):
                     break
                 envelope = wire.ask(asks.next_correlation, name, entity_id, method, payload, left,
                                     headers, wire.FLAG_GREETED, None, pack)
                 if size + len(envelope) > most_size:
                     break
+                if handle is not None:
+                    handle.outbox, handle.correlation = self, asks.next_correlation
                 asks.register(Ask(source.popleft(), True, tells))
                 ready.append(envelope)
                 count += 1
@@ -142,6 +148,22 @@ class Outbox:
             self.waiting.popleft()
             self.flushed += 1
 
+    def cancel(self, correlations: list[int]) -> None:
+        """Ends the asks that are unsent. The others stay open until the node answers them."""
+        unsent = set()
+        for correlation in correlations:
+            ask = self.asks.get(correlation)
+            if ask is not None and not ask.sent:
+                unsent.add(correlation)
+                self.asks.fail(correlation, Cancelled())
+            elif ask is not None and self.may_withdraw:
+                self.ready.append(wire.envelope(wire.Kind.WITHDRAW, ask.call.type, ask.call.id,
+                                                correlation=correlation))
+        if unsent:
+            self.flushed += len(unsent)
+            self.waiting = collections.deque(
+                item for item in self.waiting if type(item) is not int or item not in unsent)
+
     def take_back(self) -> list[Call]:
         """Returns the calls that were not sent, in order, and forgets them."""
         items = [self.asks.pop(item) if isinstance(item, int) else item
@@ -175,7 +197,10 @@ class Outbox:
 
     def _send_ask(self, correlation: int, call: Call, now: float, welcome: wire.Welcome) -> bool:
         """Sends the ask, or ends it if it must not be sent. False: it has to wait for credit."""
-        name, entity_id, method, payload, deadline, _, headers, generation, _, origin, _ = call
+        name, entity_id, method, payload, deadline, _, headers, generation, _, origin, _, _ = call
+        if call.handle is not None and call.handle.cancelled:
+            self.asks.fail(correlation, Cancelled())
+            return True
         if call.repeats and not welcome.lifecycle:
             self.asks.fail(correlation, cannot_deduplicate(f"node {self._peer()}"))
             return True
@@ -198,7 +223,7 @@ class Outbox:
 
     def _send_tell(self, call: Call) -> bool:
         """The same for a tell."""
-        name, entity_id, method, payload, _, _, headers, generation, _, origin, batch = call
+        name, entity_id, method, payload, _, _, headers, generation, _, origin, _, batch = call
         if origin and origin.epoch != self.epoch:
             if origin.durable:
                 refuse(call, _stale(call), self._counters)

@@ -39,7 +39,8 @@ class Pool:
     - for an entity that a pool thread is waiting for;
     - for any item, if the queue stalls while threads wait for replies (overflow), because a reply
       may depend on this queue through another process;
-    - for urgent items that have stalled.
+    - for urgent items that have stalled;
+    - in place of a thread that is stuck in work which the node has given up.
 
     The worker queues at most one item per entity.
     """
@@ -52,7 +53,9 @@ class Pool:
         self._urgent: collections.OrderedDict[Future[Any], None] = collections.OrderedDict()
         self._by_key: dict[Hashable, Future[Any]] = {}
         self._awaited: collections.Counter[Hashable] = collections.Counter()
-        self._started = self._busy = 0  # permanent threads
+        self._started = 0  # permanent threads
+        self._busy: set[int] = set()
+        self._covered: set[int] = set()  # stuck threads, each of which has a substitute
         self._extra = self._rescuers = 0  # temporary threads
         self._blocked = 0
         self._taken = 0
@@ -114,6 +117,13 @@ class Pool:
                 for _ in range(min(len(self._urgent), self._size, room)):
                     self._rescuers += self._spawn("urgent", self._work_urgent)
 
+    def cover_for(self, thread: int) -> None:
+        """Adds a thread until this one has finished its item."""
+        with self._changed:
+            if (thread in self._busy - self._covered and len(self._covered) < MAX_EXTRA_THREADS
+                    and self._spawn("substitute", self._work, thread)):
+                self._covered.add(thread)
+
     def stop(self) -> None:
         """Accepts nothing new. Queued items still run while the process lasts."""
         with self._changed:
@@ -134,7 +144,7 @@ class Pool:
         return True
 
     def _saturated(self) -> bool:
-        return len(self._queue) > self._size - self._busy
+        return len(self._queue) > self._size + len(self._covered) - len(self._busy)
 
     def _take(self, future: Future[Any]) -> _Item:
         item = self._queue.pop(future)
@@ -167,20 +177,27 @@ class Pool:
 
     # --- thread bodies ---
 
-    def _work(self) -> None:
+    def _work(self, covers: int | None = None) -> None:
+        def relieved() -> bool:
+            return covers is not None and covers not in self._covered
+
+        thread = threading.get_ident()
         while True:
             with self._changed:
-                self._changed.wait_for(lambda: self._queue or self._stopped)
-                if not self._queue:
+                self._changed.wait_for(lambda: self._queue or self._stopped or relieved())
+                if not self._queue or relieved():
                     return
                 # Urgent items go first three times out of four, so that the rest cannot starve.
                 urgent = self._urgent and self._taken % 4
                 item = self._take(next(iter(self._urgent if urgent else self._queue)))
-                self._busy += 1
+                self._busy.add(thread)
             _run(item)
             del item
             with self._changed:
-                self._busy -= 1
+                self._busy.remove(thread)
+                if thread in self._covered:
+                    self._covered.remove(thread)
+                    self._changed.notify_all()
 
     def _work_extra(self, item: _Item) -> None:
         _run(item)

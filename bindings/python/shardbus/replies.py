@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from . import wire
-from .error_table import HandlerFailed
-from .errors import ShardbusError
+import copy
+import re
+
+from . import checks, wire
+from .error_table import DecodeFailed, HandlerFailed, InvalidArgument, Rejected, TooLarge
+from .errors import ShardbusError, error_from_code
 from .values import packing
 
 MAX_ERROR_CODE = 65535
+_CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
+
+# An error code and its text, or 0 and a payload. A rejection has its name, a zero and its details.
+Answer = tuple[int, bytes]
 
 
 def describe(error: object) -> str:
@@ -32,15 +39,63 @@ def too_large(size: int, limit: int) -> ShardbusError:
 
 
 def encode_error(address: wire.Correlation, error: object) -> bytes:
-    return wire.error(address, *code_and_text(error))
+    return encode_answer(address, answer_of(error))
 
 
-def code_and_text(error: object) -> tuple[int, str]:
-    """An error that the handler created keeps its code."""
+def encode_answer(address: wire.Correlation, answer: Answer) -> bytes:
+    code, data = answer
+    if code == Rejected.code:
+        name, _, details = data.partition(b"\0")
+        return wire.envelope(wire.Kind.ERROR, InvalidArgument.code, name.decode(), details,
+                             correlation=address)
+    return wire.error(address, code, data.decode()) if code else wire.reply(address, data)
+
+
+def answer_of(error: object) -> Answer:
+    """An error that the handler created keeps its code, and so does every rejection."""
+    if isinstance(error, Rejected):
+        try:
+            return error.code, pack_rejection(error)
+        except Exception as problem:
+            return HandlerFailed.code, cut(describe(problem))
     if isinstance(error, ShardbusError):
         valid = isinstance(error.code, int) and 0 < error.code <= MAX_ERROR_CODE
         # "Not delivered" is true of the nested call, but not of the ask whose handler made it.
         if valid and (error.may_have_happened or not error._from_call):
             text = error.text if isinstance(error.text, str) else describe(error.text)
-            return error.code, text
-    return HandlerFailed.code, describe(error)
+            if error.code == Rejected.code:
+                return answer_of(Rejected(text))
+            return error.code, cut(text)
+    return HandlerFailed.code, cut(describe(error))
+
+
+def cut(text: str) -> bytes:
+    return text.encode("utf-8", "replace")[:wire.TEXT_BYTES].decode("utf-8", "ignore").encode()
+
+
+def pack_rejection(error: Rejected) -> bytes:
+    """Raises if the name or the details cannot be sent."""
+    name = checks.text("a rejection's name", error.reason, 1, wire.REASON_BYTES)
+    if _CONTROL.search(name):
+        raise InvalidArgument(f"the rejection's name {name!r} has a control character; remove it")
+    details = packing.pack(error.details)
+    if len(details) > wire.DETAILS_BYTES:
+        raise TooLarge(f"the details of rejection {name!r} have {len(details)} bytes, limit "
+                       f"{wire.DETAILS_BYTES}; send less")
+    return name.encode() + b"\0" + details
+
+
+def decode_error(answer: wire.Reply) -> ShardbusError:
+    if answer.code != Rejected.code:
+        return error_from_code(answer.code, answer.text)
+    try:
+        return Rejected(answer.text, packing.unpack(answer.payload))
+    except DecodeFailed as error:
+        return DecodeFailed(f"the details of rejection {answer.text!r}: {error.text}")
+
+
+def copy_error(error: ShardbusError, text: str) -> ShardbusError:
+    """Returns a new error of the same kind. A rejection keeps its name instead of taking `text`."""
+    if isinstance(error, Rejected):
+        return Rejected(error.reason, copy.deepcopy(error.details))
+    return error_from_code(error.code, text)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
-from . import wire
+from . import replies, wire
 from .outbox import FLUSH_BYTES
 
-DONE, FAILED, SKIPPED, INACTIVE, EXPIRED = range(5)
+DONE, FAILED, SKIPPED, INACTIVE, EXPIRED, REFUSED = range(6)
 _ENTRY_OVERHEAD = 16
 
 
@@ -20,8 +20,7 @@ class Failure(NamedTuple):
 
     @property
     def data(self) -> bytes:
-        cut = self.text.encode("utf-8", "replace")[:wire.TEXT_BYTES]
-        return cut.decode("utf-8", "ignore").encode()
+        return replies.cut(self.text)
 
 
 class Reports:

@@ -6,11 +6,18 @@ import dataclasses
 import math
 import os
 import random
-from collections.abc import Callable
 
 from . import behaviour, checks, clock, wire
 from .call import Call, cannot_deduplicate
-from .error_table import InvalidArgument, NoSuchMethod, OperationConflict, Stopped, UnknownOutcome
+from .error_table import (
+    Cancelled,
+    InvalidArgument,
+    NoSuchMethod,
+    OperationConflict,
+    Rejected,
+    Stopped,
+    UnknownOutcome,
+)
 from .errors import ShardbusError
 from .link import Link
 
@@ -41,8 +48,7 @@ def checked_policy(policy: object) -> RetryPolicy | None:
     raise InvalidArgument(f"retry={policy!r}: use a shardbus.RetryPolicy or None")
 
 
-def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload: bytes,
-                    cancelled: Callable[[], bool]) -> Call:
+def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload: bytes) -> Call:
     """After a conflict, sends `payload` once: 0.2.0 may have stored the id with unsorted sets."""
     def answered(reply: bytes | None, error: ShardbusError | None) -> None:
         assert call.done is not None
@@ -50,7 +56,7 @@ def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload:
             call.done(reply, error)
             return
         again = RetriedAsk(link, policy or RetryPolicy(max_attempts=1),
-                           call._replace(payload=payload), cancelled)
+                           call._replace(payload=payload))
         link.call_at(clock.now(), again._retry, len(payload))
 
     return call._replace(done=answered)
@@ -59,8 +65,7 @@ def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload:
 class RetriedAsk:
     """The caller submits the first `attempt`; the rest happens on the link's thread."""
 
-    def __init__(self, link: Link, policy: RetryPolicy, call: Call,
-                 cancelled: Callable[[], bool]) -> None:
+    def __init__(self, link: Link, policy: RetryPolicy, call: Call) -> None:
         assert call.done is not None
         headers = dict(call.headers or ())
         headers["op"] = headers.get("op") or os.urandom(16)
@@ -68,7 +73,6 @@ class RetriedAsk:
         self._policy = policy
         self._call = call._replace(headers=headers)
         self._done = call.done
-        self._cancelled = cancelled
         self._began = clock.now()
         self._deadline = math.inf if call.deadline is None else call.deadline
         self._attempts_left = policy.max_attempts or math.inf
@@ -82,8 +86,8 @@ class RetriedAsk:
                                    done=self._answered, repeats=self._uncertain is not None)
 
     def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
-        if error is None:
-            self._done(payload, None)
+        if error is None or isinstance(error, Rejected):  # the entity's answer to every attempt
+            self._done(payload, error)
             return
         if error.may_have_happened:
             self._uncertain = error
@@ -118,8 +122,8 @@ class RetriedAsk:
             self._failed(error)
 
     def _send(self, call: Call) -> None:
-        if self._cancelled():
-            self._give_up(Stopped("the ask was cancelled"))
+        if self._call.handle is not None and self._call.handle.cancelled:
+            self._give_up(Cancelled())
             return
         try:
             self._link.session.call(call, clock.now(), accepted=True)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import task_graph, wire
 from .call import Call, Origin
+from .cancel_signal import CancelSignal
 from .error_table import StaleOwner
 from .gate import Gate
 
@@ -30,7 +31,7 @@ class Scope:
     """Exists only with the `lifecycle` feature."""
 
     __slots__ = ("context", "number", "activation", "gate", "runner", "deadline", "headers",
-                 "sender", "port")
+                 "sender", "port", "is_invoke", "aborted", "signal", "message_id", "refused_tells")
 
     durable = False  # if true, replies are held until the turn ends
 
@@ -43,6 +44,11 @@ class Scope:
     headers: dict[str, Any] | None  # of the first call
     sender: int | None
     port: ReplyPort | None  # if the handler takes one
+    is_invoke: bool
+    aborted: bool  # nobody waits for its replies any more
+    signal: CancelSignal | None  # only for a cancellable method
+    message_id: str | None  # once the handler has asked for it
+    refused_tells: tuple[bytes, ...]  # ERROR envelopes, which let the node count them
 
     def handler_starts(self) -> None:
         """Called with the gate held, once the entity is active."""

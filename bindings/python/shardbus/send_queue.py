@@ -8,10 +8,11 @@ from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING, Any
 
 from . import blocking, clock, pool
-from .call import Call
+from .call import AskHandle, Call
 from .error_table import NotAuthorised, Overloaded, Stopped
 from .errors import ShardbusError
 from .inbox import LoopEvent
+from .outbox import Outbox
 from .paused_targets import PausedTargets
 from .session import Session
 from .tell_ledger import TellLedger, refuse
@@ -91,6 +92,7 @@ class SendQueue:
                         else PausedTargets())
         self._seen = -1  # their version when the parked ones were last looked at
         self._started = self._closed = False
+        self._cancelled: list[AskHandle] = []
 
     def put(self, call: Call, waiting: WaitingTell | None = None) -> None:
         """Accepts the call or raises Overloaded. With `waiting`, it is put in line instead."""
@@ -116,6 +118,29 @@ class SendQueue:
                 raise self._overloaded()
             call = self._accept(call)
         self._link.call(call)
+
+    def cancel(self, handle: AskHandle) -> None:
+        if handle.cancelled or not self._link.runs():
+            return
+        with self._lock:
+            handle.cancelled = True
+            self._cancelled.append(handle)
+            first = len(self._cancelled) == 1
+        if first:
+            self._link.call(self._pass_on_cancellations)
+
+    def _pass_on_cancellations(self) -> None:
+        with self._lock:
+            handles, self._cancelled = self._cancelled, []
+        asks: dict[Outbox, list[int]] = {}
+        for handle in handles:
+            if handle.outbox is not None:
+                asks.setdefault(handle.outbox, []).append(handle.correlation)
+        for outbox, correlations in asks.items():
+            # The newest go first, or ending a running handler would start the ask behind it.
+            outbox.cancel(sorted(correlations, reverse=True))
+        for session in self._session.sessions:
+            session.flush(clock.now())  # a smaller message behind them may have credit
 
     def _park(self, call: Call, waiting: WaitingTell | None) -> None:
         if waiting is None:

@@ -21,6 +21,7 @@ from .error_table import (ConfigMismatch, Malformed, NotAuthorised, Overloaded, 
 from .errors import ShardbusError, error_from_code
 from .outbox import FLUSH_BYTES, Free, Outbox
 from .rejections import RECONNECT_PAUSE, Rejections
+from .replies import decode_error
 from .wire import Kind
 
 LOG = logging.getLogger("shardbus")
@@ -36,7 +37,7 @@ MAX_WAITING_BYTES = 256 << 20
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
-                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST})
+                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
 
@@ -57,6 +58,7 @@ class Settings(NamedTuple):
     needs_durable: str = ""
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
     credentials: Optional[Credentials] = None
+    needs_calls: str = ""
 
 
 class Handler:
@@ -131,6 +133,11 @@ class Session:
         return self.outbox.flushed
 
     @property
+    def has_calls(self) -> bool:
+        """Whether the `calls` feature is in use. Any thread may ask."""
+        return self.outbox.may_withdraw
+
+    @property
     def refused(self) -> bool:
         """True if every address has rejected us permanently since the last session."""
         return self._rejections.final
@@ -154,7 +161,7 @@ class Session:
         if len(call.payload) > most:
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
         if not self.outbox.add(call, now, self._welcome_if_sending()):
-            self._flush(now)
+            self.flush(now)
 
     def send_asks(self, source: collections.deque, now: float) -> int:
         """Takes the asks at the head of `source` that can go at once; see Outbox.send_asks."""
@@ -164,7 +171,7 @@ class Session:
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
         if self.state == "open" and not self.outbox.add_answer(envelope):
-            self._flush(now)
+            self.flush(now)
 
     def answer_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
@@ -329,7 +336,7 @@ class Session:
         own = self.settings
         fields: dict = {"version": [1, 0], "role": own.role, "cluster": own.cluster,
                         "sender": own.sender, "name": own.name, "max_batch": own.max_batch,
-                        "features": [wire.LIFECYCLE, wire.DURABLE]}
+                        "features": [wire.LIFECYCLE, wire.DURABLE, wire.CALLS]}
         if own.behaviours:
             fields["behaviours"] = own.behaviours
         if own.table:
@@ -350,6 +357,9 @@ class Session:
         if self.settings.needs_lifecycle and not welcome.lifecycle:
             self._decline(welcome, wire.LIFECYCLE, self.settings.needs_lifecycle, now)
             return
+        if self.settings.needs_calls and not welcome.calls:
+            self._decline(welcome, wire.CALLS, self.settings.needs_calls, now)
+            return
         self.state = "open"
         self.welcome = welcome
         self.rejection = None
@@ -360,9 +370,10 @@ class Session:
         # The node was there after our HELLO left; when it spoke, nobody can tell.
         greeted = self._hello_at - HELLO_INTERVAL
         self._lease_until = greeted + self._lease if self._lease else math.inf
+        self.outbox.may_withdraw = welcome.calls
         self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
-        self._flush(now)
+        self.flush(now)
 
     def _decline(self, welcome: wire.Welcome, feature: str, settings: str, now: float) -> None:
         text = (f"node {welcome.node.name} lacks the {feature} feature, needed by "
@@ -498,7 +509,7 @@ class Session:
             self._take_goodbye(now)
         elif kind == Kind.CREDIT:
             self.outbox.grant(value)
-            self._flush(now)
+            self.flush(now)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
         correlation, code, text, payload = answer = envelope.value
@@ -506,13 +517,13 @@ class Session:
             self.handler.received(envelope)  # for its credit
         ask = self._asks.pop(correlation)
         if ask is None:
-            self.counters["late_answers"] += 1
+            self.counters["refusals" if correlation is None else "late_answers"] += 1
             if correlation is None and code and not self._tells.deny(answer):
                 LOG.warning("the node refused something: %s", error_from_code(code, text))
             return
         self._tells.confirm(ask.tells_before)
         if code:
-            ask.call.done(None, error_from_code(code, text))
+            ask.call.done(None, decode_error(answer))
         else:
             ask.call.done(payload, None)
 
@@ -539,7 +550,7 @@ class Session:
 
     # --- what is sent ---
 
-    def _flush(self, now: float) -> None:
+    def flush(self, now: float) -> None:
         # With a table the routes say what still goes through this node, and in which order; a
         # worker has answers to give.
         own = self.settings

@@ -7,11 +7,11 @@ import functools
 import threading
 from collections.abc import Callable
 
-from . import blocking, clock, wire
+from . import blocking, clock, replies, wire
 from .call import Call
 from .client import DEFAULT_TIMEOUT, Caller
 from .error_table import CallCycle, Expired, StaleOwner, Timeout, WouldDeadlock
-from .errors import ShardbusError, error_from_code
+from .errors import ShardbusError
 from .flights import Flight, Flights, Wake
 from .hashing import shard_of
 from .inbox import Inbox, LoopEvent
@@ -88,8 +88,7 @@ class SharedRead:
 
         self._sent = new
         try:
-            self._caller._submit_ask(self._call._replace(deadline=deadline, done=done),
-                                     self._retry, new)
+            self._caller._submit_ask(self._call._replace(deadline=deadline, done=done), self._retry)
         except ShardbusError as refusal:
             done(None, refusal)
         except BaseException:
@@ -111,7 +110,7 @@ class SharedRead:
             raise Timeout(f"no reply to the shared ask within {now - self._began:.3g} s")
         if flight is not self._sent and now < self._deadline and _concerns_sender(flight, now):
             return None
-        raise error_from_code(outcome.code, outcome.text)  # each caller needs its own traceback
+        raise replies.copy_error(outcome, outcome.text)  # each caller needs its own traceback
 
 
 def _concerns_sender(flight: Flight, now: float) -> bool:

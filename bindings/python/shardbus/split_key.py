@@ -15,9 +15,10 @@ from .copies import MAX_COPIES, CopySearch
 from .copy_survey import CopyPlacement
 from .entity_checks import checked_entity, follow_client, outcome_of_call
 from .error_table import InvalidArgument, NoSuchType, Timeout, UnknownOutcome
-from .errors import ShardbusError, error_from_code
+from .errors import ShardbusError
 from .fan_out import BlockingFanOut, FanOut
 from .hashing import fnv1a64, shard_of
+from .replies import copy_error
 from .retry import RetryPolicy
 from .spreader import Spreader
 
@@ -298,7 +299,7 @@ class CommutativeKey(SplitKey):
         outcomes = await calls.ask_all(ids, method, payload)
         for entity_id, error in _errors(ids, outcomes).items():
             text = f"the part in copy {entity_id!r} is missing: {error.text or error.name}"
-            raise error_from_code(error.code, text) from error
+            raise copy_error(error, text) from error
         return merge(outcomes)
 
 

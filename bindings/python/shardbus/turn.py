@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import clock, wire
 from .activation import Activation
+from .cancel_signal import CancelSignal
 from .gate import Gate
 from .invocation import too_late
 from .job import Job
@@ -76,7 +77,7 @@ class Turn(Scope):
     """
 
     __slots__ = ("_owner", "slot", "size", "arrival", "received", "calls", "_state", "reason",
-                 "concurrent", "is_invoke", "claim", "started", "outcome", "data", "entry",
+                 "concurrent", "claim", "started", "outcome", "data", "entry",
                  "_earliest", "_taken", "dormancy", "state_limit")
 
     def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
@@ -93,6 +94,9 @@ class Turn(Scope):
         # A class without such marks was not written for overlap, whatever the node assumes.
         self.concurrent = concurrent and slot.gate is not None
         self.is_invoke = bool(self.calls)
+        self.aborted, self.refused_tells = False, ()
+        cancellable = self.calls and self.calls[0].method in slot.activation.kind.cancellable
+        self.signal = CancelSignal() if cancellable else None
         self.claim = threading.Lock()  # starting a job and withdrawing it compete for this
         self.started = False  # whether one of its jobs has finished
         self.outcome = EXPIRED  # until then
@@ -104,6 +108,8 @@ class Turn(Scope):
 
     def drop_expired(self, now: float) -> None:
         """If nothing is left of a turn, its outcome says so. Otherwise each call is answered."""
+        if self.aborted and not self.started:
+            self.calls = ()
         waited = (now - self.received) * 1000
         for call in self.calls:
             if 0 < call.time_left_ms <= waited:
@@ -145,8 +151,14 @@ class Turn(Scope):
             ends = [self.received + (call.time_left_ms or math.inf) / 1000 for call in calls]
             self.deadline = max(ends)
             self._earliest = min((end for end in ends if end > now), default=math.inf)
-        self._taken, self.headers = len(calls), calls[0].headers
+        self._taken, self.headers, self.message_id = len(calls), calls[0].headers, None
         return activation.invoke(calls, self.deadline, self)
+
+    def abort(self) -> None:
+        self.aborted = True
+        self._earliest = -math.inf  # so that a job which waits for a thread is not admitted
+        if self.signal is not None:
+            self.signal.set()
 
     def must_skip(self) -> bool:
         context = self.context

@@ -14,7 +14,7 @@ from .activation import Activation
 from .durable_turn import DurableTurn
 from .executor import Executor
 from .parts import INLINE_STATE_BYTES, Parts
-from .reports import DONE, FAILED, INACTIVE, SKIPPED, Reports
+from .reports import DONE, FAILED, INACTIVE, REFUSED, SKIPPED, Reports
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:
@@ -30,6 +30,7 @@ class TurnDelivery:
         self._executor = executor
         self.post = protocol.worker.link.call
         self._slots: dict[int, Slot] = {}
+        self._invokes: dict[int, Turn] = {}  # until they are reported
         self.busy: dict[Slot, None] = {}
         self._stalled: dict[Slot, None] = {}  # waiting for the lease, or for room for replies
         # Reports overtake messages that wait for credit: the node may be withholding it until a
@@ -58,9 +59,16 @@ class TurnDelivery:
         if request.dormancy == wire.RESUME:
             slot.dormant = slot.failed = slot.activation.context._interrupted = False
         form = DurableTurn if slot.activation.kind.durable else Turn
-        slot.put(form(self, slot, request, size, arrival))
+        turn = form(self, slot, request, size, arrival)
+        if turn.is_invoke:
+            self._invokes[turn.number] = turn
+        slot.put(turn)
         self.busy[slot] = None
         self._advance(slot)
+
+    def abort(self, number: int) -> None:
+        if number in self._invokes:
+            self._invokes[number].abort()
 
     def cancel(self, cancel: wire.Cancel) -> None:
         slot = self._slots.get(cancel.activation)
@@ -70,7 +78,7 @@ class TurnDelivery:
             self._forget(slot)
             return
         if cancel.discard:
-            slot.activation.context._discarded = True
+            self._discard(slot)
             self._forget(slot)
         self._interrupt(slot)
         if cancel.discard and slot.running:
@@ -97,11 +105,12 @@ class TurnDelivery:
         """Discards all work that has not started. Running handlers finish."""
         self._slots.clear()
         for slot in list(self.busy):
-            slot.activation.context._discarded = True
+            self._discard(slot)
             self._interrupt(slot)
 
     def session_lost(self) -> None:
         self.drop_all()
+        self._invokes.clear()
         self._reports.clear()
         self._states.clear()
         self.parts.clear()
@@ -134,7 +143,7 @@ class TurnDelivery:
             slot.put_back(turn)
         else:
             self._report(turn, turn.outcome)
-        if slot.failed and turn.outcome == FAILED:
+        if slot.failed and turn.outcome in (FAILED, REFUSED):
             turn.context._interrupted = True  # only now: the failure precedes the skipped turns
         if turn.dormancy == wire.KEEP:
             slot.dormant = turn.outcome == DONE if turn.reason is None else turn.data is not None
@@ -148,6 +157,14 @@ class TurnDelivery:
         slot.activation.context._ended = True
         if self._slots.get(slot.number) is slot:
             del self._slots[slot.number]
+
+    def _discard(self, slot: Slot) -> None:
+        slot.activation.context._discarded = True
+        for turn in slot.running:
+            if turn.signal is not None:
+                turn.signal.set()
+            if turn.reason is not None and isinstance(thread := turn.runner, int):
+                self._executor.cover_for(thread)  # the hook may never end
 
     def _interrupt(self, slot: Slot) -> None:
         slot.activation.context._interrupted = True
@@ -202,10 +219,18 @@ class TurnDelivery:
                 slot.put(turn)
 
     def _report(self, turn: Turn, outcome: int) -> None:
+        if turn.durable and turn.context._discarded:
+            self._protocol.answers_dropped(cast(DurableTurn, turn).held_answers)
         if turn.context.epoch != self._protocol.epoch:
             return
         reports = self._states if turn.reason == "moved" else self._reports
         data = turn.data
+        self._invokes.pop(turn.number, None)
+        if outcome == REFUSED and not self._session.has_calls:
+            outcome = FAILED
+        if turn.refused_tells and outcome in (DONE, REFUSED) and self._session.has_calls:
+            for error in turn.refused_tells:
+                self._session.answer(error, clock.now())
         if turn.durable:
             data = cast(DurableTurn, turn).close(outcome, self._session)
             data = data and self.parts.send_excess(turn.number, data)

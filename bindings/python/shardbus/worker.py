@@ -70,7 +70,8 @@ def host(name: str, shards: int = 256, *,
                             "load-aware"] = "least-shards",
          allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
          rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
-         validate: bool = False) -> Callable[[_Class], _Class]:
+         validate: bool = False,
+         max_concurrency: Optional[int] = None) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. A declared
@@ -89,7 +90,7 @@ def host(name: str, shards: int = 256, *,
         idle_timeout=idle_timeout, max_active=max_active, eviction=eviction, on_failure=on_failure,
         restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
         slow_handler=slow_handler, mailbox_messages=mailbox_messages,
-        operation_window=operation_window, singletons=singletons)
+        operation_window=operation_window, singletons=singletons, max_concurrency=max_concurrency)
     placed = Placement(placement, allocation_strategy, partitioner, rebalance)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
                             snapshot_every, keep_events, version, strict_state)
@@ -132,12 +133,14 @@ class Worker(Caller):
         needs = ", ".join(f"{key} ({', '.join(used)})" for key, used in options.items() if used)
         stored = ", ".join(f"{key} ({option})" for key, used in options.items()
                            for option in used if option in ("persistence", "remember"))
+        limited = ", ".join(f"{key} (max_concurrency)" for key, used in options.items()
+                            if "max_concurrency" in used)
         sender = new_sender()
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
                             behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored,
-                            credentials=credentials(client_key, server_key))
+                            credentials=credentials(client_key, server_key), needs_calls=limited)
         self._session = WorkerSession(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
@@ -160,6 +163,8 @@ class Worker(Caller):
 
     def _ask_capacity(self) -> int:
         welcome = self._session.welcome
+        if self._session.has_calls:  # such a node renews credit however many asks are open
+            return sys.maxsize
         return welcome.credit[0] // 2 if welcome else 0
 
     # --- from any thread ---
@@ -249,7 +254,12 @@ class Worker(Caller):
     def _send_answer(self, envelope: bytes, epoch: int) -> None:
         if epoch == self._protocol.epoch:
             self._session.answer(envelope, clock.now())
+        else:
+            self._protocol.answers_dropped(1)
         self._session.answers.arrived(len(envelope))
+
+    def _drop_answers(self, count: int) -> None:
+        self.link.call(lambda: self._protocol.answers_dropped(count))
 
     def _send_effect(self, envelope: bytes, epoch: int) -> None:
         self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))

@@ -11,7 +11,7 @@ import math
 import threading
 from typing import TYPE_CHECKING
 
-from . import wire
+from . import clock, wire
 from .activation import Activation
 from .binding import EntityClass
 from .context import Context
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from .worker import Worker
 
 LOG = logging.getLogger("shardbus")
+DROP_LOG_SECONDS = 10.0
 
 
 class Credit:
@@ -75,6 +76,7 @@ class WorkerProtocol(Handler):
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self._node_has_all = False
         self._arrived = 0
+        self._log_drops_at = 0.0
         # A session uses one of them, but handlers of an earlier session may still be running.
         self.shards = ShardDelivery(self, executor)
         self.turns = TurnDelivery(self, executor)
@@ -119,6 +121,8 @@ class WorkerProtocol(Handler):
             self.turns.cancel(value)
         elif isinstance(value, wire.Part):
             self.turns.parts.add(value)
+        elif envelope.kind is wire.Kind.ABORT:
+            self.turns.abort(value)
         elif envelope.kind is wire.Kind.PART_ACK:
             self.turns.parts.acknowledged(value)
         else:
@@ -137,6 +141,14 @@ class WorkerProtocol(Handler):
             return DurableActivation(kind, durable, self._variables)
         context = Context(self.worker, type_name, entity_id, self.epoch)
         return Activation(kind, context, self._variables)
+
+    def answers_dropped(self, count: int) -> None:
+        """The node never sees these, so only the worker can count them."""
+        self.session.counters["replies_dropped"] += count
+        if count and clock.now() >= self._log_drops_at:
+            self._log_drops_at = clock.now() + DROP_LOG_SECONDS
+            LOG.warning("a reply was dropped because its entity was discarded or its session "
+                        "ended (%d so far)", self.session.counters["replies_dropped"])
 
     def idle(self) -> None:
         if self._left and self._node_has_all and not any(mode.busy for mode in self._modes):

@@ -7,16 +7,20 @@ from typing import Any, NamedTuple
 
 from .kinds import (
     ADDRESS_BYTES,
+    CALLS,
+    DETAILS_BYTES,
     DURABLE,
     FRAME_BYTES,
     HEADERS_BYTES,
     ID_BYTES,
+    INVALID_ARGUMENT,
     KEEP,
     LIFECYCLE,
     MAX_UINT64,
     METHOD_BYTES,
     OVERFLOW,
     PAYLOAD_BYTES,
+    REJECTED,
     RESUME,
     STOP_REASONS,
     TEXT_BYTES,
@@ -81,6 +85,7 @@ class Welcome(NamedTuple):
     lifecycle: bool = False
     durable: bool = False
     transfer: bool = False
+    calls: bool = False
 
 
 class Refusal(NamedTuple):
@@ -169,6 +174,8 @@ def parse_reply(envelope: Envelope) -> Reply:
         if code == 0:
             raise Malformed("an error without a code")
         text = as_text(body[1], TEXT_BYTES) if len(body) > 1 else ""
+        if code == INVALID_ARGUMENT and len(body) > 2 and isinstance(body[2], bytes):
+            return Reply(envelope.correlation, REJECTED, text, as_bytes(body[2], DETAILS_BYTES))
         return Reply(envelope.correlation, code, text, b"")
     empty = not body or body[0] is None
     return Reply(envelope.correlation, 0, "",
@@ -208,7 +215,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS)))
 
 
 def _refuse_zero() -> int:
@@ -276,6 +283,10 @@ def parse_part_ack(envelope: Envelope) -> int:
     return as_int(as_list(envelope.body, 1)[0])
 
 
+def parse_abort(envelope: Envelope) -> int:
+    return as_int(as_list(envelope.body, 1)[0], MAX_UINT64)
+
+
 class Notice(NamedTuple):
     type: str
     id: bytes | None  # None: every entity of the type
@@ -295,7 +306,7 @@ PARSERS = {
     Kind.NO_SESSION: parse_refusal, Kind.CREDIT: parse_credit, Kind.RESTORE: parse_restore,
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
-    Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure,
+    Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure, Kind.ABORT: parse_abort,
 }
 
 

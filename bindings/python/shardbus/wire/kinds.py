@@ -11,9 +11,11 @@ LIFECYCLE = "lifecycle"
 DURABLE = "durable"
 TRANSFER = "transfer"
 PRESSURE = "pressure"
+CALLS = "calls"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
+INVALID_ARGUMENT, REJECTED = 26, 44  # a rejection travels as the first, with details (CALLS.md)
 FLAG_GREETED = 1
 FRAME_BYTES = 1 << 20
 PAYLOAD_BYTES = FRAME_BYTES - 4096
@@ -23,6 +25,8 @@ METHOD_BYTES = 128
 CORRELATION_BYTES = 40
 HEADERS_BYTES = 8192
 TEXT_BYTES = 1024
+REASON_BYTES = 128
+DETAILS_BYTES = 65536
 ADDRESS_BYTES = 256
 TIME_LEFT_MS = 86_400_000
 SHARD_COUNT = 65536
@@ -46,6 +50,7 @@ class Kind(enum.IntEnum):
     WHO = 19
     HERE = 20
     PRESSURE = 21
+    WITHDRAW = 22
     MOVED = 30
     TABLE = 31
     FENCE = 32
@@ -88,6 +93,7 @@ class Kind(enum.IntEnum):
     EFFECT = 79
     PART = 80
     PART_ACK = 81
+    ABORT = 82
 
 
 TABLE_BYTE = bytes([Kind.TABLE])
