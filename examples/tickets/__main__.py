@@ -9,7 +9,6 @@ import shardbus
 from . import settings, values
 from .client import BoxOffice
 from .order import Line, OrderState, Status
-from .rejections import Rejected
 
 
 def row(text: str) -> dict[str, Decimal]:
@@ -78,8 +77,8 @@ def main() -> int:
     try:
         with shardbus.connect(settings.NODES, timeout=30) as bus:
             return run(BoxOffice(bus), options)
-    except Rejected as rejected:
-        print(f"{rejected.name}: {rejected.detail}", file=sys.stderr)
+    except shardbus.Rejected as rejected:
+        print(f"{rejected.reason}: {rejected.details}", file=sys.stderr)
     except shardbus.ShardbusError as error:
         print(f"error: {error}", file=sys.stderr)
     return 1

@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 
 import shardbus
+from shardbus import Rejected
 
 from .order import Line
-from .rejections import Rejected, rejections
 
 
 @dataclass
@@ -48,8 +48,8 @@ class Cart:
 
     async def _hold(self, show: str, seats: list[str]) -> Decimal:
         # An ask is not part of the cart's commit. A hold that a crash leaves behind just expires.
-        with rejections():
-            price: Decimal = await self.ctx.entity("show", show).ask_async(
-                "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30, reply_type=Decimal,
-                retry=shardbus.RetryPolicy())
+        # If the show rejects the hold, the cart's caller gets that rejection.
+        price: Decimal = await self.ctx.entity("show", show).ask_async(
+            "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30, reply_type=Decimal,
+            retry=shardbus.RetryPolicy())
         return price

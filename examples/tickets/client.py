@@ -10,7 +10,6 @@ import shardbus
 from .cart import CartState
 from .catalog import CATALOG_ID
 from .order import OrderState
-from .rejections import rejections
 from .show import ShowState
 
 Reply = TypeVar("Reply")
@@ -54,7 +53,6 @@ class BoxOffice:
 
     def _ask(self, reply_type: type[Reply], type_name: str, entity_id: str, method: str,
              **payload: Any) -> Reply:
-        with rejections():
-            reply: Reply = self._bus.entity(type_name, entity_id).ask(
-                method, payload, self._timeout, reply_type=reply_type, retry=shardbus.RetryPolicy())
+        reply: Reply = self._bus.entity(type_name, entity_id).ask(
+            method, payload, self._timeout, reply_type=reply_type, retry=shardbus.RetryPolicy())
         return reply

@@ -53,7 +53,8 @@ class OrderState:
         return self.status in (Status.CONFIRMED, Status.DECLINED, Status.REFUNDED)
 
 
-@shardbus.host("order", shards=32, persistence="state", idle_timeout=300, slow_handler=None)
+@shardbus.host("order", shards=32, persistence="state", idle_timeout=300, slow_handler=None,
+               max_concurrency=64)  # on each broker, to protect the payment service
 class Order:
     state: OrderState
 
@@ -64,14 +65,14 @@ class Order:
         self.state = OrderState(Status.CHARGING, lines, card)
         self._continue_with("charge")
 
-    async def charge(self) -> None:
+    async def charge(self, key: str = "") -> None:
+        key = key or self.ctx.message_id  # the same if a crash makes this step run again
         try:
             self.state.charge = await self.ctx.blocking(
-                payments.charge, self._key("charge"), self.ctx.id, self.state.card,
-                self.state.total)
+                payments.charge, key, self.ctx.id, self.state.card, self.state.total)
         except payments.NoAnswer as error:
             # The card may have been charged, so giving up is not an option.
-            self._retry("charge", error)
+            self._retry("charge", key, error)
         except payments.Declined:
             self.state.status = Status.DECLINED
             self._release_seats()
@@ -93,11 +94,12 @@ class Order:
             self._release_seats()
             self._continue_with("refund")
 
-    async def refund(self) -> None:
+    async def refund(self, key: str = "") -> None:
+        key = key or self.ctx.message_id
         try:
-            await self.ctx.blocking(payments.refund, self._key("refund"), self.state.charge)
+            await self.ctx.blocking(payments.refund, key, self.state.charge)
         except payments.NoAnswer as error:
-            self._retry("refund", error)
+            self._retry("refund", key, error)
         else:
             self.state.status = Status.REFUNDED
 
@@ -112,14 +114,10 @@ class Order:
     def _continue_with(self, step: str) -> None:
         self.ctx.entity("order", self.ctx.id).tell(step)
 
-    def _key(self, step: str) -> str:
-        """Returns an idempotency key that is the same in every attempt of the step."""
-        return f"{self.ctx.id}/{step}"
-
-    def _retry(self, step: str, error: Exception) -> None:
+    def _retry(self, step: str, key: str, error: Exception) -> None:
         """Runs the step again later. Raising would make its message a dead letter."""
         delay = min(FIRST_RETRY_SECONDS * 2 ** self.state.retries, LONGEST_RETRY_SECONDS)
         log.warning("order %s: %s failed (%s); next try in %g s", self.ctx.id, step, error, delay)
         if delay < LONGEST_RETRY_SECONDS:
             self.state.retries += 1
-        self.ctx.set_reminder("retry", delay, step)
+        self.ctx.set_reminder("retry", delay, step, key)  # a new message, so it needs the old key

@@ -5,7 +5,6 @@ from contextlib import closing
 from decimal import Decimal
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
-from urllib.parse import quote
 
 from . import settings
 
@@ -29,7 +28,7 @@ def refund(key: str, charge_id: int) -> None:
 
 
 def _post(path: str, key: str, request: dict[str, object]) -> int:
-    headers = {"Content-Type": "application/json", "Idempotency-Key": quote(key)}
+    headers = {"Content-Type": "application/json", "Idempotency-Key": key}
     try:
         with closing(HTTPConnection(settings.PAYMENTS, timeout=settings.PAYMENT_TIMEOUT)) as http:
             http.request("POST", path, json.dumps(request).encode(), headers)

@@ -7,9 +7,9 @@ from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 
 import shardbus
+from shardbus import Rejected
 
 from .catalog import CATALOG_ID
-from .rejections import Rejected
 
 
 @dataclass
@@ -78,7 +78,7 @@ class Show:
         self._end_hold(order)
         self.state.sold = {seat: owner for seat, owner in self.state.sold.items() if owner != order}
 
-    @shardbus.read_only
+    @shardbus.read_only(coalesce=True)  # buyers who load the seat map together share one read
     def get(self) -> ShowState:
         if not self.state.prices:
             raise Rejected("no_such_show", self.ctx.id)

@@ -4,8 +4,8 @@ import dataclasses
 import random
 from decimal import Decimal
 
+from shardbus import Rejected
 from tickets.order import Status
-from tickets.rejections import Rejected
 from waiting import wait_until
 
 FRONT = [f"A{number}" for number in range(1, 7)]
@@ -35,7 +35,7 @@ class Buyer:
         try:
             call(self.visit.cart, *arguments)
         except Rejected as rejected:
-            if rejected.name != "seat_taken":
+            if rejected.reason != "seat_taken":
                 raise
             self.visit.refusals += 1
             return False
