@@ -11,7 +11,7 @@ from .error_table import InvalidArgument
 from .marks import Marks
 
 YEAR_DAYS = 365
-MAX_DELAY_DAYS = 36_500
+REMINDER_DAYS = 36_500
 MAX_CONCURRENCY = 1_000_000
 MAX_COUNT = (1 << 32) - 1
 MAX_MAILBOX = 1_000_000

@@ -174,7 +174,7 @@ class Context:
 
         Timers move with the shard, and end with passivation or a restart.
         """
-        self._timer(name, self._delay(seconds), 0, method, payload)
+        self._timer(name, self._delay("timer", seconds), 0, method, payload)
 
     def set_periodic_timer(self, name: str, seconds: float, method: str,
                            payload: Any = None) -> None:
@@ -203,7 +203,7 @@ class Context:
 
     def set_reminder(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
         """Like `set_timer`, but it activates a passivated entity and survives any restart."""
-        self._reminder(_SET_TIMER, name, self._delay(seconds), 0, method,
+        self._reminder(_SET_TIMER, name, self._delay("reminder", seconds), 0, method,
                        self._own_message("reminder", name, method, payload))
 
     def set_periodic_reminder(self, name: str, seconds: float, method: str,
@@ -228,14 +228,15 @@ class Context:
             raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
                                  "the lifecycle feature; upgrade the node")
 
-    def _delay(self, seconds: float) -> int:
+    def _delay(self, what: str, seconds: float) -> int:
         """A time in the past is due now."""
         past = isinstance(seconds, (int, float)) and seconds < 0
-        days = behaviour.MAX_DELAY_DAYS if self._worker._session.has_calls else behaviour.YEAR_DAYS
+        far = what == "reminder" and self._worker._session.has_calls
+        days = behaviour.REMINDER_DAYS if far else behaviour.YEAR_DAYS
         return behaviour.milliseconds("seconds", 0 if past else seconds, days)
 
     def _period(self, what: str, name: str, seconds: float) -> int:
-        period = self._delay(seconds)
+        period = self._delay(what, seconds)
         if not period:
             raise InvalidArgument(f"{what} {name!r} has period {seconds}; use at least 0.001 s")
         return period
