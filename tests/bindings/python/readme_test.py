@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 import shardbus
 from daemons import SOURCE
 from fake_broker import FakeBroker
@@ -37,6 +38,15 @@ def test_host():
     with FakeBroker() as broker, shardbus.Worker(broker.address, [names["Cart"]]):
         with shardbus.connect(broker.address) as bus:
             assert bus.entity("cart", "c").ask("add", {"name": "tea"}) == 1
+
+
+def test_rejections():
+    names = {}
+    exec(BLOCKS[4], names)
+    show = names["Show"](None)
+    show.buy("A1")
+    with pytest.raises(shardbus.Rejected, match="seat_taken"):
+        show.buy("A1")
 
 
 def test_dataclasses():

@@ -1,0 +1,69 @@
+"""Deactivation hooks cannot keep an entity, a shard or a worker from going on."""
+
+import contextlib
+import threading
+
+import pytest
+import shardbus
+from calls_entities import OPEN, opened
+from daemons import PATIENCE
+from waiting import wait_until
+
+FLAGS = ("--builtin-types", "false", "--handoff-timeout", "1s")
+
+
+class Base:
+    state: list
+
+    def __init__(self, ctx):
+        self.ctx = ctx
+
+    def node(self):
+        return self.ctx.node
+
+
+def test_an_entity_serves_again_after_a_hook_that_never_ends(cluster, tmp_path):
+    @shardbus.host("thread", 1)
+    class OnThread(Base):
+        @shardbus.on_deactivate
+        def stopping(self):
+            OPEN["hooks"].wait()
+
+    @shardbus.host("loop", 1, persistence="state")
+    class OnLoop(Base):
+        @shardbus.on_deactivate
+        async def stopping(self):
+            await opened("hooks")
+
+    node = cluster.add("a", *FLAGS, "--store", f"sqlite:{tmp_path}/db")
+    worker = cluster.worker(node, [OnThread, OnLoop], threads=1)
+    cluster.callback(OPEN["hooks"].set)
+    entities = [worker.entity(kind, "e") for kind in ("loop", "thread")]
+    for _ in range(2):
+        assert [entity.ask("node", timeout=PATIENCE) for entity in entities] == ["a", "a"]
+        for entity in entities:
+            entity.tell("$passivate")
+    worker.stop(0.1)
+    assert not worker.link.runs()
+
+
+@pytest.mark.parametrize("hook", ["ask", pytest.param("ask_async", marks=pytest.mark.full)])
+def test_a_shard_moves_although_its_hooks_ask_each_other(cluster, hook):
+    moved = threading.Event()
+
+    @shardbus.host("pair", 1)
+    class Pair(Base):
+        @shardbus.on_deactivate
+        def stopping(self):
+            other = self.ctx.entity("pair", self.ctx.id[::-1])
+            with contextlib.suppress(shardbus.ShardbusError):
+                return moved.is_set() or getattr(other, hook)("node", timeout=None)
+
+    first = cluster.add("a", *FLAGS)
+    worker = cluster.worker(first, [Pair])
+    pair = [worker.entity("pair", name) for name in ("xy", "yx")]
+    assert [one.ask("node", timeout=PATIENCE) for one in pair] == ["a", "a"]
+    cluster.worker(cluster.add("b", *FLAGS), [Pair])
+    cluster.callback(moved.set)
+    wait_until(lambda: cluster.ctl("move", "pair:0", "b").returncode == 0)
+    wait_until(lambda: [one.ask("node", timeout=PATIENCE) for one in pair] == ["b", "b"])
