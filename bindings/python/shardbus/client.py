@@ -118,10 +118,11 @@ class Caller:
         key, that error is also a NotAuthorised.
         """
         checks.seconds(timeout)
-        if threading.current_thread() is self.link:
+        if self.link.in_callback():
             raise WouldDeadlock("do not flush in callbacks")
         tells, done = self._own_link().queue.tells, blocking.Event()
         flush = tells.begin_flush(done.set)
+        self.link.take_over()
         try:
             done.wait(timeout)
             tells.end_flush(flush)
@@ -174,8 +175,8 @@ class Caller:
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                    operation: Optional[EntityId], reply_type: Any = None,
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
-        handle = AskHandle()
-        result = AskFuture(address, functools.partial(self._own_link().queue.cancel, handle))
+        handle, link = AskHandle(), self._own_link()
+        result = AskFuture(address, functools.partial(link.queue.cancel, handle))
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 
@@ -191,16 +192,20 @@ class Caller:
                 result.set_exception(failure)
             finally:
                 OPEN_ASKS.pop(result, None)
+                link.futures.discard(result)
 
         deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
         call = make_call(*address, method, value, operation, deadline=deadline, done=done,
                          handle=handle)
         older = None if operation is None else packing.pack_as_0_2(value)
         OPEN_ASKS[result] = self
+        link.futures.add(result)
+        link.take_over()
         try:
             self._submit_ask(self._stamped(call, waits), retry, older)
         except BaseException:
             OPEN_ASKS.pop(result, None)
+            link.futures.discard(result)
             raise
         return result
 
@@ -211,10 +216,11 @@ class Caller:
         inbox = self._inbox
         if inbox is None or inbox.loop is not loop:
             inbox = self._inbox = Inbox(loop)
+        self.link.invited = inbox.driving_loop
         type_name, entity_id = address
         limit, group = self._ask_limits.get(loop), (type_name, method)
         outcome, handle = loop.create_future(), AskHandle()
-        done = functools.partial(inbox.post, _end_awaited_ask, outcome, limit, group)
+        done = functools.partial(inbox.run, _end_awaited_ask, outcome, limit, group)
         try:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
@@ -280,7 +286,7 @@ class Entity:
         `retry` replaces the client's retry policy.
         `reply_type` converts the reply, for example to a dataclass or a list of them.
         """
-        if threading.current_thread() is self._caller.link:
+        if self._caller.link.in_callback():
             raise WouldDeadlock("use ask_future in callbacks")
         future = self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
                                          reply_type, retry, waits=True)
@@ -324,7 +330,7 @@ class Entity:
         In a handler the default is 30 seconds, because entities may be waiting for each other.
         """
         checks.seconds(timeout)
-        if threading.current_thread() is self._caller.link:
+        if self._caller.link.in_callback():
             raise WouldDeadlock("use tell in callbacks")
         waiting = WaitingTell()
         self._caller.tell((self.type, self.id), method, payload, operation, waiting)
@@ -436,7 +442,7 @@ class Client(Caller):
 
 
 class AsyncClient(Client):
-    """The same for asyncio. A thread owns the socket, so that a cancelled await loses nothing."""
+    """The same for asyncio. The event loop does the I/O while it is making asks."""
 
     control = Caller.control_async
     flush = Caller.flush_async

@@ -13,6 +13,7 @@ from . import clock
 from .dialer import Dialer
 from .handshake import FAILED, Handshake, Next
 from .mechanism_probe import MechanismProbe
+from .poller import Poller
 from .resolver import Resolver
 from .session import Session
 
@@ -32,7 +33,7 @@ class Dealer:
     It makes a new socket, to the next endpoint, whenever the session wants one. Threads: its own.
     """
 
-    def __init__(self, context: zmq.Context, poller: zmq.Poller, session: Session,
+    def __init__(self, context: zmq.Context, poller: Poller, session: Session,
                  resolver: Resolver):
         self.session = session
         self._context = context
@@ -50,7 +51,7 @@ class Dealer:
         """Frames are left that the socket did not take."""
         return bool(self._frames)
 
-    def receive(self, ready: dict) -> None:
+    def receive(self, ready: set) -> None:
         if self._probe is not None:
             mechanism = self._probe.result()
             if mechanism is not None:
@@ -97,6 +98,7 @@ class Dealer:
         if self._probe is not None:
             self._frames.clear()
         while self._frames and self._socket is not None:
+            self._poller.used.add(self._socket)
             try:
                 self._socket.send(self._frames[0], zmq.DONTWAIT)
             except zmq.Again:
@@ -137,8 +139,8 @@ class Dealer:
         self._handshake.configure(self._socket)
         self._monitor = self._socket.get_monitor_socket(
             BROKEN | FAILED | zmq.EVENT_HANDSHAKE_SUCCEEDED)
-        self._poller.register(self._socket, zmq.POLLIN)
-        self._poller.register(self._monitor, zmq.POLLIN)
+        self._poller.register(self._socket)
+        self._poller.register(self._monitor)
         try:
             self._socket.connect(endpoint)
         except zmq.ZMQError as error:

@@ -6,7 +6,6 @@ import asyncio
 import contextvars
 import decimal
 import logging
-import signal
 import threading
 import weakref
 from collections.abc import Coroutine
@@ -16,6 +15,7 @@ from . import blocking, tracing
 from .error_table import HandlerFailed
 from .gate import Gate
 from .inbox import Inbox
+from .loop_driver import raises_on_ctrl_c
 from .loop_relay import LoopRelay
 from .scope import CHILD_TASK, SCOPE, held_gate
 
@@ -86,9 +86,7 @@ class HandlerLoop(Inbox):
     @staticmethod
     def is_interrupt(error: BaseException) -> bool:
         """True if `error` may be a Ctrl-C that happened to arrive while a handler was running."""
-        return (isinstance(error, KeyboardInterrupt)
-                and threading.current_thread() is threading.main_thread()
-                and signal.getsignal(signal.SIGINT) is signal.default_int_handler)
+        return isinstance(error, KeyboardInterrupt) and raises_on_ctrl_c()
 
     def close(self) -> None:
         self.post(self._detach)

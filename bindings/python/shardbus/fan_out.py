@@ -6,7 +6,6 @@ As with Admin, their users are written once, as coroutines; a BlockingFanOut nev
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Sequence
 from concurrent.futures import Future
 from typing import Any
@@ -89,7 +88,7 @@ class BlockingFanOut(FanOut):
 
     def _send(self, entity_id: bytes, method: str, payload: Any,
               operation: str | bytes | None, limit: float | None = None) -> Future[Any]:
-        if threading.current_thread() is self._caller.link:
+        if self._caller.link.in_callback():
             raise WouldDeadlock("do not wait for a split key in callbacks")
         return self._caller.ask_future(
             (self._type, entity_id), method, payload, self.time_left(limit), operation,

@@ -6,8 +6,11 @@ import asyncio
 import collections
 import contextlib
 import contextvars
+import functools
 from collections.abc import Callable
 from typing import Any
+
+from .loop_driver import raises_on_ctrl_c
 
 BATCH = 256  # callbacks per loop iteration, so that I/O and timers are not starved
 
@@ -25,6 +28,18 @@ class Inbox:
         self._calls.append((function, arguments))
         if not self._scheduled:
             self._schedule()
+
+    def run(self, function: Callable[..., None], *arguments: Any) -> None:
+        """Like `post`, but calls at once if that is possible and keeps the order."""
+        if not self._calls and asyncio._get_running_loop() is self.loop:
+            function(*arguments)
+        else:
+            self.post(function, *arguments)
+
+    @functools.cached_property
+    def driving_loop(self) -> asyncio.AbstractEventLoop | None:
+        """Read on the loop. None if Ctrl-C could leave a link's step half done there."""
+        return None if raises_on_ctrl_c() else self.loop
 
     def _schedule(self) -> None:
         self._scheduled = True

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import contextvars
 import enum
+import inspect
+import types
 from collections.abc import Callable, Hashable
 from typing import Any, Protocol
 
@@ -24,6 +26,14 @@ THREAD, LOOP, ANY = Place.THREAD, Place.LOOP, Place.ANY  # faster to look up
 
 # A step receives the job, whose `value` is the previous step's result, awaited if it is awaitable.
 Step = tuple[Place, Callable[[Any], Any]]
+_PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
+
+
+def awaitable(value: object) -> bool:
+    kind = type(value)
+    if kind is types.GeneratorType:
+        return inspect.isawaitable(value)
+    return kind not in _PLAIN and getattr(kind, "__await__", None) is not None
 
 
 class Subject(Protocol):
@@ -45,7 +55,8 @@ class Job:
     """Steps that run in sequence with the same context variables, until one raises."""
 
     __slots__ = ("subject", "steps", "on_error", "urgent", "scope", "variables", "value", "ticket",
-                 "_admitted")
+                 "_admitted", "has_task")
+    has_task: bool
 
     ticket: Ticket
 

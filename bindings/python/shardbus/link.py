@@ -1,14 +1,14 @@
-"""The thread that owns the sockets and drives what speaks over them."""
+"""Owns the sockets, and drives the sessions that speak over them."""
 
 from __future__ import annotations
 
+import asyncio
 import collections
 import heapq
 import itertools
 import logging
 import math
 import os
-import socket
 import threading
 from typing import Callable, Optional, Union
 
@@ -18,7 +18,9 @@ from . import clock, final_flush
 from .call import Call
 from .dealer import Dealer
 from .error_table import NotAuthorised, Stopped, Unreachable
+from .loop_driver import LoopDriver
 from .owners import Owners
+from .poller import Poller
 from .resolver import Resolver
 from .send_queue import SendQueue
 from .session import Session
@@ -30,9 +32,10 @@ LAST_WAIT = 2.0  # seconds to close the sockets after the final flush
 
 
 class Link(threading.Thread):
-    """Runs one session, or the sessions of a client that goes to the owners, in one thread.
+    """Runs one session, or the sessions of a client that goes to the owners, one step at a time.
 
-    Threads: `call` and `stop` may be used from any; everything else belongs to this thread.
+    Its thread runs the steps, except while it lends the link to an event loop that keeps using it.
+    "The link's thread" in this package means whichever of the two is running the step.
     """
 
     def __init__(self, session: Union[Session, Owners]):
@@ -53,16 +56,17 @@ class Link(threading.Thread):
         self._stop_by = math.inf  # then a stop gives up, even if the node responds
         self._over = threading.Event()  # see `runs`
         self._resolver = Resolver(self.call)
-        self._poller = zmq.Poller()
+        self.invited: Optional[asyncio.AbstractEventLoop] = None  # set by a loop that uses the link
+        self.futures: set = set()  # of open asks; their callbacks must not run on an event loop
+        self._driver: Optional[LoopDriver] = None
+        self._stepping: Optional[int] = None  # the thread that is in a step
         self._dealers: dict = {}  # by session
 
     # --- from any thread ---
 
     def start(self) -> None:
         # Only now, so that a worker may be created before a fork and started after it.
-        self._wake_in, self._wake_out = socket.socketpair()
-        self._wake_in.setblocking(False)
-        self._wake_out.setblocking(False)
+        self._poller = Poller()
         self._zmq = zmq.Context()  # of our own: a shared one could be terminated by others
         self._pid = os.getpid()
         final_flush.LINKS.add(self)
@@ -108,12 +112,20 @@ class Link(threading.Thread):
             self.wake()
 
     def wake(self) -> None:
-        if not self._awake:
-            self._awake = True
-            try:
-                self._wake_out.send(b"w")
-            except OSError:
-                pass  # full: it wakes up anyway
+        if not self._awake and self._stepping != threading.get_ident():
+            self._awake, driver = True, self._driver
+            if driver is None or not driver.step_soon():
+                self._poller.wake()
+
+    def take_over(self) -> None:
+        """Makes the thread run the steps, because the caller may keep the event loop from it."""
+        self.invited, driver = None, self._driver
+        if driver is not None:
+            driver.end()
+
+    def in_callback(self) -> bool:
+        """True if the caller runs within a step, where waiting for the link would never end."""
+        return self._stepping == threading.get_ident() or threading.current_thread() is self
 
     def wait_welcome(self, timeout: float) -> None:
         """Waits for the first session. Raises the node's rejection or Unreachable."""
@@ -134,7 +146,8 @@ class Link(threading.Thread):
         if not self.runs():
             return
         self.call(self._begin_stop)
-        if threading.current_thread() is self:
+        self.take_over()
+        if self.in_callback():
             return
         try:
             while not self.wait_over(timeout):
@@ -182,10 +195,12 @@ class Link(threading.Thread):
 
     def run(self) -> None:
         self._looping = True
-        self._poller.register(self._wake_in, zmq.POLLIN)
         try:
+            due = True
             while not self._stopping:
-                self._turn()
+                due = self._step(0 if due else self._wait_seconds())
+                if self.invited is not None:
+                    due |= self._lend()
             self._send()
         finally:
             self.queue.close()
@@ -198,8 +213,7 @@ class Link(threading.Thread):
                 for dealer in self._dealers.values():
                     dealer.finish()
                 self._zmq.term()
-                self._wake_in.close()
-                self._wake_out.close()
+                self._poller.close()
             finally:
                 final_flush.LINKS.discard(self)
                 self._over.set()
@@ -232,11 +246,38 @@ class Link(threading.Thread):
             self.session.stop()
             self._stopping = True
 
-    def _turn(self) -> None:
-        ready = dict(self._poller.poll(self._wait_ms()))
-        if self._wake_in.fileno() in ready:
-            self._wake_in.recv(4096)
-        self._awake = False
+    def _needs_thread(self) -> bool:
+        return bool(self.futures) or self._stopping or self._final is not None
+
+    def _lend(self) -> bool:
+        loop, self.invited = self.invited, None
+        if loop is None or self._poller.descriptor is None or self._needs_thread():
+            return False
+        try:
+            self._driver = LoopDriver(loop, self._poller.descriptor, self._step_on_loop)
+        except OSError:  # out of descriptors
+            return False
+        self._driver.watch()
+        self._driver = self.invited = None
+        return True
+
+    def _step_on_loop(self) -> bool:
+        if self._needs_thread():
+            self.take_over()
+            return False
+        return self._step(0)
+
+    def _step(self, wait: float) -> bool:
+        """Reads all input, does what follows from it, and sends once. True if more is due."""
+        ready = self._poller.poll(wait)
+        try:
+            self._stepping, self._awake = threading.get_ident(), False
+            self._process(ready)
+        finally:
+            self._stepping = None
+        return self._poller.has_input() or bool(self._calls)
+
+    def _process(self, ready: set) -> None:
         for dealer in self._dealers.values():
             dealer.receive(ready)
         self._queue_timers(clock.now())
@@ -271,16 +312,14 @@ class Link(threading.Thread):
         elif self.session.refused:
             self._settled.set()
 
-    def _wait_ms(self) -> int:
-        if self._calls:
-            return 0
+    def _wait_seconds(self) -> float:
         deadline = self.session.next_deadline()
         wait = IDLE_WAIT if deadline is None else max(0.0, deadline - clock.now())
         if self._timers:
             wait = min(wait, max(0.0, self._timers[0][0] - clock.now()))
         if self._final is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
-        return int(min(wait, IDLE_WAIT) * 1000) + (1 if wait > 0 else 0)
+        return min(wait, IDLE_WAIT)
 
     def _run_calls(self) -> None:
         while self._calls:

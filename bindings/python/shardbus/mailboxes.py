@@ -10,7 +10,6 @@ import collections
 import math
 import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future
 from typing import Any, NamedTuple, Protocol
 
 from . import clock, wire
@@ -18,6 +17,7 @@ from .activation import Activation
 from .executor import Executor
 from .job import Job
 from .move import Move
+from .pool import Item
 
 
 class Delivery(NamedTuple):
@@ -57,7 +57,7 @@ class _Turn:
         self._box = box
         self.work = work
         self.claim = threading.Lock()
-        self.queued: Future[Any] | None = None
+        self.queued: Item | None = None
 
     def admit(self) -> bool:
         return self._owner._admit(self._box, self)

@@ -6,6 +6,8 @@ import contextlib
 
 import zmq
 
+from .poller import Poller
+
 GREETING_START = b"\xff" + bytes(8) + b"\x7f\x03"
 MECHANISM = slice(12, 32)
 
@@ -13,7 +15,7 @@ MECHANISM = slice(12, 32)
 class MechanismProbe:
     """A STREAM socket, so that the endpoint means what it means to the session's socket."""
 
-    def __init__(self, context: zmq.Context[zmq.Socket[bytes]], poller: zmq.Poller,
+    def __init__(self, context: zmq.Context[zmq.Socket[bytes]], poller: Poller,
                  endpoint: str) -> None:
         self._poller = poller
         self._received = b""
@@ -23,8 +25,8 @@ class MechanismProbe:
         self._socket.setsockopt(zmq.IPV6, "[" in endpoint)
         self._monitor = self._socket.get_monitor_socket(
             zmq.EVENT_CLOSED | zmq.EVENT_CONNECT_RETRIED)
-        poller.register(self._socket, zmq.POLLIN)
-        poller.register(self._monitor, zmq.POLLIN)
+        poller.register(self._socket)
+        poller.register(self._monitor)
         self._socket.connect(endpoint)
 
     def result(self) -> bytes | None:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import logging
 import threading
 import time
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import Future
-from typing import Any, NamedTuple
+from typing import Any
 
+LOG = logging.getLogger("shardbus")
 MAX_EXTRA_THREADS = 1024
 STALL_SECONDS = 0.1
 SINGLE_THREAD_STALL_SECONDS = 1.0  # such programs may rely on their one thread, so wait longer
@@ -23,11 +25,20 @@ def current() -> Pool | None:
     return getattr(_local, "pool", None)
 
 
-class _Item(NamedTuple):
-    future: Future[Any]
-    function: Callable[..., Any]
-    arguments: tuple[Any, ...]
-    key: Hashable
+class Item:
+    __slots__ = ("function", "argument", "key")
+
+    def __init__(self, function: Callable[[Any], None], argument: Any, key: Hashable) -> None:
+        self.function = function
+        self.argument = argument
+        self.key = key
+
+    def run(self) -> None:
+        argument, self.argument = self.argument, None  # it may refer back to this item
+        try:
+            self.function(argument)
+        except BaseException:
+            LOG.exception("a handler thread failed")
 
 
 class Pool:
@@ -48,10 +59,13 @@ class Pool:
     def __init__(self, threads: int, name: str) -> None:
         self._size = threads
         self._name = name
-        self._changed = threading.Condition()  # guards everything below
-        self._queue: collections.OrderedDict[Future[Any], _Item] = collections.OrderedDict()
-        self._urgent: collections.OrderedDict[Future[Any], None] = collections.OrderedDict()
-        self._by_key: dict[Hashable, Future[Any]] = {}
+        self._lock = threading.RLock()  # guards everything below
+        self._changed = threading.Condition(self._lock)
+        self._idle = 0
+        self._waking = False  # an idle thread was notified and has not run yet
+        self._queue: collections.OrderedDict[Item, None] = collections.OrderedDict()
+        self._urgent: collections.OrderedDict[Item, None] = collections.OrderedDict()
+        self._by_key: dict[Hashable, Item] = {}
         self._awaited: collections.Counter[Hashable] = collections.Counter()
         self._started = 0  # permanent threads
         self._busy: set[int] = set()
@@ -67,42 +81,51 @@ class Pool:
     def size(self) -> int:
         return self._size
 
-    def submit(self, function: Callable[..., Any], *arguments: Any, key: Hashable = None,
-               urgent: bool = False) -> Future[Any]:
+    def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Raises RuntimeError after `stop`."""
         future: Future[Any] = Future()
-        with self._changed:
-            if self._stopped:
-                raise RuntimeError("stopped")
-            self._queue[future] = _Item(future, function, arguments, key)
-            self._by_key[key] = future
-            if urgent:
-                self._urgent[future] = None
-            if self._started < self._size and self._spawn(str(self._started), self._work):
-                self._started += 1
-            self._changed.notify()
-            self._add_threads()
-            if not self._watching and self._saturated():
-                self._watching = self._spawn("watch", self._watch)
+        if self.post(_fulfil, (future, function, arguments), None, False) is None:
+            raise RuntimeError("stopped")
         return future
 
-    def discard(self, future: Future[Any]) -> None:
+    def post(self, function: Callable[[Any], None], argument: Any, key: Hashable,
+             urgent: bool) -> Item | None:
+        """Queues a call without the cost of a future. Returns None after `stop`."""
+        item = Item(function, argument, key)
+        with self._lock:
+            if self._stopped:
+                return None
+            self._queue[item] = None
+            self._by_key[key] = item
+            if urgent:
+                self._urgent[item] = None
+            if self._started < self._size and self._spawn(str(self._started), self._work):
+                self._started += 1
+            if self._idle and not self._waking:
+                self._wake_one()
+            if self._blocked:
+                self._add_threads()
+            if not self._watching and self._saturated():
+                self._watching = self._spawn("watch", self._watch)
+        return item
+
+    def discard(self, item: Item) -> None:
         """Removes an item from the queue, if it is still there."""
-        with self._changed:
-            if future in self._queue:
-                self._take(future).future.cancel()
+        with self._lock:
+            if item in self._queue:
+                self._take(item).argument = None
 
     @contextlib.contextmanager
     def waiting_for(self, keys: Sequence[Hashable]) -> Iterator[None]:
         """Declares that the calling pool thread is waiting for these entities."""
-        with self._changed:
+        with self._lock:
             self._blocked += 1
             self._awaited.update(keys)
             self._add_threads()
         try:
             yield
         finally:
-            with self._changed:
+            with self._lock:
                 self._blocked -= 1
                 for key in keys:
                     self._awaited[key] -= 1
@@ -111,7 +134,7 @@ class Pool:
 
     def rescue(self) -> None:
         """Starts temporary threads for urgent items that have no free thread."""
-        with self._changed:
+        with self._lock:
             if self._saturated():
                 room = MAX_EXTRA_THREADS - self._rescuers
                 for _ in range(min(len(self._urgent), self._size, room)):
@@ -119,14 +142,14 @@ class Pool:
 
     def cover_for(self, thread: int) -> None:
         """Adds a thread until this one has finished its item."""
-        with self._changed:
+        with self._lock:
             if (thread in self._busy - self._covered and len(self._covered) < MAX_EXTRA_THREADS
                     and self._spawn("substitute", self._work, thread)):
                 self._covered.add(thread)
 
     def stop(self) -> None:
         """Accepts nothing new. Queued items still run while the process lasts."""
-        with self._changed:
+        with self._lock:
             self._stopped = True
             self._changed.notify_all()
 
@@ -146,15 +169,35 @@ class Pool:
     def _saturated(self) -> bool:
         return len(self._queue) > self._size + len(self._covered) - len(self._busy)
 
-    def _take(self, future: Future[Any]) -> _Item:
-        item = self._queue.pop(future)
-        self._urgent.pop(future, None)
-        if self._by_key.get(item.key) is future:
+    def _wake_one(self) -> None:
+        """That thread wakes the next, so one thread handles a whole batch unless it blocks."""
+        self._waking = True
+        self._changed.notify()
+
+    def _next_for_thread(self, covers: int | None) -> Item | None:
+        while covers is None or covers in self._covered:
+            if self._queue:
+                # Urgent items go first three times out of four, so that the rest cannot starve.
+                urgent = self._urgent and self._taken % 4
+                return self._take(next(iter(self._urgent if urgent else self._queue)))
+            if self._stopped:
+                break
+            self._idle += 1
+            self._changed.wait()
+            self._idle -= 1
+            self._waking = False
+        return None
+
+    def _take(self, item: Item) -> Item:
+        del self._queue[item]
+        if self._urgent:
+            self._urgent.pop(item, None)
+        if self._by_key.get(item.key) is item:
             del self._by_key[item.key]
         self._taken += 1
         return item
 
-    def _next_for_extra_thread(self) -> Future[Any] | None:
+    def _next_for_extra_thread(self) -> Item | None:
         if self._extra >= min(self._blocked, MAX_EXTRA_THREADS) or not self._saturated():
             return None
         for key in self._awaited:
@@ -169,55 +212,49 @@ class Pool:
         return next(reversed(self._queue))  # a nested ask is newer than the asks that wait for it
 
     def _add_threads(self) -> None:
-        while (future := self._next_for_extra_thread()) is not None:
-            if not self._spawn("extra", self._work_extra, self._queue[future]):
+        while (item := self._next_for_extra_thread()) is not None:
+            if not self._spawn("extra", self._work_extra, item):
                 return
-            self._take(future)
+            self._take(item)
             self._extra += 1
 
     # --- thread bodies ---
 
     def _work(self, covers: int | None = None) -> None:
-        def relieved() -> bool:
-            return covers is not None and covers not in self._covered
-
         thread = threading.get_ident()
         while True:
-            with self._changed:
-                self._changed.wait_for(lambda: self._queue or self._stopped or relieved())
-                if not self._queue or relieved():
-                    return
-                # Urgent items go first three times out of four, so that the rest cannot starve.
-                urgent = self._urgent and self._taken % 4
-                item = self._take(next(iter(self._urgent if urgent else self._queue)))
-                self._busy.add(thread)
-            _run(item)
-            del item
-            with self._changed:
-                self._busy.remove(thread)
+            with self._lock:
+                self._busy.discard(thread)
                 if thread in self._covered:
                     self._covered.remove(thread)
                     self._changed.notify_all()
+                item = self._next_for_thread(covers)
+                if self._queue and self._idle and not self._waking:
+                    self._wake_one()
+                if item is None:
+                    return
+                self._busy.add(thread)
+            item.run()
 
-    def _work_extra(self, item: _Item) -> None:
-        _run(item)
-        with self._changed:
+    def _work_extra(self, item: Item) -> None:
+        item.run()
+        with self._lock:
             self._extra -= 1
             self._add_threads()
 
     def _work_urgent(self) -> None:
         while True:
-            with self._changed:
+            with self._lock:
                 if not self._urgent:
                     self._rescuers -= 1
                     return
                 item = self._take(next(iter(self._urgent)))
-            _run(item)
+            item.run()
 
     def _watch(self) -> None:
         taken, first_urgent = -1, None
         while True:
-            with self._changed:
+            with self._lock:
                 if self._stopped or not self._queue:
                     self._watching = False
                     return
@@ -231,10 +268,10 @@ class Pool:
             time.sleep(STALL_SECONDS if self._size > 1 else SINGLE_THREAD_STALL_SECONDS)
 
 
-def _run(item: _Item) -> None:
-    if item.future.set_running_or_notify_cancel():
+def _fulfil(work: tuple[Future[Any], Callable[..., Any], tuple[Any, ...]]) -> None:
+    if work[0].set_running_or_notify_cancel():
         try:
-            item.future.set_result(item.function(*item.arguments))
+            work[0].set_result(work[1](*work[2]))
         except BaseException as error:
-            item.future.set_exception(error)
-            del item  # the traceback refers to this frame
+            work[0].set_exception(error)
+            del work  # the traceback refers to this frame

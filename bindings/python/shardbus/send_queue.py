@@ -48,6 +48,7 @@ class WaitingTell:
                 # Credit may return only after the target has run, which may need a handler thread.
                 event = blocking.Event(target) if pool.current() else blocking.Event()
                 self.wake = event.set
+                self.queue._link.take_over()
                 if not self.ended:
                     event.wait(timeout)
             finally:
@@ -80,6 +81,7 @@ class SendQueue:
         self._link = link
         self._session = link.session
         self._max_count = link.session.settings.max_waiting
+        self._burst = self._max_count // 8
         self._max_bytes = link.session.settings.max_waiting_bytes
         self._lock = threading.RLock()  # a signal handler or a finalizer may tell
         # Payload bytes handed to the link, and those that it has passed on to the session.
@@ -221,8 +223,11 @@ class SendQueue:
     def _is_full(self, call: Call) -> bool:
         link, session = self._link, self._session  # `_bytes` and `_count`, inlined
         size = self._bytes_in - self._bytes_out + link.timer_bytes + session.waiting_bytes
+        count = link.waiting
+        if count >= self._burst:  # an event loop would send nothing before the burst has ended
+            link.take_over()
         # An empty queue takes any message, so that a low byte limit cannot block one for good.
-        return (link.waiting + session.waiting >= self._max_count
+        return (count + session.waiting >= self._max_count
                 or (size > 0 and size + len(call.payload) > self._max_bytes))
 
     def _overloaded(self) -> Overloaded:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import threading
 from collections.abc import Callable
 
 from . import blocking, clock, replies, wire
@@ -36,8 +35,9 @@ class SharedRead:
 
     def wait(self) -> bytes:
         """Returns the encoded reply, or raises the error."""
-        if threading.current_thread() is self._caller.link:
+        if self._caller.link.in_callback():
             raise WouldDeadlock("do not wait for a read in callbacks")
+        self._caller.link.take_over()
         while True:
             finished = blocking.Event(self._key.address)
             found = self._join_or_send(finished.set, lambda: None)

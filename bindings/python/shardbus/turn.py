@@ -5,8 +5,7 @@ from __future__ import annotations
 import collections
 import math
 import threading
-from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from . import clock, wire
 from .activation import Activation
@@ -14,6 +13,7 @@ from .cancel_signal import CancelSignal
 from .gate import Gate
 from .invocation import too_late
 from .job import Job
+from .pool import Item
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 from .scope import Scope
 
@@ -101,7 +101,7 @@ class Turn(Scope):
         self.started = False  # whether one of its jobs has finished
         self.outcome = EXPIRED  # until then
         self.data: bytes | None = None
-        self.entry: Future[Any] | None = None  # in the queue of the handler threads
+        self.entry: Item | None = None  # in the queue of the handler threads
         self.runner = self.headers = self.sender = self.port = None
         self.deadline = self._earliest = math.inf  # among the calls of the current job
         self._taken = 0  # calls in the current job

@@ -155,7 +155,7 @@ class Worker(Caller):
     def _launch(self, loop: Optional[HandlerLoop]) -> None:
         self._check_unused()
         handler_loop = loop or HandlerLoop(None)
-        self._executor = Executor(self._pool, handler_loop)
+        self._executor = Executor(self._pool, handler_loop, self.link)
         self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
         self._protocol = self._session.handler = WorkerProtocol(
             self, self._classes, self._executor, handler_variables(), self._backlog)
