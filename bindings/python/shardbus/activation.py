@@ -27,9 +27,6 @@ from .scope import SCOPE, Scope
 LOG = logging.getLogger("shardbus")
 
 _REFUSE: Step = (ANY, Invocation.refuse_method)
-_STEPS: dict[tuple[type[Invocation], bool], list[Step]] = {
-    (form, place is LOOP): [(place, form.run), (ANY, form.reply)]
-    for form in (Invocation, BatchInvocation) for place in (THREAD, LOOP)}
 
 
 def isolated(variables: contextvars.Context) -> contextvars.Context:
@@ -53,6 +50,7 @@ def _needs_this_thread(entity: object) -> bool:
 class Activation:
     __slots__ = ("kind", "context", "entity", "_state", "_variables", "_mutable", "key", "pinned",
                  "state_limit")
+    _FORMS: tuple[type[Invocation], ...] = (Invocation, BatchInvocation)
 
     def __init__(self, kind: EntityClass, context: Context, variables: contextvars.Context) -> None:
         self.kind = kind
@@ -102,18 +100,28 @@ class Activation:
     def invoke(self, calls: Sequence[wire.TurnCall], deadline: float,
                scope: Scope | None = None) -> Job:
         """Returns the job that calls a handler once, activating the entity if needed."""
-        address, method = calls[0][:2]
-        self.context._sender = sender = address[0] if isinstance(address, list) else None
+        address, method, _, _, _ = calls[0]
+        self.context._sender = sender = address[0] if type(address) is list else None
         if scope is not None:
             scope.sender = sender
+        plan = self.kind.plans.get(method)
+        if plan is None or self.entity is None or self.pinned:
+            return self._plan_invocation(calls, deadline, scope)
+        form, steps, on_loop = plan
+        job: Job = form(self, steps.copy(), on_loop, calls, deadline, scope)
+        return job
+
+    def _plan_invocation(self, calls: Sequence[wire.TurnCall], deadline: float,
+                         scope: Scope | None) -> Job:
+        method = calls[0].method
         if not self.kind.has_handler(method):
             return Invocation(self, [_REFUSE], False, calls, deadline, scope)
-        form = BatchInvocation if method in self.kind.batch_limits else Invocation
-        on_loop = self._place(method) is LOOP
-        steps = _STEPS[form, on_loop].copy()
-        if self.entity is None:
-            steps[:0] = self._start_steps()
-        return form(self, steps, on_loop, calls, deadline, scope)
+        form, place = self._FORMS[method in self.kind.batch_limits], self._place(method)
+        steps: list[Step] = [(place, form.run), (ANY, form.finish)]
+        if not self.pinned:
+            self.kind.plans[method] = (form, steps, place is LOOP)
+        first = self._start_steps() if self.entity is None else []
+        return form(self, first + steps, place is LOOP, calls, deadline, scope)
 
     def deactivate(self, reason: str = "moved", scope: Scope | None = None) -> Job:
         """Returns the job whose result is the state to hand over, None, or a Failure."""

@@ -72,6 +72,7 @@ class Binding:
         for parameter in self._signature.parameters.values():
             self._add(inner, parameter, names)
         self._port_is_first = bool(self.port) and self.port == list(self._signature.parameters)[0]
+        self._passes_single = not (self.port or self._converters or self._only_variadic)
 
     def _add(self, function: Any, parameter: Parameter, names: Mapping[str, Any]) -> None:
         name, hint = parameter.name, parameter.annotation
@@ -101,6 +102,8 @@ class Binding:
         """Raises DecodeFailed if a value does not fit its annotation."""
         if payload is None and port is None:
             return _NO_ARGUMENTS
+        if self._passes_single and type(payload) is not dict:
+            return [payload], {}
         positional: list[Any] = []
         named: dict[str, Any] = {}
         if isinstance(payload, dict) and all(isinstance(key, str) for key in payload):
@@ -223,6 +226,7 @@ class EntityClass:
         self.scope = durability.scope_of(cls)
         self.state = state_access(cls, self.scope, self.durability)
         self._bindings: dict[str, Binding] = {}
+        self.plans: dict[str, Any] = {}  # by handler: how an active entity runs it
         self._is_async: dict[str, bool] = {}
         self._takes_reason: dict[str, bool] = {}
         marks = marks_in(cls)

@@ -47,6 +47,12 @@ class Call(NamedTuple):
     handle: AskHandle | None = None
     batch: Batch | None = None  # that counts this tell until a node confirms it
 
+    def as_attempt(self, deadline: float | None, done: Done, headers: dict[str, Any],
+                   repeats: bool) -> Call:
+        name, entity_id, method, payload, _, _, _, generation, _, origin, handle, batch = self
+        return tuple.__new__(Call, (name, entity_id, method, payload, deadline, done, headers,
+                                    generation, repeats, origin, handle, batch))
+
     def in_batch(self, batch: Batch) -> Call:
         return tuple.__new__(Call, (*self[:-1], batch))  # several times faster than `_replace`
 

@@ -46,4 +46,4 @@ class Changes:
 
 
 def envelope_of(port: Port, answer: Answer) -> bytes:
-    return encode_answer(list(port), answer)
+    return encode_answer(list(port), answer) if answer[0] else wire.pack((3, 0, port, answer[1]))

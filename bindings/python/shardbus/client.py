@@ -159,11 +159,12 @@ class Caller:
     def _submit_ask(self, call: Call, retry: Optional[RetryPolicy],
                     older: Optional[bytes] = None) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
+        link = self._own_link()
         if older is not None and older != call.payload:
-            call = with_older_form(self._own_link(), policy, call, older)
+            call = with_older_form(link, policy, call, older)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
-            call = RetriedAsk(self._own_link(), policy, call).attempt()
-        self.submit(call)
+            call = RetriedAsk(link, policy, call).attempt()
+        link.queue.put(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
         link = self._own_link()

@@ -13,7 +13,7 @@ from . import clock
 from .dialer import Dialer
 from .handshake import FAILED, Handshake, Next
 from .mechanism_probe import MechanismProbe
-from .poller import Poller
+from .poller import Poller, is_readable
 from .resolver import Resolver
 from .session import Session
 
@@ -23,6 +23,7 @@ MAX_MESSAGE_BYTES = 2 << 20
 TURN_SECONDS = 0.01  # of receiving, so that sending, timers and other sockets have their turn
 LAST_TURN_SECONDS = 1.0  # for what a connection that broke has left behind
 LINGER_MS = 1000
+_DONTWAIT = int(zmq.DONTWAIT)  # an enum is slower
 # A connection ended, or an attempt to make one failed.
 BROKEN = zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED | zmq.EVENT_CONNECT_RETRIED
 
@@ -100,7 +101,7 @@ class Dealer:
         while self._frames and self._socket is not None:
             self._poller.used.add(self._socket)
             try:
-                self._socket.send(self._frames[0], zmq.DONTWAIT)
+                self._socket.send(self._frames[0], _DONTWAIT)
             except zmq.Again:
                 return
             self._frames.popleft()
@@ -170,11 +171,8 @@ class Dealer:
     def _drain(self, seconds: float) -> None:
         now = clock.now()
         end = now + seconds
-        while now < end:
-            try:
-                parts = self._socket.recv_multipart(zmq.DONTWAIT)
-            except zmq.Again:
-                return
+        while now < end and is_readable(self._socket):
+            parts = self._socket.recv_multipart(_DONTWAIT)
             now = clock.now()
             self.session.receive(parts, now)
 

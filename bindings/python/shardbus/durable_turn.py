@@ -17,6 +17,8 @@ from .turn import Slot, Turn
 if TYPE_CHECKING:
     from .turn_delivery import TurnDelivery
 
+_REPORTED = Changes()  # nothing is added to a turn that is no longer open
+
 
 class DurableTurn(Turn):
     __slots__ = ("changes", "answers", "writes", "sealed", "failure", "declined", "_single")
@@ -25,8 +27,8 @@ class DurableTurn(Turn):
     context: DurableContext
 
     def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
-                 arrival: int) -> None:
-        super().__init__(owner, slot, request, size, arrival)
+                 arrival: int, now: float) -> None:
+        Turn.__init__(self, owner, slot, request, size, arrival, now)
         calls = request.calls
         self.changes = Changes()
         self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have started
@@ -38,14 +40,14 @@ class DurableTurn(Turn):
         self._single = len(calls) == 1 and calls[0].method not in slot.activation.kind.batch_limits
 
     def admit(self) -> bool:
-        if not super().admit():
+        if not Turn.admit(self):
             return False
         with self.context._lock:
             self.context._open[self] = None
             self.sealed = False
             for call in self.calls:
-                if isinstance(call.correlation, list):
-                    self.answers.setdefault((call.correlation[0], call.correlation[1]))
+                if type(port := call.correlation) is list:
+                    self.answers.setdefault((port[0], port[1]))
         return True
 
     def holds(self, call: Call, caller: object) -> bool:
@@ -99,7 +101,7 @@ class DurableTurn(Turn):
     def seal(self) -> None:
         with self.context._emitting, self.context._lock:
             self.sealed = True
-            if self.writes and self.failure is None:
+            if self.context._late and self.writes and self.failure is None:
                 late, self.context._late = self.context._late, []
                 for port, answer in late:
                     self.hold_answer(port, answer)
@@ -111,7 +113,7 @@ class DurableTurn(Turn):
             if self.writes:
                 self.context._rolled_back = True
                 self.slot.failed |= result.outcome in (FAILED, REFUSED)
-        super().done(result)
+        Turn.done(self, result)
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         """Sends what must precede the report, and returns the report's data."""
@@ -123,7 +125,8 @@ class DurableTurn(Turn):
                 context._stopped = True
                 context._fail_late_answers()
             context._open.pop(self, None)
-        answers, self.answers, self.changes = self.answers, {}, Changes()  # tasks keep the turn
+        answers = self.answers
+        self.answers, self.changes = {}, _REPORTED  # tasks may keep the turn for long
         if self.reason is not None or context._discarded:
             context._journal.release()
         if context._discarded:
@@ -140,6 +143,6 @@ class DurableTurn(Turn):
                        for port, answer in answers.items() if outcome != INACTIVE}
             answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
         for port, answer in answers.items():
-            if answer is not None:
-                session.answer_now(envelope_of(port, answer))
+            if answer is not None and session.state == "open":
+                session.outbox.answer_now(envelope_of(port, answer))
         return data

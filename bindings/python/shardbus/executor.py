@@ -111,7 +111,7 @@ class Executor:
 
     async def _run_batch(self, batch: collections.deque[Job]) -> None:
         task: Any = asyncio.current_task(self._loop.loop)
-        batch.extend(self._for_loop.popleft() for _ in range(min(len(self._for_loop), BATCH)))
+        batch += [self._for_loop.popleft() for _ in range(min(len(self._for_loop), BATCH))]
         alone = (_references(task), weakref.getweakrefcount(task))
         while batch and not self._closed:
             job = batch.popleft()
@@ -168,7 +168,7 @@ class Executor:
             if self._closed or not job.may_run(task):
                 return
             while steps:
-                if awaitable(job.value):
+                if job.value is not None and awaitable(job.value):
                     job.value = await job.value
                 if steps[0][0] is THREAD:
                     break

@@ -49,7 +49,7 @@ class Invocation(Job):
 
     def __init__(self, activation: Activation, steps: list[Step], urgent: bool,
                  calls: Sequence[wire.TurnCall], deadline: float, scope: Scope | None) -> None:
-        Job.__init__(self, activation, steps, Invocation.failed, urgent, scope)
+        Job.__init__(self, activation, steps, type(self).failed, urgent, scope)
         self._calls = calls
         self._name = calls[0].method
         self._deadline = deadline
@@ -85,6 +85,10 @@ class Invocation(Job):
         if self._ports:
             self._report_refused_tells()
         self._ports = None
+
+    def finish(self) -> Any:
+        """The step after the handler."""
+        self.reply()
 
     def failed(self, error: BaseException) -> Failure | None:
         activation, refusal = self.subject, self._refusal(error)

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import contextvars
 import enum
+import functools
 import inspect
 import types
-from collections.abc import Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable
 from typing import Any, Protocol
 
 from .scope import Scope
@@ -26,14 +27,16 @@ THREAD, LOOP, ANY = Place.THREAD, Place.LOOP, Place.ANY  # faster to look up
 
 # A step receives the job, whose `value` is the previous step's result, awaited if it is awaitable.
 Step = tuple[Place, Callable[[Any], Any]]
-_PLAIN = frozenset({type(None), bool, int, float, str, bytes, list, dict})
 
 
 def awaitable(value: object) -> bool:
-    kind = type(value)
-    if kind is types.GeneratorType:
-        return inspect.isawaitable(value)
-    return kind not in _PLAIN and getattr(kind, "__await__", None) is not None
+    kind: Any = type(value)
+    return _has_await(kind) or (kind is types.GeneratorType and inspect.isawaitable(value))
+
+
+@functools.lru_cache(maxsize=1024)
+def _has_await(kind: type) -> bool:
+    return issubclass(kind, Awaitable)
 
 
 class Subject(Protocol):

@@ -122,7 +122,10 @@ class Outbox:
         self.waiting.append(envelope)
         self._answers.queued(len(envelope))
 
-    def overdraw(self, size: int) -> None:
+    def answer_now(self, envelope: bytes) -> None:
+        """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
+        self.ready.append(envelope)
+        size = len(envelope)
         self._spent = (self._spent[0] + 1, self._spent[1] + size)
         if self._spent[1] > self._granted[1]:
             self._answers.overdraw(size)

@@ -12,6 +12,10 @@ import zmq
 _EVENTS, _POLLIN = int(zmq.EVENTS), int(zmq.POLLIN)
 
 
+def is_readable(one: Any) -> bool:
+    return bool(one.getsockopt(_EVENTS) & _POLLIN)
+
+
 class Poller:
     """It never blocks inside libzmq, so it also works where gevent has replaced threads.
 
@@ -55,7 +59,7 @@ class Poller:
 
     def has_input(self) -> bool:
         if self.used:
-            self.used = {one for one in self.used if one.getsockopt(_EVENTS) & _POLLIN}
+            self.used = set(filter(is_readable, self.used))
         return bool(self.used)
 
     def close(self) -> None:

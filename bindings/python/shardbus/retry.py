@@ -71,7 +71,8 @@ class RetriedAsk:
         headers["op"] = headers.get("op") or os.urandom(16)
         self._link = link
         self._policy = policy
-        self._call = call._replace(headers=headers)
+        self._call = call
+        self._headers = headers
         self._done = call.done
         self._began = clock.now()
         self._deadline = math.inf if call.deadline is None else call.deadline
@@ -80,10 +81,10 @@ class RetriedAsk:
         self._uncertain: ShardbusError | None = None  # of an attempt that may have taken effect
 
     def attempt(self) -> Call:
-        limit = self._policy.attempt_timeout or math.inf
-        deadline = min(self._deadline, clock.now() + limit)
-        return self._call._replace(deadline=None if deadline == math.inf else deadline,
-                                   done=self._answered, repeats=self._uncertain is not None)
+        limit = self._policy.attempt_timeout
+        deadline = min(self._deadline, clock.now() + limit) if limit else self._deadline
+        return self._call.as_attempt(None if deadline == math.inf else deadline, self._answered,
+                                     self._headers, self._uncertain is not None)
 
     def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
         if error is None or isinstance(error, Rejected):  # the entity's answer to every attempt

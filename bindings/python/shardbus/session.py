@@ -76,6 +76,9 @@ class Handler:
     def received(self, envelope: wire.Envelope) -> None:
         """A message or a command for entities, or news about owners."""
 
+    def invoked(self, invokes: wire.Invokes) -> None:
+        """Turns for a worker's entities."""
+
     def given_back(self) -> None:
         """The node has all that `give_back` gave up."""
 
@@ -172,11 +175,6 @@ class Session:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
         if self.state == "open" and not self.outbox.add_answer(envelope):
             self.flush(now)
-
-    def answer_now(self, envelope: bytes) -> None:
-        """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
-        self.outbox.overdraw(len(envelope))
-        self.send(envelope)
 
     def answer_free(self, envelope: bytes, now: float) -> None:
         """Sends what needs no credit, but not before what was handed over before."""
@@ -304,9 +302,13 @@ class Session:
             self.counters["bad_frame"] += 1
             return
         # A worker needs each reply's envelope, for its credit.
-        for item in wire.read_frame(parts[0], self.settings.role == "client"):
+        is_client = self.settings.role == "client"
+        for item in wire.read_frame(parts[0], runs=is_client, invokes=not is_client):
             if type(item) is list:
                 self._take_replies(item)
+            elif type(item) is wire.Invokes:
+                if self.state == "open":
+                    self.handler.invoked(item)
             elif isinstance(item, wire.Bad):
                 self._refuse(item)
             else:

@@ -81,12 +81,12 @@ class Turn(Scope):
                  "_earliest", "_taken", "dormancy", "state_limit")
 
     def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
-                 arrival: int) -> None:
+                 arrival: int, now: float) -> None:
         self._owner = owner
         self.slot = slot
         self.size = size
         self.arrival = arrival
-        self.received = clock.now()
+        self.received = now
         (self.number, self.activation, _, _, concurrent, self.calls, self._state,
          self.reason, self.dormancy, self.state_limit) = request
         self.context = slot.activation.context
@@ -95,8 +95,9 @@ class Turn(Scope):
         self.concurrent = concurrent and slot.gate is not None
         self.is_invoke = bool(self.calls)
         self.aborted, self.refused_tells = False, ()
-        cancellable = self.calls and self.calls[0].method in slot.activation.kind.cancellable
-        self.signal = CancelSignal() if cancellable else None
+        cancellable = slot.activation.kind.cancellable
+        self.signal = (CancelSignal() if cancellable and self.calls
+                       and self.calls[0].method in cancellable else None)
         self.claim = threading.Lock()  # starting a job and withdrawing it compete for this
         self.started = False  # whether one of its jobs has finished
         self.outcome = EXPIRED  # until then

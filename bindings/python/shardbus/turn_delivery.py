@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from . import clock, wire
 from .activation import Activation
@@ -42,29 +42,40 @@ class TurnDelivery:
 
     # --- from the protocol ---
 
-    def put(self, request: wire.TurnRequest, size: int, arrival: int) -> None:
-        if self.parts.received:
-            request = self.parts.complete(request)
-        slot = self._slots.get(request.activation)
-        if slot is None:
-            if request.type not in self._protocol.classes:
-                text = f"this worker does not host {request.type}"
-                self._reports.add(request.turn, INACTIVE, text.encode())
-                if request.calls:
-                    self._protocol.credit.finished(size)
-                return
-            activation = self._protocol.new_activation(request.type, request.id)
-            activation.context._activation = request.activation
-            slot = self._slots[request.activation] = Slot(request.activation, activation)
-        if request.dormancy == wire.RESUME:
-            slot.dormant = slot.failed = slot.activation.context._interrupted = False
-        form = DurableTurn if slot.activation.kind.durable else Turn
-        turn = form(self, slot, request, size, arrival)
-        if turn.is_invoke:
-            self._invokes[turn.number] = turn
-        slot.put(turn)
-        self.busy[slot] = None
-        self._advance(slot)
+    def put(self, requests: list[tuple[wire.TurnRequest, int]], first_arrival: int) -> None:
+        """Takes turns with their sizes. One for an idle entity starts without being queued."""
+        now, session = clock.now(), self._session
+        unhindered = not (self._protocol.leaving or session.answers.full) and session.leased(now)
+        for arrival, (request, size) in enumerate(requests, first_arrival):
+            if self.parts.received:
+                request = self.parts.complete(request)
+            slot = self._slots.get(request.activation) or self._new_slot(request, size)
+            if slot is None:
+                continue
+            form = DurableTurn if slot.activation.kind.durable else Turn
+            turn = form(self, slot, request, size, arrival, now)
+            if turn.is_invoke:
+                self._invokes[turn.number] = turn
+            elif turn.dormancy == wire.RESUME:
+                slot.dormant = slot.failed = turn.context._interrupted = False
+            self.busy[slot] = None
+            if unhindered and not (slot.queue or slot.running or turn.context._interrupted):
+                self._start(turn, now)
+            else:
+                slot.put(turn)
+                self._advance(slot)
+
+    def _new_slot(self, request: wire.TurnRequest, size: int) -> Slot | None:
+        if request.type not in self._protocol.classes:
+            text = f"this worker does not host {request.type}"
+            self._reports.add(request.turn, INACTIVE, text.encode())
+            if request.calls:
+                self._protocol.credit.finished(size)
+            return None
+        activation = self._protocol.new_activation(request.type, request.id)
+        activation.context._activation = request.activation
+        slot = self._slots[request.activation] = Slot(request.activation, activation)
+        return slot
 
     def abort(self, number: int) -> None:
         if number in self._invokes:
@@ -180,9 +191,11 @@ class TurnDelivery:
                 slot.put_back(turn)
                 context._interrupted = True
                 self._skip_unstarted(slot)
+            elif self._report_if_expired(turn, now):
+                continue
             elif self.may_start(turn, now):
                 self._start(turn, now)
-            elif not self._report_if_expired(turn, now):
+            else:
                 slot.put_back(turn)
                 self._stalled[slot] = None
                 return
@@ -199,8 +212,6 @@ class TurnDelivery:
         return expired
 
     def _start(self, turn: Turn, now: float) -> None:
-        if self._report_if_expired(turn, now):
-            return
         turn.slot.running.add(turn)
         turn.slot.starting = turn
         turn.entry = self._executor.run(turn.next_job(now), turn)
@@ -219,8 +230,8 @@ class TurnDelivery:
                 slot.put(turn)
 
     def _report(self, turn: Turn, outcome: int) -> None:
-        if turn.durable and turn.context._discarded:
-            self._protocol.answers_dropped(cast(DurableTurn, turn).held_answers)
+        if turn.context._discarded and isinstance(turn, DurableTurn):
+            self._protocol.answers_dropped(turn.held_answers)
         if turn.context.epoch != self._protocol.epoch:
             return
         reports = self._states if turn.reason == "moved" else self._reports
@@ -231,8 +242,8 @@ class TurnDelivery:
         if turn.refused_tells and outcome in (DONE, REFUSED) and self._session.has_calls:
             for error in turn.refused_tells:
                 self._session.answer(error, clock.now())
-        if turn.durable:
-            data = cast(DurableTurn, turn).close(outcome, self._session)
+        if isinstance(turn, DurableTurn):
+            data = turn.close(outcome, self._session)
             data = data and self.parts.send_excess(turn.number, data)
         elif turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES:
             number = turn.number

@@ -44,17 +44,20 @@ class Credit:
         self._by_window = list(self._window)
         self._by_backlog = list(backlog)
 
-    def received(self, size: int) -> None:
-        self._add(self._by_window, size)
+    def received(self, count: int, size: int) -> None:
+        self._by_window[0] += count
+        self._by_window[1] += size
+        self._renew()
 
     def finished(self, size: int) -> None:
-        self._add(self._by_backlog, size)
-
-    def _add(self, limit: list[int], size: int) -> None:
+        limit, window = self._by_backlog, self._by_window
+        was_limiting = limit[0] < window[0] or limit[1] < window[1]
         limit[0] += 1
         limit[1] += size
-        if limit[0] < self._due[0] and limit[1] < self._due[1]:
-            return
+        if was_limiting:
+            self._renew()
+
+    def _renew(self) -> None:
         count = min(self._by_window[0], self._by_backlog[0])
         total = min(self._by_window[1], self._by_backlog[1])
         if count >= self._due[0] or total >= self._due[1]:
@@ -107,16 +110,22 @@ class WorkerProtocol(Handler):
             self._node_has_all = True
             self.idle()
 
+    def invoked(self, invokes: wire.Invokes) -> None:
+        first = self._arrived + 1
+        self._arrived += len(invokes)
+        self.credit.received(len(invokes), sum([size for _, size in invokes]))
+        self.turns.put(invokes, first)
+
     def received(self, envelope: wire.Envelope) -> None:
         value, size = envelope.value, envelope.size
         if envelope.kind in wire.COUNTED:
-            self.credit.received(size)
+            self.credit.received(1, size)
             if isinstance(value, wire.Reply):
                 self.credit.finished(size)
                 return
             self._arrived += 1
         if isinstance(value, wire.TurnRequest):
-            self.turns.put(value, size, self._arrived)
+            self.turns.put([(value, size)], self._arrived)
         elif isinstance(value, wire.Cancel):
             self.turns.cancel(value)
         elif isinstance(value, wire.Part):

@@ -18,6 +18,9 @@ class Endless:
         self.left -= 1
         return [b""]
 
+    def getsockopt(self, _events):
+        return zmq.POLLIN if self.left else 0
+
     def poll(self, _timeout):
         return False
 

@@ -2,15 +2,41 @@
 
 from __future__ import annotations
 
+import inspect
 from typing import Any
 
-from . import compare, variants
+from . import compare, hints, variants
 from .codec import Codec, Declaration
 from .compare import Difference, attributes_of
-from .packing import is_new_kind, unpack
+from .packing import UNNAMED, is_new_kind, unpack
 from .records import declared_record
 from .stand_in import Place, near_parts
 from .trial import Trials
+
+MAX_SHAPES = 256
+
+
+def _flat_class(declared: Declaration) -> Any:
+    """Returns the dataclass if only the types of its values decide whether they come back.
+
+    That holds for plain fields, when none of the application's code runs to rebuild them.
+    """
+    record = declared_record(declared.hint)
+    if record is None or record.validates:
+        return None
+    cls = record.cls
+    generated = getattr(getattr(cls.__init__, "__code__", None), "co_filename", "") == "<string>"
+    if (not generated or cls.__init__.__code__.co_names != tuple(record.fields)
+            or type(cls) is not type or hasattr(cls, "__slots__")
+            or any(getattr(cls, name) is not getattr(object, name)
+                   for name in ("__new__", "__setattr__", "__getattribute__"))):
+        return None
+    for name in record.fields:
+        kinds = [type(inspect.getattr_static(cls, name, None)),
+                 *hints.alternatives(*record.annotation(name, declared.names))]
+        if not all(isinstance(kind, type) and kind in compare.ATOMS for kind in kinds):
+            return None
+    return cls
 
 
 class DeclaredStateCodec(Codec):
@@ -18,7 +44,28 @@ class DeclaredStateCodec(Codec):
 
     what = "state"
 
+    def __init__(self, declared: Declaration, strict: bool) -> None:
+        super().__init__(declared, strict)
+        self._flat_class = _flat_class(declared)
+        self._proven: set[tuple[Any, ...]] = set()  # names and types of attributes that came back
+
     def encode(self, entity: Any, state: object) -> bytes:
+        if type(state) is not self._flat_class:
+            return self._checked(state)
+        fields = state.__dict__
+        shape = (*fields, *map(type, fields.values()))
+        if shape in self._proven:
+            try:
+                return UNNAMED.pack(fields)
+            except (ValueError, OverflowError):
+                pass  # the check says which field it is
+        data = self._checked(state)
+        if (len(self._proven) < MAX_SHAPES and compare.ATOMS.issuperset(shape[len(fields):])
+                and data == UNNAMED.pack(fields)):
+            self._proven.add(shape)
+        return data
+
+    def _checked(self, state: object) -> bytes:
         data = self.pack(state)
         for found in self._read_back(state, data)[1]:
             raise self._refusal(found)

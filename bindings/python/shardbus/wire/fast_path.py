@@ -17,7 +17,7 @@ from .kinds import (
 )
 
 _MESSAGE_KINDS = {1: Kind.TELL, 2: Kind.ASK}
-_REPLY, _INVOKE = Kind.REPLY, Kind.INVOKE
+_REPLY = Kind.REPLY
 _new = tuple.__new__  # makes a NamedTuple in half the time
 
 
@@ -32,8 +32,6 @@ def _common_envelope(value: Any, size: int) -> Envelope | None:
             return None
         answer = _new(Reply, (correlation, 0, "", payload))
         return _new(Envelope, (_REPLY, flags, correlation, [payload], size, answer))
-    if len(value) == 9:
-        return _common_invoke(value, size)
     return _common_message(value, size) if len(value) == 12 else None
 
 
@@ -54,10 +52,9 @@ def _common_message(value: list[Any], size: int) -> Envelope | None:
                     Message(kind, correlation, name, entity_id, method, left, None, payload))
 
 
-def _common_invoke(value: list[Any], size: int) -> Envelope | None:
-    kind, flags, correlation, turn, activation, name, entity_id, concurrent, items = value
-    if not (type(kind) is type(flags) is type(turn) is type(activation) is int
-            and kind == 74 and flags == 0 and correlation is None and turn >= 0 and activation >= 0
+def _common_invoke(value: list[Any]) -> TurnRequest | None:
+    _, _, _, turn, activation, name, entity_id, concurrent, items = value
+    if not (type(turn) is type(activation) is int and turn >= 0 and activation >= 0
             and type(name) is str and name.isascii() and 0 < len(name) <= TYPE_BYTES
             and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
             and type(concurrent) is bool and type(items) is list and items):
@@ -73,9 +70,8 @@ def _common_invoke(value: list[Any], size: int) -> Envelope | None:
                 and (port is None or _is_port_or_generation(port, 2))):
             return None
         calls.append(_new(TurnCall, item))
-    request = _new(TurnRequest,
-                   (turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0))
-    return _new(Envelope, (_INVOKE, flags, None, value[3:], size, request))
+    return _new(TurnRequest,
+                (turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0))
 
 
 def _is_port_or_generation(value: Any, length: int) -> bool:

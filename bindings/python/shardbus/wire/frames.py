@@ -9,12 +9,17 @@ from typing import Any
 import msgpack
 
 from .. import exact_values
-from .bodies import parse
-from .fast_path import _common_envelope
+from .bodies import TurnRequest, parse
+from .fast_path import _common_envelope, _common_invoke
 from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
 from .values import as_correlation, as_int, as_list
 
 _REPLY = b"\x94\x03\x00"  # four elements, kind 3, no flags
+_INVOKE = b"\x99\x4a\x00\xc0"  # nine elements, kind 74, no flags, no correlation
+
+
+class Invokes(list[tuple[TurnRequest, int]]):
+    """Consecutive invokes of one frame, each with its size."""
 
 
 def unpacker_for(frame: bytes) -> msgpack.Unpacker:
@@ -25,19 +30,21 @@ def unpacker_for(frame: bytes) -> msgpack.Unpacker:
     return unpacker
 
 
-def read_frame(frame: bytes, runs: bool = False) -> Iterator[Any]:
+def read_frame(frame: bytes, runs: bool = False, invokes: bool = False) -> Iterator[Any]:
     """Yields an Envelope or Bad for each envelope of a frame; a malformed one is the last.
 
     With `runs`, consecutive plain replies come as one list, each as its four elements.
+    With `invokes`, consecutive plain invokes come as one Invokes.
     """
     unpacker = unpacker_for(frame)
     start = 0
     item: Envelope | Bad
+    prefix, read_run = (_INVOKE, _read_invokes) if invokes else (_REPLY, _read_replies)
     while start < len(frame):
-        if runs and frame.startswith(_REPLY, start):
-            replies, end = _read_replies(frame, start, unpacker)
-            yield replies
-            if frame.startswith(_REPLY, end):  # the unpacker has read into an unusual one
+        if (runs or invokes) and frame.startswith(prefix, start):
+            run, end = read_run(frame, start, unpacker)
+            yield run
+            if frame.startswith(prefix, end):  # the unpacker has read into an unusual one
                 yield from read_frame(frame[end:])
                 return
             start = end
@@ -78,6 +85,19 @@ def _read_replies(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple
             replies.append(reply)
             start = end
     return replies, start
+
+
+def _read_invokes(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
+    invokes = Invokes()
+    with contextlib.suppress(Exception):
+        while frame.startswith(_INVOKE, start):
+            request = _common_invoke(unpacker.unpack())
+            end = unpacker.tell()
+            if request is None or end - start > PAYLOAD_BYTES:
+                break
+            invokes.append((request, end - start))
+            start = end
+    return invokes, start
 
 
 def _hashable_items(pairs: list[Any]) -> dict[Any, Any]:

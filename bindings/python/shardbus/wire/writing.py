@@ -12,6 +12,9 @@ from .kinds import FLAG_GREETED, TEXT_BYTES, Correlation, Kind
 if TYPE_CHECKING:
     from .bodies import Message
 
+_REUSED_BYTES = 64 << 10
+_idle: list[Callable[[Any], bytes]] = []
+
 
 def packer() -> Callable[[Any], bytes]:
     """Returns a `pack` for one thread. Reusing it saves allocating a buffer for each value."""
@@ -22,7 +25,14 @@ def packer() -> Callable[[Any], bytes]:
 
 
 def pack(value: Any) -> bytes:
-    return packer()(value)
+    try:
+        function = _idle.pop()  # atomic, so each thread gets its own
+    except IndexError:
+        function = packer()
+    packed = function(value)
+    if len(packed) <= _REUSED_BYTES:  # its buffer never shrinks
+        _idle.append(function)
+    return packed
 
 
 def envelope(kind: Kind, *body: Any, correlation: Correlation = None, flags: int = 0) -> bytes:
