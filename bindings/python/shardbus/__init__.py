@@ -1,5 +1,6 @@
 """Call and host entities of a shardbus cluster. Start with `connect` and `host`; see README.md."""
 
+import logging as _logging
 import sys as _sys
 
 try:
@@ -27,6 +28,7 @@ from .hashing import shard_of
 from .marks import batch, cancellable, on_activate, on_deactivate, read_only, reentrant
 from .message_identity import CallingEntity
 from .placement import RebalancePolicy
+from .printable import escape_record as _escape_record
 from .read_cache import ReadCache, SingleFlight
 from .retry import RetryPolicy
 from .split_key import CommutativeKey, PartialWrite, ReplicatedKey
@@ -36,6 +38,8 @@ from .values.variants import variant
 from .worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.3.0"
+
+_logging.getLogger("shardbus").addFilter(_escape_record)
 
 __all__ = [
     "AsyncClient", "AsyncEntity", "Client", "Context", "Entity", "Refusal", "ReplyPort",

@@ -14,6 +14,7 @@ from .client import Client, connect, make_call
 from .credentials import credentials
 from .error_table import InvalidArgument
 from .errors import ShardbusError
+from .printable import printable, printable_json
 from .worker import Worker
 
 DEFAULT_NODE = "tcp://127.0.0.1:7400"
@@ -90,7 +91,7 @@ def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
     reply, error = outcome.result()
     if error is not None:
         raise error
-    print(payload_json.to_json(reply, options.iso_times))
+    print(printable_json(payload_json.to_json(reply, options.iso_times)))
 
 
 def run(options: argparse.Namespace) -> None:
@@ -116,10 +117,10 @@ def main() -> int:
     try:
         run(arguments().parse_args())
     except ShardbusError as error:
-        print(f"error: {error}", file=sys.stderr)
+        print(f"error: {printable(error)}", file=sys.stderr)
         return 1
     except (ImportError, AttributeError, UsageError) as error:
-        print(f"error: {error}", file=sys.stderr)
+        print(f"error: {printable(error)}", file=sys.stderr)
         return 2
     return 0
 

@@ -120,6 +120,7 @@ class DurableContext(Context):
         if caller is not self._worker or call.type.startswith("$"):
             return False
         self._refuse_in_apply("tell")
+        self._worker._own_link()  # raises in a forked child, whose turn is never committed
         if len(call.payload) > (limit := self._payload_limit()):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
         with self._lock:

@@ -25,6 +25,10 @@ def current() -> Pool | None:
     return getattr(_local, "pool", None)
 
 
+def leave_pool() -> None:
+    _local.pool = None
+
+
 class Item:
     __slots__ = ("function", "argument", "key")
 

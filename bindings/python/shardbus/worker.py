@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import functools
+import os
 import signal
 import sys
 import threading
@@ -26,7 +27,8 @@ from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
 from .link import Link
 from .placement import Placement, RebalancePolicy
-from .pool import Pool
+from .pool import Pool, leave_pool
+from .scope import SCOPE
 from .session import Settings
 from .values.hints import classes_in
 from .worker_protocol import WorkerProtocol
@@ -53,6 +55,19 @@ class HostedType(NamedTuple):
 
 def _interrupt(*_: object) -> None:
     raise KeyboardInterrupt
+
+
+def _leave_worker_in_child() -> None:
+    """A process that a handler forks is no handler, and multiprocessing ends it with SIGTERM."""
+    if signal.getsignal(signal.SIGTERM) is _interrupt:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    SCOPE.set(None)
+    blocking.IN_HANDLER.set(False)
+    leave_pool()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_leave_worker_in_child)
 
 
 def host(name: str, shards: int = 256, *,
