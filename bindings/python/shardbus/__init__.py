@@ -13,7 +13,8 @@ except ModuleNotFoundError as missing:
         name=missing.name) from None
 
 from .cached_entity import CachedEntity
-from .client import AsyncClient, AsyncEntity, Client, Entity, connect, connect_async
+from .client import (AsyncClient, AsyncEntity, AsyncTypedEntity, Client, Entity, TypedEntity,
+                     connect, connect_async)
 from .control import AsyncControl, Control
 from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
                             EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)
@@ -50,6 +51,6 @@ __all__ = [
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
-    "CallingEntity", "cancellable",
+    "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

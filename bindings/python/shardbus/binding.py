@@ -223,7 +223,7 @@ class EntityClass:
         self.events: EventCodec | None = None  # built on first use, from a bound method
         self.cls = cls
         self.shard_count = shard_count
-        self.scope = durability.scope_of(cls)
+        self.scope = hints.scope_of(cls)
         self.state = state_access(cls, self.scope, self.durability)
         self._bindings: dict[str, Binding] = {}
         self.plans: dict[str, Any] = {}  # by handler: how an active entity runs it

@@ -8,7 +8,8 @@ from typing import Any
 
 from . import checks
 from .client import DEFAULT_TIMEOUT, Entity, _decode_reply, make_call
-from .entity_checks import follow_client, outcome_of_call
+from .entity_checks import follow_client
+from .errors import outcome_of_call
 from .flights import Flights
 from .reply_store import ReadKey
 from .retry import RetryPolicy, checked_policy

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import functools
 import os
 import random
@@ -10,7 +11,7 @@ import sys
 import threading
 import weakref
 from concurrent.futures import Future
-from typing import Any, Callable, Optional, Sequence, TypeVar, Union, cast
+from typing import Any, Callable, Generic, Optional, Sequence, TypeVar, Union, cast, overload
 
 from . import blocking, checks, clock, final_flush, wire
 from .addresses import listed
@@ -30,11 +31,14 @@ from .scope import SCOPE
 from .send_queue import WaitingTell
 from .session import MAX_WAITING_BYTES, Session, Settings
 from .tracing import OPENTELEMETRY, current_traces, outgoing_headers
+from .typed_calls import Calls, type_name_of
 from .values import convert, packing
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
 HANDLER_TELL_PATIENCE = 30.0
+Hosted = TypeVar("Hosted")
+_Typed = TypeVar("_Typed", bound="_HasClass")
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
@@ -98,8 +102,16 @@ class Caller:
         self._inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
         self._ask_limits: dict[asyncio.AbstractEventLoop, AskLimit] = {}
 
-    def entity(self, type_name: str, entity_id: EntityId) -> Entity:
+    @overload
+    def entity(self, type_name: str, entity_id: EntityId) -> Entity: ...
+
+    @overload
+    def entity(self, type_name: type[Hosted], entity_id: EntityId) -> TypedEntity[Hosted]: ...
+
+    def entity(self, type_name: str | type, entity_id: EntityId) -> Entity:
         """Gives the address of an entity; nothing is sent. An id is a str or bytes, up to 256."""
+        if isinstance(type_name, type):
+            return TypedEntity(self, type_name, entity_id)
         return Entity(self, *self._address(type_name, entity_id))
 
     def control(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> Control:
@@ -378,6 +390,44 @@ class AsyncEntity(Entity):
     shard_id = Entity.shard_id_async
 
 
+class _HasClass(Entity, Generic[Hosted]):
+    def __init__(self, caller: Caller, cls: type[Hosted], entity_id: EntityId):
+        super().__init__(caller, *Caller._address(type_name_of(cls), entity_id))
+        self._cls = cls
+        self._options: dict[str, Any] = {}
+
+    def with_options(self: _Typed, *, timeout: Optional[float] = DEFAULT_TIMEOUT,
+                     operation: Optional[EntityId] = None,
+                     retry: Optional[RetryPolicy] = None) -> _Typed:
+        """Returns the same address, whose `call` and `call_async` pass these to `ask`."""
+        other = copy.copy(self)
+        other._options = {"timeout": timeout, "operation": operation, "retry": retry}
+        return other
+
+    @property
+    def call_async(self) -> Hosted:
+        """The awaitable form of `call`."""
+        ask = functools.partial(self.ask_async, **self._options)
+        return cast(Hosted, Calls(self._cls, ask, True))
+
+
+class TypedEntity(_HasClass[Hosted]):
+    """An address that knows its class: `bus.entity(Wallet, "ann").call.add(5)`."""
+
+    @property
+    def call(self) -> Hosted:
+        """The handlers as functions that ask, and convert the reply to the annotated type."""
+        return cast(Hosted, Calls(self._cls, functools.partial(self.ask, **self._options), False))
+
+
+class AsyncTypedEntity(_HasClass[Hosted], AsyncEntity):
+    """The same for asyncio: `await entity.call.add(5)`."""
+
+    @property
+    def call(self) -> Hosted:
+        return self.call_async
+
+
 ROUTES = {"any": Session, "owners": Owners}
 _FORK_LOCKS: dict = {}  # by process id, because a child inherits a lock in any state
 
@@ -448,7 +498,15 @@ class AsyncClient(Client):
     control = Caller.control_async
     flush = Caller.flush_async
 
-    def entity(self, type_name: str, entity_id: EntityId) -> AsyncEntity:
+    @overload
+    def entity(self, type_name: str, entity_id: EntityId) -> AsyncEntity: ...
+
+    @overload
+    def entity(self, type_name: type[Hosted], entity_id: EntityId) -> AsyncTypedEntity[Hosted]: ...
+
+    def entity(self, type_name: str | type, entity_id: EntityId) -> AsyncEntity:
+        if isinstance(type_name, type):
+            return AsyncTypedEntity(self, type_name, entity_id)
         return AsyncEntity(self, *self._address(type_name, entity_id))
 
     async def aclose(self, timeout: Optional[float] = None) -> None:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from . import behaviour, blocking, checks, message_identity, replies, tracing, wire
-from .client import Entity, EntityId, make_call
+from .client import Entity, EntityId, Hosted, TypedEntity, make_call
 from .error_table import ConfigMismatch, InvalidArgument, NoReply, Rejected
 from .errors import ShardbusError
 from .scope import SCOPE, Scope
@@ -148,7 +148,13 @@ class Context:
                                "with @shardbus.cancellable, or pass a timeout")
         return event.wait(timeout)
 
-    def entity(self, type_name: str, entity_id: EntityId) -> Entity:
+    @overload
+    def entity(self, type_name: str, entity_id: EntityId) -> Entity: ...
+
+    @overload
+    def entity(self, type_name: type[Hosted], entity_id: EntityId) -> TypedEntity[Hosted]: ...
+
+    def entity(self, type_name: str | type, entity_id: EntityId) -> Entity:
         return self._worker.entity(type_name, entity_id)
 
     def port(self, address: Sequence[int]) -> ReplyPort:

@@ -76,7 +76,8 @@ class Durability(NamedTuple):
         for name in _PARAMETERS:
             _check_form(cls, name)
         if inspect.isfunction(apply := inspect.getattr_static(cls, "apply", None)):
-            event_kinds(Declaration.of(types.MethodType(apply, cls), "apply", scope_of(cls)))
+            scope = hints.scope_of(cls)
+            event_kinds(Declaration.of(types.MethodType(apply, cls), "apply", scope))
         nodes = source_nodes(cls.__dict__.get("save"))
         if nodes and not any(isinstance(node, _ENDINGS) for node in nodes):
             raise InvalidArgument(f"{subject}, but its `save` returns nothing; return the state")
@@ -84,14 +85,6 @@ class Durability(NamedTuple):
             if mark.access == "reentrant":
                 raise InvalidArgument(f"{subject}, so {name} cannot be reentrant: its changes "
                                       "could not be rolled back alone; remove the decorator")
-
-
-def scope_of(cls: type) -> hints.Names:
-    """Returns the local and nested classes that the annotations of a hosted class may name."""
-    scope = dict(getattr(cls, "__shardbus_scope__", {}))
-    for base in reversed(cls.__mro__):
-        scope.update(hints.classes_in(vars(base)))
-    return scope
 
 
 def state_owner(cls: type) -> type | None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, cast
 from . import checks, replies, wire
 from .call import Call, Origin
 from .changes import Port, envelope_of
-from .client import Caller, Entity, EntityId
+from .client import Caller, EntityId
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
 from .error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
 from .errors import ShardbusError
@@ -44,8 +44,8 @@ class DurableContext(Context):
         self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
         self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
 
-    def entity(self, type_name: str, entity_id: EntityId) -> Entity:
-        return Entity(cast(Caller, _EntityCaller(self)), *Caller._address(type_name, entity_id))
+    def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
+        return Caller.entity(cast(Caller, _EntityCaller(self)), type_name, entity_id)
 
     def port(self, address: Sequence[int]) -> ReplyPort:
         return self._keep(super().port(address))

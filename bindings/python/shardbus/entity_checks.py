@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from .client import AsyncEntity, Entity
 from .error_table import InvalidArgument
-from .errors import ShardbusError
 
 
 def checked_entity(entity: object) -> Entity:
@@ -18,17 +17,3 @@ def follow_client(target: object, entity: Entity, *methods: str) -> None:
     if isinstance(entity, AsyncEntity):
         for method in methods:
             setattr(target, method, getattr(target, f"{method}_async"))
-
-
-class _OutcomeOfCall:
-    """Marks the errors of a block, so that a handler cannot pass them off as its own."""
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, kind: object, error: object, traceback: object) -> None:
-        if isinstance(error, ShardbusError):
-            error._from_call = True
-
-
-outcome_of_call = _OutcomeOfCall()

@@ -58,3 +58,17 @@ def error_from_code(code: int, text: str = "") -> ShardbusError:
         if kind.code == code:
             return kind(text)
     return ShardbusError(text, code=code)
+
+
+class _OutcomeOfCall:
+    """Marks the errors of a block, so that a handler cannot pass them off as its own."""
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if isinstance(error, ShardbusError):
+            error._from_call = True
+
+
+outcome_of_call = _OutcomeOfCall()

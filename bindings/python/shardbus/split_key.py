@@ -13,9 +13,9 @@ from .admin import run_blocking
 from .client import DEFAULT_TIMEOUT, AsyncEntity, Entity
 from .copies import MAX_COPIES, CopySearch
 from .copy_survey import CopyPlacement
-from .entity_checks import checked_entity, follow_client, outcome_of_call
+from .entity_checks import checked_entity, follow_client
 from .error_table import InvalidArgument, NoSuchType, Timeout, UnknownOutcome
-from .errors import ShardbusError
+from .errors import ShardbusError, outcome_of_call
 from .fan_out import BlockingFanOut, FanOut
 from .hashing import fnv1a64, shard_of
 from .replies import copy_error

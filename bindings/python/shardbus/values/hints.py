@@ -126,3 +126,11 @@ def alternatives(hint: Any, names: Names, parents: tuple[Any, ...] = ()) -> list
         return [hint]
     return [one for member in typing.get_args(hint)
             for one in alternatives(member, names, (*parents, hint))]
+
+
+def scope_of(cls: type) -> Names:
+    """Returns the local and nested classes that the annotations of a hosted class may name."""
+    scope = dict(getattr(cls, "__shardbus_scope__", {}))
+    for base in reversed(cls.__mro__):
+        scope.update(classes_in(vars(base)))
+    return scope
