@@ -1,0 +1,23 @@
+"""The README's wallet, with each kind of handler."""
+
+from dataclasses import dataclass
+
+import shardbus
+
+
+@dataclass
+class WalletState:
+    total: int = 0
+
+
+@shardbus.host("wallet", persistence="state")
+class Wallet:
+    state: WalletState
+
+    def add(self, amount: int) -> int:
+        self.state.total += amount
+        return self.state.total
+
+    async def add_async(self, amount: int) -> int:
+        self.state.total += amount
+        return self.state.total
