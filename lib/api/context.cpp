@@ -36,7 +36,8 @@ runtime::DurableTurn& writing_turn_of(const Context& context, const std::string&
 
 void change_reminder(const Context& context, Effect change) {
   runtime::DurableTurn& turn = turn_of(context, "a reminder");
-  if (!turn.replaying) turn.changes.reminders.push_back(std::move(change));
+  if (!turn.replaying)
+    environment_of(context).result.changes.reminders.push_back(std::move(change));
 }
 
 // `what`: "timer" or "reminder".
@@ -71,17 +72,17 @@ std::string Context::tracestate() const {
 }
 
 void Context::passivate() const {
-  environment_of(*this).effects.push_back({Effect::Kind::passivate});
+  environment_of(*this).result.effects.push_back({Effect::Kind::passivate});
 }
 
 void Context::cancel_timer(std::string_view name) const {
-  environment_of(*this).effects.push_back({Effect::Kind::cancel_timer, {std::string(name)}});
+  environment_of(*this).result.effects.push_back({Effect::Kind::cancel_timer, {std::string(name)}});
 }
 
 void Context::add_timer(std::string_view name, milliseconds delay, bool periodic,
                         std::string_view method, std::string_view payload) const {
   Effect timer = checked_timer("timer", name, delay, periodic, {type_, id_, method, payload});
-  environment_of(*this).effects.push_back(std::move(timer));
+  environment_of(*this).result.effects.push_back(std::move(timer));
 }
 
 void Context::add_reminder(std::string_view name, milliseconds delay, bool periodic,
@@ -106,16 +107,17 @@ void Context::emit_bytes(std::string event) const {
   turn.applying = true;
   turn.entity->apply_stored_event(event).check();
   turn.applying = false;
-  if (turn.stores_events) turn.changes.events.push_back(std::move(event));
+  if (turn.stores_events) environment_of(*this).result.changes.events.push_back(std::move(event));
 }
 
 std::uint64_t Context::revision() const {
   const runtime::DurableTurn& turn = turn_of(*this, "revision()");
-  return turn.before.revision + turn.changes.events.size();
+  return turn.before.revision + environment_of(*this).result.changes.events.size();
 }
 
 void Context::erase() const {
-  writing_turn_of(*this, "erase()").changes.erase = true;
+  writing_turn_of(*this, "erase()");
+  environment_of(*this).result.changes.erase = true;
 }
 
 }  // namespace shardbus

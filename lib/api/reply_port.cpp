@@ -1,6 +1,6 @@
 #include "shardbus/reply_port.hpp"
 
-#include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/entity_messenger.hpp"
 
 namespace shardbus {
 
@@ -26,7 +26,7 @@ Status PortState::answer(const ReplyView& reply) {
   settled_ = true;
   const std::shared_ptr<Messenger> via = via_.lock();
   if (via == nullptr) return Status(Errc::stopped);
-  auto* const saving = holder_ ? dynamic_cast<runtime::SavingMessenger*>(via.get()) : nullptr;
+  auto* const saving = holder_ ? dynamic_cast<runtime::EntityMessenger*>(via.get()) : nullptr;
   return saving != nullptr ? saving->answer_for(*holder_, address_, reply)
                            : via->answer(address_, reply);
 }

@@ -55,7 +55,13 @@ enum class TurnOutcome : std::uint8_t {
   skipped,   // did not start; the messages return to the mailbox
   inactive,  // the entity could not be activated; nobody was answered
   expired,   // did not start, because every deadline had passed
+  refused,   // the handler answered its message with an error on purpose
 };
+
+constexpr bool has_run(TurnOutcome outcome) {
+  return outcome == TurnOutcome::done || outcome == TurnOutcome::failed ||
+         outcome == TurnOutcome::refused;
+}
 
 // An entity's memory of one operation id, as it moves with a shard.
 struct SavedOperation {

@@ -77,4 +77,14 @@ struct Changes {
   std::vector<Reply> replies{};
 };
 
+// What a backend reports of a turn. A handler that has only suspended has no outcome yet.
+struct TurnResult {
+  std::optional<TurnOutcome> outcome{};
+  std::string error{};
+  std::shared_ptr<const std::string> saved{};  // by a deactivation, for a move
+  std::vector<Effect> effects{};
+  Changes changes{};    // of a durable entity
+  bool intact = false;  // a refusal has left the entity as it was
+};
+
 }  // namespace shardbus

@@ -19,39 +19,27 @@ struct ClientAsk {
   core::ReplyWindow::Class reply_class = 0;
 };
 
-// Who asked. Exactly one of: a session of the front door, a callback of this process, or another
-// address (asks that a worker runs for us).
+struct Call;
+
+// Who asked: a session of the front door, or a callback of this process.
 struct AskOrigin {
-  std::uint64_t session = 0;  // front session number; 0: none
-  std::string opaque;         // its correlation, raw; of a worker's ask: the entity's id
-  NodeKey node;               // else: reply address to pass the answer on to
-  std::uint64_t slot = 0;
-  std::uint32_t type = 0;  // of that last kind: the shard that the worker answers for
-  ShardId shard{};
+  std::uint64_t session = 0;                 // front session number; 0: none
+  std::string opaque;                        // its correlation, raw
   bool admin = false;                        // about the node itself: no traffic of entities
   core::ReplyWindow::Class reply_class = 0;  // of a session's ask
   ReplyCallback callback;
+  Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
 
-  // Each sets all that is read of it: an earlier ask has left this, but for its callback.
+  // Each sets all that is read of it but `admin`: an earlier ask has left the rest.
   void become(const ClientAsk& ask) {
     session = ask.session;
     opaque = ask.correlation;
     reply_class = ask.reply_class;
-    become_no_relay();
   }
   void become(ReplyCallback&& done) {
     callback = std::move(done);
     session = 0;
-    become_no_relay();
-  }
-
- private:
-  void become_no_relay() {
-    node = kNoNode;
-    slot = 0;
-    type = 0;
-    shard = {};
-    admin = false;
+    call = nullptr;
   }
 };
 

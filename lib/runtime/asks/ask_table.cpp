@@ -59,27 +59,14 @@ void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   Asks::Ask* const ask = asks_.find(slot);
   if (ask == nullptr) return context_.count(Count::late_answers);
   AskOrigin& origin = ask->origin;
-  if (origin.session != 0) {  // nothing of this comes back here
-    count_ending(origin, reply);
+  count_ending(origin, reply);
+  if (origin.session != 0) {  // nothing of this comes back here, as a callback may
     sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
     return asks_.drop(slot);
   }
-  if (origin.callback) {  // this may
-    count_ending(origin, reply);
-    ReplyCallback callback = std::move(origin.callback);
-    asks_.drop(slot);
-    return call_back(std::move(callback), reply);
-  }
-  complete(*asks_.close(slot), reply);
-}
-
-void AskTable::complete(Asks::Ask&& ask, const ReplyView& reply) {
-  AskOrigin& origin = ask.origin;
-  count_ending(origin, reply);
-  if (origin.callback) return call_back(std::move(origin.callback), reply);
-  if (origin.session != 0)
-    return sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
-  answer(origin.node, origin.slot, reply);
+  ReplyCallback callback = std::move(origin.callback);
+  asks_.drop(slot);
+  if (callback) call_back(std::move(callback), reply);
 }
 
 void AskTable::call_back(ReplyCallback&& callback, const ReplyView& reply) {
@@ -125,7 +112,11 @@ void AskTable::abandon(Errc code, std::string_view text) {
 }
 
 void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
-  complete(std::move(ask), {code, text, {}});
+  const ReplyView reply{code, text, {}};
+  AskOrigin& origin = ask.origin;
+  count_ending(origin, reply);
+  if (origin.callback) return call_back(std::move(origin.callback), reply);
+  sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
 }
 
 void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
@@ -156,23 +147,6 @@ std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time dead
   opened.origin.become(ask);
   opened.origin.admin = admin;
   return slot;
-}
-
-std::uint64_t AskTable::open_relay(AskOrigin origin, NodeKey target, Time deadline) {
-  return asks_.full() ? 0 : asks_.open({std::move(origin), target, deadline});
-}
-
-std::set<std::string> AskTable::fail_relays(NodeKey worker, std::uint32_t type, ShardId shard,
-                                            std::string_view text) {
-  std::set<std::string> entities;
-  const auto of_shard = [&](const Asks::Ask& ask) {
-    return ask.target == worker && ask.origin.type == type && ask.origin.shard == shard;
-  };
-  asks_.close_if(of_shard, [&](Asks::Ask&& ask) {
-    entities.insert(ask.origin.opaque);
-    fail(std::move(ask), Errc::unknown_outcome, text);
-  });
-  return entities;
 }
 
 void AskTable::aim(const std::vector<std::uint64_t>& slots, NodeKey target) {

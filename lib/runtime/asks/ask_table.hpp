@@ -25,18 +25,11 @@ class AskTable {
         sessions_(sessions),
         asks_(context.config.pending_asks, context.config.secret_numbers) {}
 
-  // --- these return a slot, or 0 at the limit; the first two have then told the caller ---
+  // --- these return a slot, or 0 at the limit, when they have told the caller ---
   std::uint64_t open_for(ReplyCallback&& done, Time deadline, bool admin);
   std::uint64_t open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin = false);
-  std::uint64_t open_relay(AskOrigin origin, NodeKey target, Time deadline);
 
   [[nodiscard]] Asks& slots() { return asks_; }
-  void close_relay(std::uint64_t slot) { (void)asks_.close(slot); }
-  // Takes an ask back from `target`; nothing if it has ended.
-  std::optional<Asks::Ask> take_relay(std::uint64_t slot, NodeKey target) {
-    const Asks::Ask* ask = asks_.find(slot);
-    return ask == nullptr || ask->target != target ? std::nullopt : asks_.close(slot);
-  }
   void aim(const std::vector<std::uint64_t>& slots, NodeKey target);
 
   // --- without an address, an error is counted and logged as a dropped tell ---
@@ -51,9 +44,6 @@ class AskTable {
 
   void fail(Asks::Ask&& ask, Errc code, std::string_view text);
   void fail_target(NodeKey target, Errc code, std::string_view text);
-  // Those that a worker has of one shard. Returns the ids of their entities.
-  std::set<std::string> fail_relays(NodeKey worker, std::uint32_t type, ShardId shard,
-                                    std::string_view text);
   // Ends every ask: in `code` if it was not sent, else in unknown_outcome.
   void abandon(Errc code, std::string_view text);
 
@@ -66,7 +56,9 @@ class AskTable {
 
   // Whether somebody in this process waits for a reply.
   [[nodiscard]] bool asks_itself() const {
-    return asks_.any([](const Asks::Ask& ask) { return bool{ask.origin.callback}; });
+    return asks_.any([this](const Asks::Ask& ask) {
+      return ask.origin.callback && (ask.origin.call == nullptr || ask.target == context_.self());
+    });
   }
   [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }
   // The text for an ask that expired before it was sent.
@@ -80,7 +72,6 @@ class AskTable {
     std::string payload;
   };
 
-  void complete(Asks::Ask&& ask, const ReplyView& reply);
   void relay_early_replies();
   void answer_own(std::uint64_t slot, const ReplyView& reply);
   void count_ending(const AskOrigin& origin, const ReplyView& reply) {

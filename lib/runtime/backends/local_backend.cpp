@@ -58,11 +58,6 @@ void LocalBackend::after_step(LocalTurn& turn) {
   Work& work = *turn.cell->work;
   LocalTurn::Report& report = turn.report();
   work.details.executing = false;
-  if (!turn.durable || report.outcome) {  // a durable turn may still be rolled back
-    for (Effect& effect : std::exchange(turn.effects(), {})) {
-      entities_.activations.apply(shard, *turn.cell, std::move(effect));
-    }
-  }
   for (LocalTurn::Wait& wait : report.waits) {
     if (wait.blocking) {
       turn.start_blocking(std::move(wait));
@@ -79,11 +74,9 @@ void LocalBackend::after_step(LocalTurn& turn) {
         LogLevel::warn, "entity.handler_failed",
         describe(shard, *turn.cell) + " method=(deactivation) error=" + report.hook_error);
   }
-  if (report.outcome) {
-    entities_.turns.complete(turn, *report.outcome, report.error);
-  } else if (!work.wakes.empty() || (shard.kind.overlaps && !work.mailbox.empty())) {
+  entities_.turns.submit(turn, turn.result());
+  if (!turn.closed && (!work.wakes.empty() || (shard.kind.overlaps && !work.mailbox.empty())))
     entities_.table.schedule(work);
-  }
   // The lane should not be idle for the rest of the pass.
   if (may_run && !shard.ready.empty()) entities_.scheduler.step(shard);
 }

@@ -34,8 +34,8 @@ void recover_entity(Entity& entity, const TypeOptions& options, const Recovery& 
   }
 }
 
-void capture_state(Entity& entity, const TypeOptions& options, DurableTurn& turn) {
-  Changes& changes = turn.changes;
+void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn& turn,
+                   Changes& changes) {
   const store::State& last = turn.before.state;
   const std::uint64_t behind = turn.before.revision + changes.events.size() - last.revision;
   const std::uint32_t every = options.durability.snapshot_every;

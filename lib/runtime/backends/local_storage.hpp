@@ -8,6 +8,7 @@ namespace shardbus::runtime {
 
 void recover_entity(Entity& entity, const TypeOptions& options, const Recovery& stored);
 // Adds the state to the turn's changes if it differs, or a snapshot if one is due.
-void capture_state(Entity& entity, const TypeOptions& options, DurableTurn& turn);
+void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn& turn,
+                   Changes& changes);
 
 }  // namespace shardbus::runtime

@@ -56,9 +56,9 @@ void LocalTurn::step_claimed() {
     const Time now = type_->clock();
     const auto late = [now](const Letter& letter) { return now != kNever && letter.expired(now); };
     if (began != kNever && now != kNever) began = now;
-    if (!gate_.is_open() || letters.find(late) != nullptr) report_.outcome = TurnOutcome::skipped;
+    if (!gate_.is_open() || letters.find(late) != nullptr) result().outcome = TurnOutcome::skipped;
   }
-  if (!report_.outcome) step(ticket_task_);
+  if (!result().outcome) step(ticket_task_);
 }
 
 void LocalTurn::step_inline(std::coroutine_handle<> task) {
@@ -80,26 +80,27 @@ void LocalTurn::step(std::coroutine_handle<> task) {
     environment_.trace = traced == nullptr ? nullptr : traced->trace.get();
     if (traced != nullptr) traced->trace->caller = traced->reply_address(type_->node);
     if (durable) durable->entity = cell->entity.get();
+    result().changes.version = type_->definition.options.durability.version;
     task_ = kind == Kind::invoke ? invoke() : kind == Kind::activate ? activate() : deactivate();
     task_->start(*this);
   }
   if (!task_->done()) return;
   task_.reset();
-  if (durable) note_rejection();
-  if (report_.error.empty()) {
-    report_.outcome = TurnOutcome::done;
+  if (result().error.empty()) {
+    result().outcome = refused() ? TurnOutcome::refused : TurnOutcome::done;
+    result().intact = !result().changes.alters_entity();
   } else {
     const bool inactive =
         kind == Kind::activate || (kind == Kind::invoke && cell->entity == nullptr);
-    report_.outcome = inactive ? TurnOutcome::inactive : TurnOutcome::failed;
+    result().outcome = inactive ? TurnOutcome::inactive : TurnOutcome::failed;
     // The constructor may need something that the old owner's object still holds.
-    if (inactive && keeps && !constructed_) report_.outcome = TurnOutcome::skipped;
+    if (inactive && keeps && !constructed_) result().outcome = TurnOutcome::skipped;
   }
 }
 
 // The object becomes the entity only when it is complete.
 bool LocalTurn::construct() {
-  report_.error = failure_of([&] {
+  result().error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
     constructed_ = true;
     const detail::StoredScope stored;  // for `unpack` in `load` and in an upgrade
@@ -111,37 +112,35 @@ bool LocalTurn::construct() {
     }
     cell->entity = std::move(entity);
   });
-  return report_.error.empty();
+  return result().error.empty();
 }
 
 // Throws what `save` does.
 void LocalTurn::capture() {
   if (!durable || durable->read_only) return;
   if (durable->applying) throw std::runtime_error("an emitted event could not be applied");
-  capture_state(*cell->entity, type_->definition.options, *durable);
+  capture_state(*cell->entity, type_->definition.options, *durable, result().changes);
 }
 
-// A turn that is rolled back sets no timers either.
-void LocalTurn::note_rejection() {
-  durable->rejected =
-      kind == Kind::invoke && letters.front()->traits.batch == 0 &&
-      std::ranges::any_of(durable->changes.replies, [this](const Changes::Reply& one) {
-        return one.reply.code != Errc::ok && one.reply.code != Errc::no_reply &&
-               one.to == letters.front()->reply_address(type_->node);
-      });
-  if (!durable->rejected && report_.error.empty()) return;
-  std::erase_if(effects(), [](const Effect& one) { return one.kind != Effect::Kind::passivate; });
+// Only the replies of a durable turn are known here, and only that is rolled back.
+bool LocalTurn::refused() const {
+  return kind == Kind::invoke && letters.front()->traits.batch == 0 &&
+         std::ranges::any_of(
+             environment_.result.changes.replies, [this](const Changes::Reply& one) {
+               return one.reply.code != Errc::ok && one.reply.code != Errc::no_reply &&
+                      one.to == letters.front()->reply_address(type_->node);
+             });
 }
 
 Task<> LocalTurn::activate() {
   // `save` may have moved the data out, so the dormant object serves only if its state won't load.
-  if (resumes && state && !construct()) report_.error.clear();
+  if (resumes && state && !construct()) result().error.clear();
   if ((!resumes && !construct()) || keeps || !type_->definition.hooks) co_return;
   try {
     co_await cell->entity->run_activation_hook(environment_.context);
     capture();
   } catch (...) {
-    report_.error = caught_text();
+    result().error = caught_text();
     if (!resumes) cell->entity.reset();
   }
 }
@@ -169,11 +168,11 @@ Task<> LocalTurn::invoke() {
     }
     capture();
   } catch (...) {
-    report_.error = caught_text();
+    result().error = caught_text();
   }
-  if (report_.error.empty()) co_return;
+  if (result().error.empty()) co_return;
   for (Delivery* const delivery : all) {
-    if (delivery->port.valid()) (void)delivery->port.fail(Errc::handler_failed, report_.error);
+    if (delivery->port.valid()) (void)delivery->port.fail(Errc::handler_failed, result().error);
   }
 }
 
@@ -185,10 +184,11 @@ Task<> LocalTurn::deactivate() {
     }
     if (type_->definition.hooks || (durable && !durable->late_replies.empty())) capture();
   } catch (...) {
-    (durable ? report_.error : report_.hook_error) = caught_text();
+    (durable ? result().error : report_.hook_error) = caught_text();
   }
-  if (reason == StopReason::moved && !durable) report_.error = save_entity(*cell->entity, state);
-  if (!keeps || (!state && report_.error.empty())) cell->entity.reset();
+  if (reason == StopReason::moved && !durable)
+    result().error = save_entity(*cell->entity, result().saved);
+  if (!keeps || (!result().saved && result().error.empty())) cell->entity.reset();
 }
 
 // The last moment at which some caller still waits.

@@ -29,8 +29,6 @@ class LocalTurn final : public Turn,
     UniqueFunction<void()> blocking{};
   };
   struct Report {
-    std::optional<TurnOutcome> outcome;  // set once it has ended
-    std::string error;
     std::string hook_error;
     CachedList<Wait> waits;
   };
@@ -51,7 +49,7 @@ class LocalTurn final : public Turn,
   // Runs a step within the pass. A null `task` starts the turn.
   void step_inline(std::coroutine_handle<> task);
   [[nodiscard]] Report& report() { return report_; }
-  [[nodiscard]] std::vector<Effect>& effects() { return environment_.effects; }
+  [[nodiscard]] TurnResult& result() { return environment_.result; }
 
   // Within the pass.
   void make_ready(std::coroutine_handle<> task);
@@ -75,7 +73,7 @@ class LocalTurn final : public Turn,
   void step(std::coroutine_handle<> task);
   bool construct();
   void capture();
-  void note_rejection();
+  [[nodiscard]] bool refused() const;
   Task<> activate();
   Task<> invoke();
   Task<> deactivate();
@@ -84,7 +82,7 @@ class LocalTurn final : public Turn,
   // In this order, the coroutines are destroyed before the entity, and that before its names.
   EntityTable& table_;
   std::shared_ptr<const LocalType> type_;
-  OutputGate& gate_;  // kept alive by the context
+  EntityMessenger& gate_;  // kept alive by the context
   HandlerEnvironment environment_;
   Context* factory_context_ = &environment_.context;
   std::shared_ptr<Cell> orphan_;

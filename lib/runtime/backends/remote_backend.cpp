@@ -44,8 +44,7 @@ void RemoteBackend::forget(Cell& cell) {
 
 void RemoteBackend::interrupt(EntityShard& shard, std::string_view why) {
   const Worker* const worker = workers_.assigned(shard);
-  if (worker != nullptr)
-    (void)asks_.fail_relays(worker->key(), shard.kind.info->index, shard.id, why);
+  if (worker != nullptr) entities_.calls.fail_assigned(worker->key(), shard.key(), why);
 }
 
 void RemoteBackend::drain(EntityShard& shard) {
@@ -70,7 +69,7 @@ void RemoteBackend::detach(EntityShard& shard, Ending ending) {
   if (ending == Ending::timed_out) {
     workers_.report_timeout(*worker, shard);
   } else if (ending != Ending::drained) {
-    (void)asks_.fail_relays(worker->key(), shard.kind.info->index, shard.id, kMovedFromWorker);
+    entities_.calls.fail_assigned(worker->key(), shard.key(), kMovedFromWorker);
   }
   workers_.unassign(shard);
 }
@@ -111,7 +110,8 @@ void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::strin
     workers_.unassign(shard);
   }
   by_turn_.on_worker_gone(session);
-  asks_.fail_target(worker.key(), Errc::unknown_outcome, "the worker that had the message is gone");
+  entities_.calls.fail_assigned(worker.key(), std::nullopt,
+                                "the worker that had the message is gone");
   workers_.remove(worker);
 }
 

@@ -12,20 +12,18 @@ namespace shardbus::runtime {
 
 class RemoteBackend final : public Backend {
  public:
-  RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, AskTable& asks,
-                EntityRuntime& entities)
+  RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, EntityRuntime& entities)
       : context_(context),
         catalog_(catalog),
         sessions_(sessions),
-        asks_(asks),
         entities_(entities),
-        workers_(context, catalog, sessions, asks, entities),
-        by_turn_(context, sessions, asks, entities, workers_),
-        by_shard_(context, sessions, asks, entities, workers_) {}
+        workers_(context, catalog, sessions, entities),
+        by_turn_(context, sessions, entities, workers_),
+        by_shard_(context, sessions, entities, workers_) {}
 
   Pause check(EntityShard& shard, std::size_t bytes) override;
   std::shared_ptr<Turn> make_turn(EntityShard& /*shard*/) override {
-    return std::make_shared<Turn>();
+    return std::allocate_shared<Turn>(CachedAllocator<Turn>());
   }
   void start(const std::shared_ptr<Turn>& turn) override;
   bool may_pipeline(const Work& work, std::size_t bytes) override;
@@ -42,19 +40,15 @@ class RemoteBackend final : public Backend {
   void detach(EntityShard& shard, Ending ending) override;
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
+  [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent);
-  [[nodiscard]] bool is_fenced(const wire::Message& message) const {
-    return by_turn_.is_fenced(message);
+  [[nodiscard]] TurnProtocol::Sender sender_of(const wire::Message& message) const {
+    return by_turn_.sender_of(message);
   }
-
-  [[nodiscard]] EntityShard* note_sender(const wire::Message& message) {
-    return by_turn_.note_sender(message);
-  }
-
   void tick() { by_shard_.tick(); }
   [[nodiscard]] Time next_deadline() const { return by_shard_.next_deadline(); }
 
@@ -62,7 +56,6 @@ class RemoteBackend final : public Backend {
   DataContext& context_;
   Catalog& catalog_;
   Sessions& sessions_;
-  AskTable& asks_;
   EntityRuntime& entities_;
   WorkerDirectory workers_;
   TurnProtocol by_turn_;

@@ -19,11 +19,9 @@ void ShardProtocol::start(const Worker& worker, Turn& turn) {
     message.type = type;
     message.flags &= ~wire::kFlagFromEntity;
     message.time_left_ms = workers_.time_left_ms(*letter);
-    message.correlation = workers_.open_relay(worker, *turn.shard, *letter);
-    if (!message.correlation.none() || letter->kept.asker() == kNoNode) {
-      wire::encode(envelope, message);
-      sessions_.send_on_credit(worker.session, envelope);
-    }
+    message.correlation = entities_.calls.assign(letter->call.get(), worker.key());
+    wire::encode(envelope, message);
+    sessions_.send_on_credit(worker.session, envelope);
   }
   entities_.turns.complete(turn, TurnOutcome::done);
 }
@@ -49,7 +47,7 @@ void ShardProtocol::detach(const Worker& worker, EntityShard& shard, Backend::En
   }
   shard.releasing = false;
   requeue(open);
-  (void)asks_.fail_relays(worker.key(), shard.kind.info->index, shard.id, kMovedFromWorker);
+  entities_.calls.fail_assigned(worker.key(), shard.key(), kMovedFromWorker);
 }
 
 void ShardProtocol::time_out(const Worker& worker, EntityShard& shard) {
@@ -140,27 +138,25 @@ void ShardProtocol::take_message(const Worker& worker, const TypeInfo& type, Sha
     return context_.count(Count::malformed_frames);
   }
   if (release == nullptr) {
-    if (!ask) asks_.refuse(kNoNode, 0, Errc::stale_owner, "the shard moved on");
+    if (!ask) entities_.calls.answer({}, {Errc::stale_owner, "the shard moved on", {}});
     return;
   }
-  Operations::Caller caller;
-  if (ask) {
-    const auto taken = asks_.take_relay(message.correlation.slot, worker.key());
-    if (!taken.has_value()) return;
-    caller = {{taken->origin.node.value, taken->origin.slot}, taken->deadline};
-  }
-  const LetterTraits traits = traits_of(release->shard->kind, message);
-  if (traits.has_operation) caller = entities_.operations.abort(*release->shard, message);
+  const std::optional<Caller> taken =
+      ask ? entities_.calls.take_back(message.correlation.slot, worker.key()) : Caller{};
+  if (!taken) return;
+  const Caller caller = *taken;
+  if (const auto operation = wire::parse_headers(message.headers).operation)
+    release->shard->kind.history->forget(core::OperationKey{shard.value, message.id, *operation});
   message.correlation = {{}, NodeKey{caller.address.node}, caller.address.slot};
   const Backlog& backlog = *release->shard->backlog;
   if (backlog.bytes + message.bytes() + kLetterOverhead >
       (ask ? backlog.byte_limit : context_.tell_limit().bytes)) {
-    return asks_.answer(caller.address,
-                        {Errc::overloaded, "too much waits for the shard's next host", {}});
+    return entities_.calls.answer(
+        caller.address, {Errc::overloaded, "too much waits for the shard's next host", {}});
   }
   release->returned.push_back(
       entities_.table.make_letter(*release->shard, 0, message, caller.deadline));
-  release->returned.back()->traits = traits;
+  release->returned.back()->traits = traits_of(release->shard->kind, message);
 }
 
 void ShardProtocol::refuse(const Worker& worker, const wire::Released& part, Errc code,

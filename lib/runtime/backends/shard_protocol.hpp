@@ -13,13 +13,9 @@ namespace shardbus::runtime {
 
 class ShardProtocol {
  public:
-  ShardProtocol(DataContext& context, Sessions& sessions, AskTable& asks, EntityRuntime& entities,
+  ShardProtocol(DataContext& context, Sessions& sessions, EntityRuntime& entities,
                 WorkerDirectory& workers)
-      : context_(context),
-        sessions_(sessions),
-        asks_(asks),
-        entities_(entities),
-        workers_(workers) {}
+      : context_(context), sessions_(sessions), entities_(entities), workers_(workers) {}
 
   void start(const Worker& worker, Turn& turn);
   // Asks for the shard unless that is under way. Nothing may be sent for it until it is back.
@@ -59,7 +55,6 @@ class ShardProtocol {
 
   DataContext& context_;
   Sessions& sessions_;
-  AskTable& asks_;
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
   std::map<std::uint64_t, Release> releases_;  // by EntityShard::key

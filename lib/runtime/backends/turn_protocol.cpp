@@ -21,10 +21,10 @@ void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
     ++worker.activations;
     activations_[activation] = {worker.session, turn->shard, turn->cell};
   }
-  Sent& sent = sent_[turn->number] = {turn, worker.session, activation};
+  sent_[turn->number] = {turn, worker.session, activation};
   const wire::TurnHead head{turn->number, activation, turn->shard->kind.info->name,
                             turn->cell->id()};
-  if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, sent);
+  if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, *turn);
   if (turn->kind == Turn::Kind::activate) return activate(worker, head, *turn);
   const std::uint64_t limit =
       std::clamp<std::uint64_t>(context_.config.max_state_bytes, 1, kMaxWireInteger);
@@ -40,7 +40,6 @@ void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Tu
   if (turn.resumes) order.mode = wire::ActivateMode::resume;
   std::shared_ptr<const std::string> data = turn.resumes ? nullptr : turn.state;
   if (turn.durable) {
-    any_durable_ = true;
     data = std::make_shared<const std::string>(
         wire::encode_recovery(std::exchange(turn.durable->before, {})));
   }
@@ -54,39 +53,26 @@ void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Tu
   sessions_.send_state(worker.session, envelope);
 }
 
-void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent) {
-  const std::shared_ptr<Turn> turn = sent.turn;
-  if (turn->durable) turn->durable->before = {};  // or each pipelined turn would keep a state
-  wire::Invoke order{head, turn->concurrent};
+void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn& turn) {
+  if (turn.durable) turn.durable->before = {};  // or each pipelined turn would keep a state
+  wire::Invoke order{head, turn.concurrent};
   std::forward_list<std::string> traced_headers;
-  for (std::uint32_t left = turn->letters.size(); left > 0; --left) {
-    std::unique_ptr<Letter> letter = turn->letters.pop();
-    const wire::Message& message = letter->message();
-    const wire::Correlation relay = workers_.open_relay(worker, *turn->shard, *letter);
-    if (relay.none() && letter->kept.asker() != kNoNode) {
-      entities_.table.recycle(std::move(letter));
-      continue;
-    }
-    if (!relay.none() && !turn->durable) sent.relays.push_back(relay.slot);
-    order.calls.push_back(
-        {relay, message.method, workers_.time_left_ms(*letter), message.headers, message.payload});
-    if (letter->trace != nullptr && letter->trace->span) {
+  for (const Letter& letter : turn.letters) {
+    const wire::Message& message = letter.message();
+    order.calls.push_back({entities_.calls.assign(letter.call.get(), worker.key()), message.method,
+                           workers_.time_left_ms(letter), message.headers, message.payload});
+    if (letter.trace != nullptr && letter.trace->span) {
       order.calls.back().headers = traced_headers.emplace_front(
-          wire::with_new_parent(message.headers, letter->trace->traceparent));
+          wire::with_new_parent(message.headers, letter.trace->traceparent));
     }
-    turn->letters.push(std::move(letter));
-  }
-  if (order.calls.empty()) {
-    sent_.erase(turn->number);
-    return entities_.turns.complete(*turn, TurnOutcome::skipped);
   }
   std::string awaited;  // a handler is waiting for a message behind this one
-  if (turn->letters.front()->progress.admitted) {
+  if (turn.letters.front()->progress.admitted) {
     order.calls.front().headers = awaited = wire::with_chain(order.calls.front().headers, {});
   }
-  std::string envelope;
-  wire::encode(envelope, order);
-  sessions_.send_on_credit(worker.session, envelope);
+  envelope_.clear();
+  wire::encode(envelope_, order);
+  sessions_.send_on_credit(worker.session, envelope_);
 }
 
 void TurnProtocol::cancel(const Cell& cell, bool discard) {
@@ -110,7 +96,6 @@ void TurnProtocol::abandon(const Turn& turn) {
     sent_.erase(turn.number);
     return;
   }
-  for (const std::uint64_t slot : sent.relays) asks_.close_relay(slot);
   sent.turn.reset();
   ++fenced_[sent.activation];
 }
@@ -119,23 +104,11 @@ void TurnProtocol::unfence(std::uint64_t activation) {
   if (--fenced_[activation] == 0) fenced_.erase(activation);
 }
 
-bool TurnProtocol::is_fenced(const wire::Message& message) const {
-  return !fenced_.empty() && fenced_.contains(wire::parse_headers(message.headers).activation);
-}
-
-EntityShard* TurnProtocol::note_sender(const wire::Message& message) {
-  if (!any_durable_) return nullptr;
-  const auto found = activations_.find(wire::parse_headers(message.headers).activation);
-  if (found == activations_.end()) return nullptr;
-  const Activation& sender = found->second;
-  if (sender.shard->kind.durable == nullptr) return nullptr;
-  if (const Work* const work = sender.cell->work) {
-    for (const std::shared_ptr<Turn>& turn : work->turns) {
-      if (turn != work->turns.front() && !turn->concurrent) break;
-      if (turn->durable) turn->durable->asked = true;
-    }
-  }
-  return sender.shard;
+TurnProtocol::Sender TurnProtocol::sender_of(const wire::Message& message) const {
+  const std::uint64_t number = wire::parse_headers(message.headers).activation;
+  const auto found = activations_.find(number);
+  if (found == activations_.end()) return {.discarded = fenced_.contains(number)};
+  return {found->second.shard, found->second.cell};
 }
 
 void TurnProtocol::on_worker_gone(std::uint64_t session) {
@@ -178,68 +151,64 @@ void TurnProtocol::on_part_ack(std::uint64_t session, const wire::PartAck& ack) 
   parts_.on_ack(session, ack.bytes);
 }
 
-void TurnProtocol::read_state(Sent& sent, wire::Completed::Entry& report) const {
-  if (sent.parts.size() > context_.config.max_state_bytes) {
-    report.outcome = TurnOutcome::failed;
-    report.data = "its state is larger than max_state_bytes; raise that or shrink the state";
-  } else if (report.data) {
-    context_.state_flowed = context_.now;  // the worker's other shards wait behind this one
-    sent.parts += *report.data;
-    sent.turn->state = std::make_shared<const std::string>(std::move(sent.parts));
-  }
+std::string TurnProtocol::read_state(Sent& sent, std::optional<std::string_view> data,
+                                     TurnResult& result) {
+  if (sent.parts.size() > context_.config.max_state_bytes)
+    return "its state is larger than max_state_bytes; raise that or shrink the state";
+  if (!data) return {};
+  context_.state_flowed = context_.now;  // the worker's other shards wait behind this one
+  result.saved = std::make_shared<const std::string>(std::move(sent.parts += *data));
+  return {};
 }
 
-void TurnProtocol::read_changes(Sent& sent, wire::Completed::Entry& report) {
-  std::string_view data = std::exchange(report.data, {}).value_or("");
+std::string TurnProtocol::read_changes(Sent& sent, std::string_view data, Changes& changes) {
   if (!sent.parts.empty()) data = sent.parts += data;
-  Changes& changes = sent.turn->durable->changes;
   if (data.empty() ||
       (data.size() <= kChangeBytesMax && wire::decode_changes(data, changes) == Errc::ok))
-    return;
-  changes = {};
-  report.outcome = TurnOutcome::failed;
-  report.data = "the worker's changes are malformed or larger than 256 MiB, and were discarded";
+    return {};
+  return "the worker's changes are malformed or larger than 256 MiB, and were discarded";
 }
 
 // The outbox sends in the node's name, so its messages are checked here.
-void TurnProtocol::check_outbox(Sent& sent, wire::Completed::Entry& report) {
+std::string TurnProtocol::check_outbox(const Sent& sent, const Changes& changes) {
   const access::Rights* const rights = sessions_.find(sent.session)->rights.get();
-  if (rights == nullptr) return;
-  for (const store::OutboxMessage& tell : sent.turn->durable->changes.tells) {
-    if (rights->may_send(tell.type, tell.method)) continue;
+  for (const store::OutboxMessage& tell : changes.tells) {
+    if (rights == nullptr || rights->may_send(tell.type, tell.method)) continue;
     const std::string why = rights->name + " " + access::why_denied(tell.type, tell.method);
     context_.count(Count::denied);
     context_.listener->log(LogLevel::warn, "security.denied", "client=" + why);
-    sent.turn->durable->changes = {};
-    report.outcome = TurnOutcome::failed;
-    report.data = sent.parts = "the changes were discarded: client " + why;
-    return;
+    return "the changes were discarded: client " + why;
   }
+  return {};
 }
 
-void TurnProtocol::complete(Sent& sent, wire::Completed::Entry report) {
+void TurnProtocol::complete(Sent& sent, const wire::Completed::Entry& report) {
   Turn& turn = *sent.turn;
-  if (turn.durable && report.outcome == TurnOutcome::done) {
-    read_changes(sent, report);
-    check_outbox(sent, report);
+  TurnResult result{report.outcome};
+  TurnOutcome& outcome = *result.outcome;
+  if (outcome != TurnOutcome::done) {
+    result.error = report.data.value_or("").substr(0, wire::kTextBytesMax);
+  } else if (turn.durable) {
+    result.error = read_changes(sent, report.data.value_or(""), result.changes);
+    if (result.error.empty()) result.error = check_outbox(sent, result.changes);
+  } else if (turn.kind == Turn::Kind::deactivate) {
+    result.error = read_state(sent, report.data, result);
   }
-  if (turn.kind == Turn::Kind::deactivate && !turn.durable && report.outcome == TurnOutcome::done)
-    read_state(sent, report);
-  TurnOutcome outcome = report.outcome;
+  if (outcome == TurnOutcome::done && !result.error.empty()) {
+    outcome = TurnOutcome::failed;
+    result.changes = {};
+  }
   // An outcome that does not fit its turn counts as a failure, so that nothing is retried forever.
   if (turn.kind == Turn::Kind::deactivate) {
     if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
-    if (!turn.keeps || (outcome == TurnOutcome::done && !turn.state)) forget(*turn.cell);
+    if (!turn.keeps || (outcome == TurnOutcome::done && !result.saved)) forget(*turn.cell);
   } else if (outcome == TurnOutcome::skipped) {
     turn.cell->work->details.interrupted |= turn.concurrent && turn.letters.front()->traits.chained;
     entities_.activations.request_stop(*turn.shard, *turn.cell, StopReason::moved);
   } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
     outcome = TurnOutcome::inactive;
   }
-  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed) {
-    for (const std::uint64_t slot : sent.relays) asks_.close_relay(slot);
-  }
-  entities_.turns.complete(turn, outcome, report.data.value_or("").substr(0, wire::kTextBytesMax));
+  entities_.turns.submit(turn, result);
 }
 
 void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {

@@ -14,11 +14,10 @@ namespace shardbus::runtime {
 
 class TurnProtocol {
  public:
-  TurnProtocol(DataContext& context, Sessions& sessions, AskTable& asks, EntityRuntime& entities,
+  TurnProtocol(DataContext& context, Sessions& sessions, EntityRuntime& entities,
                WorkerDirectory& workers)
       : context_(context),
         sessions_(sessions),
-        asks_(asks),
         entities_(entities),
         workers_(workers),
         parts_(context, sessions) {}
@@ -33,10 +32,13 @@ class TurnProtocol {
   void on_part(std::uint64_t session, const wire::Part& part);
   void on_part_ack(std::uint64_t session, const wire::PartAck& ack);
   void on_effect(std::uint64_t session, wire::EffectRequest request);
-  // Whether a message comes from an activation that was discarded while its handler ran.
-  [[nodiscard]] bool is_fenced(const wire::Message& message) const;
-  // If a durable entity sent the message, marks its running turns and returns its shard.
-  [[nodiscard]] EntityShard* note_sender(const wire::Message& message);
+  // The activation that a worker's message comes from, as far as it is known.
+  struct Sender {
+    EntityShard* shard = nullptr;
+    Cell* cell = nullptr;
+    bool discarded = false;  // while its handler ran
+  };
+  [[nodiscard]] Sender sender_of(const wire::Message& message) const;
   void on_worker_gone(std::uint64_t session);
 
  private:
@@ -49,21 +51,20 @@ class TurnProtocol {
     std::shared_ptr<Turn> turn;  // null once abandoned
     std::uint64_t session = 0;
     std::uint64_t activation = 0;
-    std::vector<std::uint64_t> relays{};
     std::string parts{};  // of its report
   };
 
-  void invoke(const Worker& worker, const wire::TurnHead& head, Sent& sent);
+  void invoke(const Worker& worker, const wire::TurnHead& head, Turn& turn);
   void activate(const Worker& worker, const wire::TurnHead& head, Turn& turn);
-  static void read_changes(Sent& sent, wire::Completed::Entry& report);
-  void check_outbox(Sent& sent, wire::Completed::Entry& report);
-  void read_state(Sent& sent, wire::Completed::Entry& report) const;
-  void complete(Sent& sent, wire::Completed::Entry report);
+  // These three return why the turn fails, or nothing.
+  static std::string read_changes(Sent& sent, std::string_view data, Changes& changes);
+  std::string check_outbox(const Sent& sent, const Changes& changes);
+  std::string read_state(Sent& sent, std::optional<std::string_view> data, TurnResult& result);
+  void complete(Sent& sent, const wire::Completed::Entry& report);
   void unfence(std::uint64_t activation);
 
   DataContext& context_;
   Sessions& sessions_;
-  AskTable& asks_;
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
   WorkerParts parts_;
@@ -72,7 +73,7 @@ class TurnProtocol {
   std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
   std::uint64_t last_activation_ = 0;
-  bool any_durable_ = false;
+  std::string envelope_;  // reused for invokes
 };
 
 }  // namespace shardbus::runtime

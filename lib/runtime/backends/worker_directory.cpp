@@ -1,7 +1,5 @@
 #include "runtime/backends/worker_directory.hpp"
 
-#include "core/delivery/refusals.hpp"
-
 namespace shardbus::runtime {
 
 std::string WorkerDirectory::objection(const HostedType& offered,
@@ -173,28 +171,6 @@ void WorkerDirectory::unassign(EntityShard& shard) {
   entities_.table.unpause(shard);
 }
 
-wire::Correlation WorkerDirectory::open_relay(const Worker& worker, const EntityShard& shard,
-                                              const Letter& letter) {
-  const ReplyAddress caller = letter.reply_address(context_.self());
-  if (!caller.valid()) return {};
-  if (letter.call != nullptr) {  // it has a slot of this node already
-    if (Asks::Ask* const ask = asks_.slots().find(caller.slot)) ask->target = worker.key();
-    return {{}, context_.self(), caller.slot};
-  }
-  AskOrigin origin;
-  origin.node = NodeKey{caller.node};
-  origin.slot = caller.slot;
-  origin.type = shard.kind.info->index;
-  origin.shard = shard.id;
-  origin.opaque = letter.message().id;
-  Time until = std::min(letter.kept.deadline(), context_.now + milliseconds(wire::kTimeLeftMsMax));
-  if (letter.traits.has_operation) until += Operations::kReplyWait;
-  const std::uint64_t slot = asks_.open_relay(std::move(origin), worker.key(), until);
-  if (slot != 0) return {{}, context_.self(), slot};
-  asks_.answer(caller, {Errc::overloaded, core::kAsksFull, {}});
-  return {};
-}
-
 std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
   if (letter.kept.deadline() == kNever || letter.kept.asker() == kNoNode || letter.traits.outbox)
     return 0;
@@ -206,7 +182,7 @@ std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
 std::string WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& shard) {
   constexpr std::size_t kNamed = 8;
   std::set<std::string> running =
-      asks_.fail_relays(worker.key(), shard.kind.info->index, shard.id, kMovedFromWorker);
+      entities_.calls.fail_assigned(worker.key(), shard.key(), kMovedFromWorker);
   std::size_t saved = 0;
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->phase != core::Phase::inactive) running.emplace(cell->id());

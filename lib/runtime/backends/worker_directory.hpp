@@ -28,13 +28,9 @@ struct Worker {
 
 class WorkerDirectory {
  public:
-  WorkerDirectory(DataContext& context, Catalog& catalog, Sessions& sessions, AskTable& asks,
+  WorkerDirectory(DataContext& context, Catalog& catalog, Sessions& sessions,
                   EntityRuntime& entities)
-      : context_(context),
-        catalog_(catalog),
-        sessions_(sessions),
-        asks_(asks),
-        entities_(entities) {}
+      : context_(context), catalog_(catalog), sessions_(sessions), entities_(entities) {}
 
   // Why a worker may not host this type; empty if it may. `behaviours`: null without the feature.
   [[nodiscard]] std::string objection(const HostedType& offered,
@@ -59,10 +55,6 @@ class WorkerDirectory {
   [[nodiscard]] bool lingers(const EntityShard& shard);
   void unassign(EntityShard& shard);
 
-  // A worker replies to a slot of this node, so that its end can fail the ask. None for a tell, and
-  // for an ask that was refused because no slot is free.
-  wire::Correlation open_relay(const Worker& worker, const EntityShard& shard,
-                               const Letter& letter);
   [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
   // Returns the ids of the busy entities, as far as they are known.
@@ -77,7 +69,6 @@ class WorkerDirectory {
   DataContext& context_;
   Catalog& catalog_;
   Sessions& sessions_;
-  AskTable& asks_;
   EntityRuntime& entities_;
   std::map<std::uint64_t, Worker> workers_;
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival

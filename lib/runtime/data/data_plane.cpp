@@ -36,7 +36,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       asks_(context_, links_, sessions_),
       entities_(context_, asks_, messenger, executor != nullptr),
       local_(context_, entities_, executor),
-      remote_(context_, catalog_, sessions_, asks_, entities_),
+      remote_(context_, catalog_, sessions_, entities_),
       shards_(context_, catalog_, links_),
       held_(context_, shards_, asks_),
       regions_(context_, links_, asks_, shards_, entities_),
@@ -57,7 +57,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   regions_.set_sender(router_);
   if (!context_.config.store.custom && !context_.config.remember.custom) return;
   storage_ = std::make_unique<Storage>(Storage::Surroundings{
-      entities_, catalog_, links_, asks_, std::move(messenger),
+      entities_, catalog_, links_, std::move(messenger),
       [this](const Outgoing& message) { return tell(message); },
       [this](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
         ask(message, timeout, std::move(done));
@@ -84,7 +84,7 @@ void DataPlane::end() {
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
-  while (entities_.replies.release()) {
+  while (entities_.outputs.check_lease()) {
     links_.flush();
     sessions_.flush();
     run(budget);
@@ -277,7 +277,7 @@ void DataPlane::refuse_late(ReplyCallback& done) {
 }
 
 void DataPlane::abandon(Errc code, std::string_view text) {
-  entities_.replies.release();
+  entities_.outputs.check_lease();
   abandoned_ = true;
   partition_owner_.abandon();
   if (storage_) storage_->abandon(text);
@@ -345,7 +345,8 @@ void DataPlane::add_entity_counters(DataStatus& status) {
   gauges.add("local_waiting_bytes", local.bytes, local.byte_limit, most.bytes);
   gauges.add("worker_waiting_bytes", remote.bytes, remote.byte_limit, most.bytes);
   gauges.add("timer_bytes", entities_.activations.timers().bytes(), Activations::kTimerBytesMax);
-  status.counters["operations_remembered"] = entities_.operations.size();
+  std::uint64_t& operations = status.counters["operations_remembered"];
+  for (const EntityKind& kind : entities_.table.kinds()) operations += kind.history->size();
 }
 
 DataStatus DataPlane::status() {

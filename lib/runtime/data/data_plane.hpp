@@ -77,7 +77,7 @@ class DataPlane {
   void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
   // Of an entity of a strict type: see NodeMessenger.
   void answer_by_right(const ReplyAddress& to, const ReplyView& reply) {
-    entities_.replies.hold(to, reply);
+    entities_.outputs.after_lease_check(to, reply);
   }
   Errc host(EntityType type);
   // Errors: invalid_argument (it needs a store that this node lacks).

@@ -62,10 +62,17 @@ void FrontDispatch::on_fence(FrontSession& session, wire::Fence fence, std::stri
 void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   if (!session.takes_reports) context_.slice_end = kNever;  // as for an implicit session
   message.flags |= wire::kFlagFromEntity;
-  if (remote_.is_fenced(message))
-    return refuse(session, message, Errc::not_ready, kMovedFromWorker);
-  EntityShard* const sender = remote_.note_sender(message);
-  sender == nullptr ? dispatch(session, message) : dispatch_after_commit(session, message, *sender);
+  const TurnProtocol::Sender sender = remote_.sender_of(message);
+  if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
+  if (sender.shard == nullptr || sender.shard->kind.durable == nullptr)
+    return dispatch(session, message);
+  if (const Work* const work = sender.cell->work) {
+    for (const std::shared_ptr<Turn>& turn : work->turns) {
+      if (turn != work->turns.front() && !turn->concurrent) break;
+      if (turn->durable) turn->durable->asked = true;
+    }
+  }
+  dispatch_after_commit(session, message, *sender.shard);
 }
 
 [[gnu::noinline]] void FrontDispatch::refuse(FrontSession& session, const wire::Message& message,
@@ -95,7 +102,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
     }
     committed ? dispatch(*worker, held) : refuse(*worker, held, Errc::not_ready, kNotCommitted);
   };
-  sender.kind.durable->after_commit(sender, std::move(send));
+  remote_.outputs().after_commit(sender.output, std::move(send));
 }
 
 void FrontDispatch::dispatch(FrontSession& session, wire::Message& message) {

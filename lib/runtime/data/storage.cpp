@@ -9,8 +9,8 @@ namespace shardbus::runtime {
 Storage::Storage(const Surroundings& node) : entities_(node.entities) {
   const DataConfig& config = entities_.context.config;
   if (config.store.custom != nullptr) {
-    durable_ = std::make_unique<DurableRuntime>(DurableRuntime::Surroundings{
-        entities_, node.catalog, node.links, node.asks, node.node, node.ask});
+    durable_ = std::make_unique<DurableRuntime>(
+        DurableRuntime::Surroundings{entities_, node.catalog, node.links, node.ask});
   }
   if (config.remember.custom != nullptr)
     remember_ = std::make_unique<RememberRuntime>(entities_, node.node, node.tell);

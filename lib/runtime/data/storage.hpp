@@ -20,7 +20,6 @@ class Storage {
     EntityRuntime& entities;
     const Catalog& catalog;
     Links& links;
-    AskTable& asks;
     std::weak_ptr<NodeMessenger> node;
     std::function<Errc(const Outgoing&)> tell;
     std::function<void(const Outgoing&, milliseconds, ReplyCallback)> ask;

@@ -119,8 +119,7 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
       parts_.entities.schedule(*cell->work);
     }
   }
-  for (const Calls::Call& call : batch.calls) parts_.calls.release(call);
-  for (auto& action : batch.actions) action(true);
+  parts_.table.end(batch, Errc::ok);
   if (current && committed.release) parts_.leases.on_released(batch.shard);
 }
 
@@ -138,15 +137,15 @@ void Committer::discard(Batch& batch, Errc code, const std::string& why) {
     parts_.leases.lose(batch.shard, code == Errc::unknown_outcome ? Errc::store_unavailable : code,
                        why);
   }
-  parts_.leases.refuse(batch, code, why);
+  parts_.table.end(batch, code, why);
 }
 
 void Committer::abandon(std::string_view why) {
-  for (const auto& batch : batches_) parts_.leases.refuse(*batch, Errc::unknown_outcome, why);
+  for (const auto& batch : batches_) parts_.table.end(*batch, Errc::unknown_outcome, why);
   for (const DurableShard& shard : parts_.table.shards()) {
     for (Batch* const batch : {shard.bounced.get(), shard.open.get()}) {
       if (batch != nullptr && shard.database == database_)
-        parts_.leases.refuse(*batch, Errc::not_ready, why);
+        parts_.table.end(*batch, Errc::not_ready, why);
     }
   }
 }

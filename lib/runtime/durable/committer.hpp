@@ -16,7 +16,6 @@ class Committer {
     EntityTable& entities;
     StoreLink& link;
     DurableTable& table;
-    Calls& calls;
     Leases& leases;
     Outbox& outbox;
   };

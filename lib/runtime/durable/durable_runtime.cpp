@@ -9,19 +9,19 @@ namespace shardbus::runtime {
 DurableRuntime::DurableRuntime(Surroundings node)
     : context_(node.entities.context),
       entities_(node.entities),
-      link_(context_, std::move(node.node)),
-      table_(context_),
-      calls_(context_, node.asks, table_),
+      link_(context_, entities_.table.completions()),
+      table_(context_, entities_.outputs),
       outbox_(context_, node.catalog, link_, table_, std::move(node.ask)),
       reminders_(context_, link_, table_, outbox_),
-      leases_(entities_, node.links, link_, table_, calls_),
+      leases_(entities_, node.links, link_, table_),
       loader_(read_parts()),
-      recorder_(context_, {entities_.activations, node.asks, table_, calls_, outbox_, reminders_}) {
+      recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
+                           outbox_, reminders_}) {
   add_databases();
 }
 
 void DurableRuntime::add_databases() {
-  const Committer::Parts parts{entities_.table, link_, table_, calls_, leases_, outbox_};
+  const Committer::Parts parts{entities_.table, link_, table_, leases_, outbox_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);
     committers_.emplace_back(context_, parts, next);
@@ -79,6 +79,7 @@ void DurableRuntime::release_when_idle() {
 void DurableRuntime::abandon(std::string_view why) {
   const Raised queue_only(context_.in_user_code);
   abandoned_ = true;
+  entities_.outputs.close();
   link_.completions()->close();
   add_databases();
   for (Committer& committer : committers_) committer.abandon(why);
@@ -97,21 +98,6 @@ bool DurableRuntime::vacate(EntityShard& shard) {
          (!shard.durable->acquiring || !link_.failure(shard.durable->database).empty());
 }
 
-std::shared_ptr<Messenger> DurableRuntime::messenger(EntityShard& shard) {
-  return std::make_shared<DurableGate>(*this, shard, link_.completions(), waiting_bytes_);
-}
-
-void DurableRuntime::after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) {
-  if (abandoned_) return then(false);
-  DurableShard& durable = table_.shard(shard);
-  durable.calls_out = true;
-  for (Batch* const batch : {durable.open.get(), durable.sent}) {
-    if (batch != nullptr && !batch->records.empty())
-      return batch->actions.push_back(std::move(then));
-  }
-  then(true);
-}
-
 void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holder,
                                  Changes::Reply late) {
   DurableShard& durable = table_.shard(shard);
@@ -119,7 +105,7 @@ void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holde
   const auto record = durable.records.find(holder.id);
   const bool alive = cell != nullptr && cell->phase == core::Phase::active &&
                      record != durable.records.end() && record->second->activation == holder.number;
-  if (!alive) return calls_.fail_late({std::move(late)});
+  if (!alive) return entities_.outputs.fail_unsaved({std::move(late)});
   std::vector<Changes::Reply>& waiting = durable.late_replies[holder.id];
   waiting.push_back(std::move(late));
   if (waiting.size() == 1) entities_.request_save(shard, *cell);
@@ -153,30 +139,23 @@ void DurableRuntime::open(Turn& turn) {
   turn.durable->before = {record.stored.revision, record.stored.state,
                           std::exchange(record.stored.events, {})};
   turn.durable->activation = record.activation;
-  turn.durable->changes.version = behaviour.durability.version;
   turn.durable->stores_events = behaviour.persistence == Persistence::events;
   turn.durable->read_only = turn.access == MethodAccess::read_only;
   if (turn.durable->read_only) return;
   auto late = record.shard.late_replies.extract(record.id);
   if (late.empty()) return;
-  if (turn.activates) return calls_.fail_late(late.mapped());
+  if (turn.activates) return entities_.outputs.fail_unsaved(late.mapped());
   turn.durable->late_replies = std::move(late.mapped());
 }
 
-TurnOutcome DurableRuntime::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
-  if (outcome != TurnOutcome::done && outcome != TurnOutcome::failed)
-    return recorder_.withdraw(turn, outcome);
+void DurableRuntime::commit(Turn& turn, TurnResult& result) {
   if (!abandoned_ && turn.shard->durable->serves())
-    return recorder_.record(record_of(*turn.cell->work), turn, outcome, error);
-  abandon(turn, "the node stopped");
-  return outcome;
-}
-
-void DurableRuntime::abandon(Turn& turn, std::string_view why) {
-  calls_.fail_late(turn.durable->late_replies);
+    return recorder_.record(record_of(*turn.cell->work), turn, result);
+  entities_.outputs.fail_unsaved(turn.durable->late_replies);
   for (Letter& letter : turn.letters) {
-    if (const Calls::Call call = std::move(letter.call))
-      calls_.fail(*call, Errc::unknown_outcome, why);
+    if (turn.kind == Turn::Kind::invoke)
+      entities_.calls.fail(*std::exchange(letter.call, {}), Errc::unknown_outcome,
+                           "the node stopped");
   }
 }
 

@@ -7,7 +7,6 @@
 
 #include "runtime/durable/committer.hpp"
 #include "runtime/durable/due_scan.hpp"
-#include "runtime/durable/durable_gate.hpp"
 #include "runtime/durable/turn_recorder.hpp"
 
 namespace shardbus::runtime {
@@ -18,8 +17,6 @@ class DurableRuntime final : public DurablePort {
     EntityRuntime& entities;
     const Catalog& catalog;
     Links& links;
-    AskTable& asks;
-    std::weak_ptr<NodeMessenger> node;
     Outbox::Ask ask;
   };
   explicit DurableRuntime(Surroundings node);
@@ -42,21 +39,15 @@ class DurableRuntime final : public DurablePort {
 
   void set_owned(EntityShard& shard, bool owned) override;
   bool vacate(EntityShard& shard) override;
-  std::shared_ptr<Messenger> messenger(EntityShard& shard) override;
-  void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) override;
   void save_before(EntityShard& shard, const ActivationName& holder, Changes::Reply late) override;
   Pause check(EntityShard& shard) override;
   Obstacle obstacle(EntityShard& shard) override;
   bool prepare(Work& work, const Letter* letter) override {
     return loader_.prepare(record_of(work), work, letter);
   }
-  bool is_settled(Work& work, const Letter& letter) override {
-    return calls_.is_settled(record_of(work), letter);
-  }
-  bool begin(Work& work, Letter& letter) override { return calls_.begin(record_of(work), letter); }
+  CallHistory& history(Work& work) override { return table_.history(record_of(work)); }
   void open(Turn& turn) override;
-  TurnOutcome complete(Turn& turn, TurnOutcome outcome, std::string_view error) override;
-  void abandon(Turn& turn, std::string_view why) override;
+  void commit(Turn& turn, TurnResult& result) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
  private:
@@ -74,7 +65,6 @@ class DurableRuntime final : public DurablePort {
   EntityRuntime& entities_;
   StoreLink link_;
   DurableTable table_;
-  Calls calls_;
   Outbox outbox_;
   Reminders reminders_;
   Leases leases_;
@@ -82,7 +72,6 @@ class DurableRuntime final : public DurablePort {
   std::deque<DueScan> scans_;         // by database
   std::deque<Committer> committers_;  // likewise
   TurnRecorder recorder_;
-  DurableGate::WaitingBytes waiting_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   bool closing_ = false;
   bool closed_ = false;
   bool abandoned_ = false;

@@ -14,12 +14,18 @@ Record& DurableTable::record(DurableShard& shard, std::string_view id) {
   return *shard.records.emplace(record->id, record).first->second;
 }
 
-OperationIndex& DurableTable::operations(Record& record, const std::vector<std::string>& loaded) {
-  if (record.operations == nullptr) {
-    record.operations =
-        std::make_unique<OperationIndex>(hashes_, context_.config.id_secret, loaded);
-  }
-  return *record.operations;
+StoredHistory& DurableTable::history(Record& record, const std::vector<std::string>& loaded) {
+  if (record.history == nullptr)
+    record.history =
+        std::make_shared<StoredHistory>(*this, record, hashes_, context_.config.id_secret, loaded);
+  return *record.history;
+}
+
+void DurableTable::hold(Record& record, CallPtr call) {
+  if (!call->operation.empty()) history(record).write(*call);
+  Batch& open = batch(record.shard);
+  open.usage.add(1, sizeof(Call) + (call->reply ? call->reply->data.size() : 0));
+  outputs_.submit(record.shard.entities.output, open.barrier, std::move(call));
 }
 
 Mail& DurableTable::mail(Record& record) {
@@ -51,6 +57,7 @@ void DurableTable::evict() {
 Batch& DurableTable::batch(DurableShard& shard) {
   if (shard.open == nullptr) {
     shard.open = std::make_unique<Batch>(shard, commits_[shard.database].uncommitted);
+    shard.open->barrier = shard.entities.output.queue.open();
     queue(shard);
   }
   return *shard.open;
@@ -93,6 +100,7 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
   if (record.write == Record::kNoWrite) {
     record.write = static_cast<std::uint32_t>(open.writes.size());
     ++record.uncommitted;
+    record.shard.entities.output.queue.on_write(open.barrier);
     constexpr std::size_t kUsualWrites = 3;
     open.writes.reserve(kUsualWrites);
     open.writes.push_back({record.id, record.stored.revision, record.stored.revision});

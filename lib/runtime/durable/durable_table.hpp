@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/durable/operation_index.hpp"
+#include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
@@ -73,11 +73,11 @@ struct Record : std::enable_shared_from_this<Record> {
   bool loading = false;
   bool shed = false;     // it stays for its mail, without its state
   bool spoiled = false;  // the active object has changes that must not be stored
-  std::unique_ptr<OperationIndex> operations;
+  std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
 };
 
-// One shard's part of a commit, and the output that waits for it.
+// One shard's part of a commit.
 struct Batch {
   template <class T>
   using Cached = std::vector<T, CachedAllocator<T>>;
@@ -87,8 +87,7 @@ struct Batch {
   DurableShard& shard;
   std::vector<store::EntityWrite> writes;  // until it is sent
   Cached<std::weak_ptr<Record>> records;   // of the writes
-  Cached<std::shared_ptr<DurableCall>> calls;
-  std::vector<UniqueFunction<void(bool)>> actions;
+  core::Barrier barrier = 0;               // of the output that waits for it; 0 once that has ended
   UsageShare usage;
   bool release = false;  // it ends the lease
 };
@@ -118,7 +117,6 @@ struct DurableShard {
   bool acquiring = false;
   bool releasing = false;
   bool pinned = false;
-  bool calls_out = false;      // its handlers send messages that no rollback takes back
   std::uint32_t failures = 0;  // consecutive failed commits
   Time acquire_at{};           // after the last of them
   store::Owner holder;         // who had the lease at the last attempt
@@ -133,7 +131,7 @@ struct DurableShard {
 
 class DurableTable {
  public:
-  explicit DurableTable(DataContext& context) : context_(context) {}
+  DurableTable(DataContext& context, Outputs& outputs) : context_(context), outputs_(outputs) {}
 
   DurableShard& shard(EntityShard& entities) {
     if (entities.durable == nullptr)
@@ -144,7 +142,7 @@ class DurableTable {
 
   // A new one is not loaded.
   static Record& record(DurableShard& shard, std::string_view id);
-  OperationIndex& operations(Record& record, const std::vector<std::string>& loaded = {});
+  StoredHistory& history(Record& record, const std::vector<std::string>& loaded = {});
   Mail& mail(Record& record);
   // Has `evict` look at the record.
   void may_evict(Record& record) { idle_.push_back(record.weak_from_this()); }
@@ -153,6 +151,13 @@ class DurableTable {
   // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
   Batch& batch(DurableShard& shard);
   store::EntityWrite& write(Record& record, std::size_t bytes);
+  // The call joins the next commit, with its operation id.
+  void hold(Record& record, CallPtr call);
+  // Tells Outputs how the batch has ended.
+  void end(Batch& batch, Errc code, std::string_view why = {}) {
+    if (batch.barrier != 0)
+      outputs_.end(batch.shard.entities.output, std::exchange(batch.barrier, 0), code, why);
+  }
   [[nodiscard]] bool has_batches(std::uint32_t database) const {
     return !commits_[database].batched.empty();
   }
@@ -183,6 +188,7 @@ class DurableTable {
   };
 
   DataContext& context_;
+  Outputs& outputs_;
   Usage outbox_, hashes_;
   std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;

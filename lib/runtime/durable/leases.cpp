@@ -25,14 +25,12 @@ bool has_moved(const DatabaseSet* databases, const DurableShard& shard) {
 
 }  // namespace
 
-Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table,
-               Calls& calls)
+Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table)
     : context_(entities.context),
       entities_(entities),
       links_(links),
       link_(link),
       table_(table),
-      calls_(calls),
       shared_(link.store().describe().shared),
       interval_(context_.config.store.lease_time / 4) {
   if (link.databases() != nullptr) link.databases()->announce(context_.self().value);
@@ -57,9 +55,11 @@ void Leases::on_released(DurableShard& shard) {
   shard.epoch = 0;
   shard.releasing = false;
   shard.sent = nullptr;
+  shard.entities.output.queue.on_lease_ended();
   if (shard.entities.active > 0)
     entities_.moves.interrupt(shard.entities, "the shard's lease ended");
-  for (const auto& [id, late] : std::exchange(shard.late_replies, {})) calls_.fail_late(late);
+  for (const auto& [id, late] : std::exchange(shard.late_replies, {}))
+    entities_.outputs.fail_unsaved(late);
   shard.records = DurableShard::Records(0, shard.records.hash_function());
   if (shard.wanted) next_acquire_ = context_.now;
   if (shard.entities.backend != nullptr) entities_.reschedule(shard.entities);
@@ -81,15 +81,9 @@ void Leases::lose(DurableShard& shard, Errc code, const std::string& why) {
   const std::unique_ptr<Batch> open = std::move(shard.open);
   const std::unique_ptr<Batch> bounced = std::move(shard.bounced);
   on_released(shard);
-  if (bounced != nullptr) refuse(*bounced, code, why);
-  if (open != nullptr) refuse(*open, code, why);
+  if (bounced != nullptr) table_.end(*bounced, code, why);
+  if (open != nullptr) table_.end(*open, code, why);
   entities_.table.unpause(Pause::no_credit);
-}
-
-void Leases::refuse(Batch& batch, Errc code, std::string_view why) {
-  if (batch.shard.calls_out) code = Errc::unknown_outcome;
-  for (const Calls::Call& call : std::exchange(batch.calls, {})) calls_.fail(*call, code, why);
-  for (auto& action : std::exchange(batch.actions, {})) action(false);
 }
 
 void Leases::step() {

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <vector>
 
-#include "runtime/durable/calls.hpp"
+#include "runtime/durable/durable_table.hpp"
 #include "runtime/durable/store_link.hpp"
 #include "runtime/entity/entity_runtime.hpp"
 #include "runtime/net/links.hpp"
@@ -13,7 +13,7 @@ namespace shardbus::runtime {
 
 class Leases {
  public:
-  Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table, Calls& calls);
+  Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table);
 
   void want(DurableShard& shard);
   // The lease is released by the commit that has the shard's last writes.
@@ -24,7 +24,6 @@ class Leases {
   void lose(DurableShard& shard, Errc code, const std::string& why);
   // The shard's database refused its lease. It is lost unless it has moved to another.
   void on_stale(DurableShard& shard);
-  void refuse(Batch& batch, Errc code, std::string_view why);
 
   void step();
   [[nodiscard]] Time next_deadline() const;
@@ -68,7 +67,6 @@ class Leases {
   Links& links_;
   StoreLink& link_;
   DurableTable& table_;
-  Calls& calls_;
   const bool shared_;
   const Duration interval_;
   std::deque<Calling> calling_{1};             // by database

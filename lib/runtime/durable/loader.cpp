@@ -54,7 +54,7 @@ std::shared_ptr<Record> Loader::answered(std::uint32_t database, const Request& 
 bool Loader::knows_operations(Record& record, const Letter& letter) {
   using State = OperationIndex::State;
   constexpr int kAhead = 1024;
-  OperationIndex& index = parts_.table.operations(record);
+  OperationIndex& index = parts_.table.history(record).index();
   const auto state_of = [&](std::string_view id) {
     return id.empty() ? State::absent : index.find(id).state;
   };
@@ -142,7 +142,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   record.shed = false;
   wake(record);
   if (std::exchange(record.loaded, true)) return;  // the rest is newer in memory
-  if (!stored.operations.empty()) parts_.table.operations(record, stored.operations);
+  if (!stored.operations.empty()) parts_.table.history(record, stored.operations);
   parts_.outbox.restore(record, std::move(stored.outbox));
   parts_.reminders.restore(record, std::move(stored.reminders));
 }
@@ -167,7 +167,7 @@ void Loader::send_lookups(std::uint32_t database) {
       OperationIndex::Entry entry{OperationIndex::State::absent};
       if (auto& found = result->at(i))
         entry = {OperationIndex::State::stored, {}, std::move(*found)};
-      record->operations->set(sent[i].operation, std::move(entry));
+      record->history->index().set(sent[i].operation, std::move(entry));
       wake(*record);
     }
   };
@@ -205,7 +205,7 @@ void Loader::cancel(Record& record, const Request& request) {
   if (request.operation.empty()) {
     record.loading = false;
   } else {
-    record.operations->erase(request.operation);
+    record.history->index().erase(request.operation);
   }
   parts_.table.may_evict(record);
 }

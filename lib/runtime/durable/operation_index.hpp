@@ -13,7 +13,7 @@
 
 namespace shardbus::runtime {
 
-struct DurableCall;
+struct Call;
 
 class OperationIndex {
  public:
@@ -21,7 +21,7 @@ class OperationIndex {
   // Absent and stored entries are only a cache.
   struct Entry {
     State state = State::unknown;
-    std::shared_ptr<DurableCall> call{};  // while open: until it is committed and answered
+    std::shared_ptr<Call> call{};  // while open: until it is committed and answered
     store::Operation stored{};
   };
 

@@ -4,9 +4,9 @@
 
 namespace shardbus::runtime {
 
-StoreLink::StoreLink(DataContext& context, std::weak_ptr<NodeMessenger> node)
+StoreLink::StoreLink(DataContext& context, std::shared_ptr<Completions> completions)
     : context_(context),
-      completions_(std::make_shared<Completions>(std::move(node))),
+      completions_(std::move(completions)),
       databases_(dynamic_cast<DatabaseSet*>(&store())) {}
 
 const std::string& StoreLink::failure(std::uint32_t database) const {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "runtime/entity/completions.hpp"
+#include "runtime/shared/context.hpp"
 #include "shardbus/databases.hpp"
 
 namespace shardbus::runtime {
@@ -14,7 +15,7 @@ class StoreLink {
  public:
   static constexpr Duration kRetryDelay = milliseconds(100);
 
-  StoreLink(DataContext& context, std::weak_ptr<NodeMessenger> node);
+  StoreLink(DataContext& context, std::shared_ptr<Completions> completions);
 
   [[nodiscard]] Store& store() const { return *context_.config.store.custom; }
   // Null if the store has only database 0.

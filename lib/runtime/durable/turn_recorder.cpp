@@ -2,59 +2,44 @@
 
 namespace shardbus::runtime {
 
-TurnOutcome TurnRecorder::record(Record& record, Turn& turn, TurnOutcome outcome,
-                                 std::string_view error) {
+void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
   DurableTurn& durable = *turn.durable;
-  for (Changes::Reply& late : durable.late_replies)
-    durable.changes.replies.push_back(std::move(late));
+  Changes& changes = result.changes;
+  for (Changes::Reply& late : durable.late_replies) changes.replies.push_back(std::move(late));
   // A worker ran it before it could know that the node had refused an earlier turn.
-  const bool repeatable =
-      turn.kind == Turn::Kind::invoke && !durable.asked && durable.changes.replies.empty();
-  if (record.spoiled && repeatable) return withdraw(turn, TurnOutcome::skipped);
-  take_own_replies(turn);
+  if (record.spoiled && turn.kind == Turn::Kind::invoke && !durable.asked &&
+      changes.replies.empty()) {
+    result.outcome = TurnOutcome::skipped;
+    return;
+  }
+  take_own_replies(turn, changes);
   if (record.spoiled) {
-    roll_back(record, turn, {Errc::handler_failed, "the message before it was rolled back"}, false);
-  } else if (outcome == TurnOutcome::failed) {
-    roll_back(record, turn, {Errc::handler_failed, std::string(error)}, true);
-  } else if (std::optional<OwnedReply> refusal = objection(record, turn)) {
+    roll_back(record, turn, result,
+              {Errc::handler_failed, "the message before it was rolled back"});
+  } else if (std::optional<OwnedReply> refusal = objection(record, turn, result)) {
     if (turn.kind == Turn::Kind::activate) {
-      durable.refusal = std::move(refusal->data);
-      return TurnOutcome::inactive;
+      result.outcome = TurnOutcome::inactive;
+      result.error = std::move(refusal->data);
+      return;
     }
     if (durable.asked) refusal->code = Errc::handler_failed;  // a retry would ask again
-    roll_back(record, turn, *refusal, false);
+    roll_back(record, turn, result, *refusal);
   } else {
-    apply(record, turn);
+    apply(record, turn, changes);
   }
-  hold_replies(record, turn);
-  return outcome;
-}
-
-TurnOutcome TurnRecorder::withdraw(Turn& turn, TurnOutcome outcome) {
-  for (Letter& letter : turn.letters) {
-    if (const Calls::Call call = std::move(letter.call)) parts_.calls.withdraw(*call);
-  }
-  parts_.calls.fail_late(turn.durable->late_replies);
-  if (outcome == TurnOutcome::expired)
-    set_timers(turn);  // of the next turn, sent ahead of this report
-  return outcome;
-}
-
-void TurnRecorder::set_timers(Turn& turn) {
-  for (Effect& change : turn.durable->timers)
-    parts_.activations.change_timer(*turn.shard, *turn.cell, std::move(change));
+  hold_replies(record, turn, changes);
 }
 
 // They nearly always come in the order of their messages.
-void TurnRecorder::take_own_replies(Turn& turn) {
+void TurnRecorder::take_own_replies(Turn& turn, Changes& changes) {
   const Letter* next = turn.letters.front();
-  std::erase_if(turn.durable->changes.replies, [&](Changes::Reply& one) {
+  std::erase_if(changes.replies, [&](Changes::Reply& one) {
     if (!one.to.valid()) {  // a tell was refused
-      parts_.asks.answer(one.to, one.reply.view());
+      parts_.calls.answer(one.to, one.reply.view());
       return true;
     }
     const auto is_for = [&](const Letter& letter) {
-      return letter.call != nullptr && letter.reply_address(context_.self()) == one.to;
+      return turn.kind == Turn::Kind::invoke && letter.reply_address(context_.self()) == one.to;
     };
     const Letter* const own = next != nullptr && is_for(*next) ? next : turn.letters.find(is_for);
     if (own == nullptr) return false;
@@ -64,9 +49,11 @@ void TurnRecorder::take_own_replies(Turn& turn) {
   });
 }
 
-std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Turn& turn) const {
-  const Changes& changes = turn.durable->changes;
-  if (turn.durable->rejected ||
+std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Turn& turn,
+                                                  const TurnResult& result) const {
+  const Changes& changes = result.changes;
+  if (result.outcome == TurnOutcome::failed) return OwnedReply{Errc::handler_failed, result.error};
+  if (result.outcome == TurnOutcome::refused ||
       (turn.kind == Turn::Kind::deactivate && turn.reason == StopReason::failed)) {
     return OwnedReply{Errc::handler_failed, "the handler failed, and its changes were discarded"};
   }
@@ -86,12 +73,12 @@ std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Tu
   return std::nullopt;
 }
 
-void TurnRecorder::roll_back(Record& record, Turn& turn, const OwnedReply& error, bool threw) {
-  Changes& changes = turn.durable->changes;
+void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
+                             const OwnedReply& error) {
   for (const Letter& letter : turn.letters) {
-    if (letter.call == nullptr) continue;
-    DurableCall& call = *letter.call;
-    if (call.is_tell && !threw && !turn.durable->rejected) parts_.asks.answer({}, error.view());
+    if (turn.kind != Turn::Kind::invoke) break;
+    Call& call = *letter.call;
+    if (call.is_tell && result.outcome == TurnOutcome::done) parts_.calls.answer({}, error.view());
     const Errc own = call.reply ? call.reply->code : Errc::ok;
     const bool explains = own != Errc::ok && own != Errc::no_reply && own != Errc::reply_evicted;
     if (!explains || record.spoiled) parts_.calls.set_reply(call, error);
@@ -100,21 +87,21 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, const OwnedReply& error
     const bool final = info.may_have_happened || (call.from_outbox && !is_passing(info.code));
     if (!final) Calls::forget_operation(call);
   }
-  for (Changes::Reply& other : changes.replies) {
+  for (Changes::Reply& other : result.changes.replies) {
     if (other.reply.code == Errc::ok) other.reply = {Errc::handler_failed, error.data};
   }
   if (turn.access == MethodAccess::read_only || turn.kind == Turn::Kind::deactivate) return;
-  if (!threw && !changes.alters_entity() && turn.durable->rejected) return;
+  if (result.outcome == TurnOutcome::refused && result.intact) return;
   if (!std::exchange(record.spoiled, true)) context_.count(Count::rollbacks);
   parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::failed);
 }
 
-void TurnRecorder::apply(Record& record, Turn& turn) {
-  Changes& changes = turn.durable->changes;
+void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
   if (changes.alters_entity()) write_entity(record, changes);
   for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
   for (Effect& change : changes.reminders) parts_.reminders.apply(record, std::move(change));
-  set_timers(turn);
+  for (Effect& change : turn.durable->timers)
+    parts_.activations.change_timer(*turn.shard, *turn.cell, std::move(change));
   if (!changes.erase) return;
   parts_.reminders.cancel_all(record);
   record.spoiled = true;
@@ -148,29 +135,28 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
                 [&](const auto& event) { return event.revision <= write.remove_events_to; });
 }
 
-void TurnRecorder::hold_replies(Record& record, Turn& turn) {
+void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
   const Time until = record.shard.valid_until;
   const bool unchanged = record.uncommitted == 0;
   const bool leased = unchanged && until > context_.now && until > context_.config.clock();
   for (Letter& letter : turn.letters) {
-    Calls::Call call = std::move(letter.call);
-    if (call == nullptr) continue;
+    if (turn.kind != Turn::Kind::invoke) break;
+    CallPtr call = std::move(letter.call);
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);
     if ((leased || (unchanged && call->is_tell)) && call->operation.empty()) {
-      parts_.calls.release(call);
-    } else {
-      parts_.calls.hold(record, std::move(call));
+      parts_.outputs.submit(turn.shard->output, 0, std::move(call));
+      continue;
     }
+    // The outbox needs an acknowledgement, and does not wait for a port that the handler kept.
+    const bool unread = call->is_tell || call->from_outbox;
+    if (unread && (!call->reply || call->reply->code == Errc::ok))
+      parts_.calls.set_reply(*call, {});
+    parts_.table.hold(record, std::move(call));
   }
-  for (Changes::Reply& other : turn.durable->changes.replies) {
-    const Calls::Call call = std::make_shared<DurableCall>();
-    call->caller = other.to;
-    call->reply = std::move(other.reply);
-    call->ran_before = true;
-    parts_.calls.hold(record, call);
-  }
+  for (Changes::Reply& other : changes.replies)
+    parts_.table.hold(record, late_reply(other.to, std::move(other.reply)));
 }
 
 }  // namespace shardbus::runtime

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "runtime/durable/calls.hpp"
+#include "runtime/durable/durable_table.hpp"
 #include "runtime/durable/reminders.hpp"
 #include "runtime/entity/activations.hpp"
 
@@ -13,7 +13,7 @@ class TurnRecorder {
  public:
   struct Parts {
     Activations& activations;
-    AskTable& asks;
+    Outputs& outputs;
     DurableTable& table;
     Calls& calls;
     Outbox& outbox;
@@ -21,19 +21,17 @@ class TurnRecorder {
   };
   TurnRecorder(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
-  // For a turn whose code has run. See DurablePort::complete.
-  TurnOutcome record(Record& record, Turn& turn, TurnOutcome outcome, std::string_view error);
-  // For one that does not count as run. Returns `outcome`.
-  TurnOutcome withdraw(Turn& turn, TurnOutcome outcome);
+  // See DurablePort::commit.
+  void record(Record& record, Turn& turn, TurnResult& result);
 
  private:
-  void take_own_replies(Turn& turn);
-  [[nodiscard]] std::optional<OwnedReply> objection(const Record& record, const Turn& turn) const;
-  void roll_back(Record& record, Turn& turn, const OwnedReply& error, bool threw);
-  void apply(Record& record, Turn& turn);
-  void set_timers(Turn& turn);
+  void take_own_replies(Turn& turn, Changes& changes);
+  [[nodiscard]] std::optional<OwnedReply> objection(const Record& record, const Turn& turn,
+                                                    const TurnResult& result) const;
+  void roll_back(Record& record, Turn& turn, TurnResult& result, const OwnedReply& error);
+  void apply(Record& record, Turn& turn, Changes& changes);
   void write_entity(Record& record, Changes& changes);
-  void hold_replies(Record& record, Turn& turn);
+  void hold_replies(Record& record, Turn& turn, Changes& changes);
 
   DataContext& context_;
   Parts parts_;

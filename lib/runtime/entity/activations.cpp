@@ -17,6 +17,7 @@ ClusterEvent entity_event(const char* kind, const EntityShard& shard, const Cell
 void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.behaviour = std::move(behaviour);
   const LifecycleOptions& options = kind.options();
+  kind.history->set_window(options.operation_window);
   const bool was_durable = kind.durable != nullptr;
   kind.durable = kind.behaviour.persistence != Persistence::none ? table_.durable() : nullptr;
   kind.remember = kind.behaviour.remember ? table_.remember() : nullptr;

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/entity/output_gate.hpp"
+#include "runtime/entity/node_messenger.hpp"
 
 namespace shardbus::runtime {
 

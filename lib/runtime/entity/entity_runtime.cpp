@@ -66,6 +66,7 @@ void EntityRuntime::shut_down() {
       shard->cells = CellMap(0);
       shard->environment.reset();
       shard->gate.reset();
+      shard->output = {};
     }
   }
 }

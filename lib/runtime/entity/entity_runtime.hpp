@@ -16,21 +16,10 @@ namespace shardbus::runtime {
 struct EntityRuntime {
   EntityRuntime(DataContext& data, AskTable& asks, std::weak_ptr<NodeMessenger> node, bool pooled)
       : context(data),
-        replies(data, asks),
-        table(data, std::move(node), pooled),
-        activations(data, table),
-        operations(data, asks),
-        faults(data),
-        deadlines(data),
-        traffic(data, table),
-        tracer(data),
-        turns(data, asks, {table, activations, operations, faults, traffic, tracer}),
-        scheduler(data, table, activations, operations, turns, traffic),
+        calls(data, asks),
+        table(data, outputs, std::move(node), pooled),
         cycles(data, asks, table, turns),
-        admission(data, asks, table, scheduler, cycles, traffic, tracer),
-        watchdog(data, table, activations, turns, cycles),
-        moves(data,
-              {table, activations, operations, turns, scheduler, replies, faults, deadlines}) {}
+        admission(data, asks, table, scheduler, cycles, traffic, tracer) {}
 
   // This process runs the type from now on.
   void host(const TypeInfo& type, EntityType definition);
@@ -45,21 +34,21 @@ struct EntityRuntime {
   void shut_down();
 
   DataContext& context;
-  HeldReplies replies;
+  Calls calls;
+  Outputs outputs{context, calls};
   EntityTable table;
-  Activations activations;
-  Operations operations;
-  MoveFaults faults;
-  DrainDeadlines deadlines;
-  TrafficMeter traffic;
+  Activations activations{context, table};
+  MoveFaults faults{context};
+  DrainDeadlines deadlines{context};
+  TrafficMeter traffic{context, table};
   BusyMeter busy{table};
-  Tracer tracer;
-  Turns turns;
-  Scheduler scheduler;
+  Tracer tracer{context};
+  Turns turns{context, {table, activations, calls, outputs, faults, traffic, tracer}};
+  Scheduler scheduler{context, table, activations, calls, turns, traffic};
   CallCycles cycles;
   Admission admission;
-  Watchdog watchdog;
-  ShardMoves moves;
+  ShardMoves moves{context, {table, activations, turns, scheduler, outputs, faults, deadlines}};
+  Watchdog watchdog{context, table, activations, turns, cycles};
 };
 
 }  // namespace shardbus::runtime

@@ -43,9 +43,11 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   return traits;
 }
 
-EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled)
+EntityTable::EntityTable(DataContext& context, Outputs& outputs, std::weak_ptr<NodeMessenger> node,
+                         bool pooled)
     : context_(context),
       node_(std::move(node)),
+      inlet_(new EntityMessenger::Inlet{std::make_shared<Completions>(node_), outputs}),
       pooled_(pooled),
       local_backlog_{context.config.buffered_messages, context.config.buffered_bytes},
       remote_backlog_(local_backlog_),
@@ -54,7 +56,8 @@ EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node
       half_(part_of(context.buffer_limit(), 2)) {}
 
 EntityKind& EntityTable::kind(const TypeInfo& type) {
-  while (kinds_.size() <= type.index) kinds_.emplace_back();
+  while (kinds_.size() <= type.index)
+    kinds_.emplace_back().history = std::make_shared<MemoryHistory>(context_);
   EntityKind& found = kinds_[type.index];
   found.info = &type;
   if (found.shards.size() < type.shard_count) found.shards.resize(type.shard_count);
@@ -85,12 +88,11 @@ void EntityTable::bind(EntityShard& shard) {
 
 void EntityTable::open_gate(EntityShard& shard) {
   const LocalType& type = *shard.kind.local;
-  shard.gate =
-      std::make_shared<OutputGate>(node_.lock(), shard.strict ? context_.strict_right : nullptr);
-  const std::shared_ptr<Messenger> via =
-      shard.kind.durable != nullptr ? durable_->messenger(shard) : shard.gate;
+  shard.gate = std::make_shared<EntityMessenger>(node_.lock(), shard,
+                                                 shard.strict ? context_.strict_right : nullptr,
+                                                 shard.kind.durable != nullptr ? inlet_ : nullptr);
   shard.environment = std::make_unique<HandlerEnvironment>(
-      HandlerEnvironment{via, {via, type.definition.name, {}, type.node_name}});
+      HandlerEnvironment{shard.gate, {shard.gate, type.definition.name, {}, type.node_name}});
 }
 
 Backlog& EntityTable::backlog_of(const EntityKind& kind) {
@@ -156,6 +158,7 @@ void EntityTable::recycle(std::unique_ptr<Letter> letter) {
   uncount(*letter);
   letter->kept.end();
   letter->trace.reset();
+  letter->call.reset();
   if (free_letters_.size() < kSpareLettersMax) free_letters_.push_back(std::move(letter));
 }
 

@@ -13,11 +13,12 @@
 #include "base/block_cache.hpp"
 #include "core/shard/usage_order.hpp"
 #include "core/traffic/sampler.hpp"
+#include "runtime/calls/memory_history.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
+#include "runtime/entity/entity_messenger.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/meters.hpp"
-#include "runtime/entity/output_gate.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
 
@@ -107,6 +108,7 @@ struct EntityKind {
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
+  std::shared_ptr<MemoryHistory> history;
   QueueSize queued;         // its part of the backlog, without the excess
   PartitionMap stored_map;  // the last one for which the store refused a lease
 };
@@ -160,7 +162,8 @@ struct EntityShard {
   DurableShard* durable = nullptr;  // once it has needed a lease
   EntityShard* next = nullptr;
   LinkedQueue<Work> ready;
-  std::shared_ptr<OutputGate> gate;
+  std::shared_ptr<EntityMessenger> gate;
+  ShardOutput output;
   std::unique_ptr<HandlerEnvironment> environment;  // of inline calls
   CellMap cells;                                    // last: destructors may use the gate
 };
@@ -172,7 +175,8 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message);
 class EntityTable {
  public:
   // `pooled`: local handlers run on other threads.
-  EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled);
+  EntityTable(DataContext& context, Outputs& outputs, std::weak_ptr<NodeMessenger> node,
+              bool pooled);
 
   void set_backends(Backend& local, Backend& remote) {
     local_ = &local;
@@ -185,6 +189,7 @@ class EntityTable {
   }
   [[nodiscard]] DurablePort* durable() const { return durable_; }
   [[nodiscard]] RememberPort* remember() const { return remember_; }
+  [[nodiscard]] const auto& completions() const { return inlet_->completions; }
   [[nodiscard]] bool pooled() const { return pooled_; }
 
   // --- types and shards ---
@@ -297,6 +302,7 @@ class EntityTable {
 
   DataContext& context_;
   std::weak_ptr<NodeMessenger> node_;
+  std::shared_ptr<EntityMessenger::Inlet> inlet_;
   bool pooled_;
   bool used_ = false;
   Backend* local_ = nullptr;

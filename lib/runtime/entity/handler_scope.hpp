@@ -27,28 +27,16 @@ struct ActivationName {
   std::uint64_t number = 0;  // of the turn that began it
 };
 
-// The messenger of durable entities. Threads: any.
-class SavingMessenger : public Messenger {
- public:
-  // As `answer`, for a port that `holder` was given. Code that answers outside a handler may have
-  // changed the entity, so the entity is saved first.
-  virtual Status answer_for(const ActivationName& holder, const ReplyAddress& to,
-                            const ReplyView& reply) = 0;
-};
-
 // The stored side of one turn of a durable entity.
 struct DurableTurn {
   Recovery before;
-  Changes changes;
   std::vector<Effect> timers;  // applied unless it is rolled back
-  std::string refusal;         // why the node refused an activation's changes
   bool asked = false;          // another entity, which no rollback takes back
   bool stores_events = false;
   bool read_only = false;
   // The rest is for entities of this process.
   bool replaying = false;                    // its stored data is being applied
   bool applying = false;                     // an emitted event; it stays set if that throws
-  bool rejected = false;                     // the handler answered its only message with an error
   std::vector<Changes::Reply> late_replies;  // given between turns; constant while it runs
   std::uint64_t activation = 0;              // see ActivationName
   ReplyAddress outbox_port;                  // if its only message is from an outbox
@@ -58,7 +46,7 @@ struct DurableTurn {
 struct HandlerEnvironment {
   std::weak_ptr<Messenger> via;  // for reply ports that the handler keeps or decodes
   Context context;
-  std::vector<Effect> effects{};  // applied when the entity's code returns or suspends
+  TurnResult result{};  // submitted when the entity's code returns or suspends
   WaitingCaller* caller = nullptr;
   DurableTurn* durable = nullptr;
   MessageTrace* trace = nullptr;
@@ -76,25 +64,22 @@ class HandlerScope {
   [[nodiscard]] static DurableTurn* durable_turn() {
     return slot() == nullptr ? nullptr : slot()->durable;
   }
-  // Of the running handler, if it sends through `gate`.
-  [[nodiscard]] static MessageTrace* trace_for(const Messenger* gate) {
-    const HandlerEnvironment* const running = slot();
-    const bool traced = running != nullptr && running->trace != nullptr;
-    return traced && running->context.messenger().get() == gate ? running->trace : nullptr;
-  }
-
-  // While a handler waits, callbacks that run on its thread are not part of its trace.
-  class TracePause {
+  // While a handler waits, callbacks that run on its thread are not part of its trace or its turn.
+  class Waiting {
    public:
-    TracePause() : trace_(slot() == nullptr ? nullptr : std::exchange(slot()->trace, nullptr)) {}
-    ~TracePause() {
-      if (trace_ != nullptr) slot()->trace = trace_;
-    }
-    TracePause(const TracePause&) = delete;
-    TracePause& operator=(const TracePause&) = delete;
+    Waiting() { swap(); }
+    ~Waiting() { swap(); }
+    Waiting(const Waiting&) = delete;
+    Waiting& operator=(const Waiting&) = delete;
 
    private:
-    MessageTrace* trace_;
+    void swap() {
+      if (slot() == nullptr) return;
+      std::swap(slot()->trace, trace_);
+      std::swap(slot()->durable, durable_);
+    }
+    MessageTrace* trace_ = nullptr;
+    DurableTurn* durable_ = nullptr;
   };
 
  private:

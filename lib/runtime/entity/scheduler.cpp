@@ -7,8 +7,18 @@ namespace shardbus::runtime {
 
 namespace {
 
-DurablePort* durable_port_for(const Work& work, const Letter& letter) {
-  return letter.traits.kind == LetterTraits::Kind::message ? work.shard->kind.durable : nullptr;
+Calls::Request request_of(Work& work, const Letter& letter) {
+  const EntityKind& kind = work.shard->kind;
+  const bool durable = kind.durable != nullptr && letter.traits.kind == LetterTraits::Kind::message;
+  CallHistory* history = nullptr;
+  if (letter.traits.has_operation)
+    history = durable ? &kind.durable->history(work) : kind.history.get();
+  return {work.shard->key(), letter.message(), letter.caller(),
+          history,           durable,          letter.traits.outbox};
+}
+
+bool is_repeat(Work& work, const Letter& letter) {
+  return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
 }  // namespace
@@ -42,7 +52,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
   });
   if (failure.empty()) [[likely]] {
     cell.failures = 0;
-    if (environment.effects.empty() && context_.pulse() == pulse) [[likely]]
+    if (environment.result.effects.empty() && context_.pulse() == pulse) [[likely]]
       return;
   } else if (delivery.port.valid()) {
     (void)delivery.port.fail(Errc::handler_failed, failure);
@@ -57,7 +67,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
   const Duration took = context_.recent() - began;
   if (took >= limit && limit.count() > 0) activations_.log_slow(shard, cell, method, took);
   if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.recent());
-  for (Effect& effect : std::exchange(shard.environment->effects, {})) {
+  for (Effect& effect : std::exchange(shard.environment->result.effects, {})) {
     if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect));
   }
   if (cell.entity == nullptr) {
@@ -189,8 +199,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
       traits.reminder)
     return false;
-  return letter.progress.tick == 0 &&
-         !(traits.has_operation && operations_.is_repeat(shard, letter));
+  return letter.progress.tick == 0 && (shard.kind.durable != nullptr || !is_repeat(work, letter));
 }
 
 // If not, it arranges for the entity to be advanced again.
@@ -221,18 +230,15 @@ bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   return stays_inactive || kind.remember->may_activate(work);
 }
 
-bool Scheduler::is_repeat(Work& work, const Letter& letter) {
-  if (!letter.traits.has_operation) return false;
-  DurablePort* const durable = durable_port_for(work, letter);
-  return durable != nullptr ? durable->is_settled(work, letter)
-                            : operations_.is_repeat(*work.shard, letter);
-}
-
 // False: it must not run, and has been answered or will be.
 bool Scheduler::begin(Work& work, Letter& letter) {
-  if (DurablePort* const durable = durable_port_for(work, letter))
-    return durable->begin(work, letter);
-  return !letter.traits.has_operation || operations_.begin(*work.shard, letter);
+  const Calls::Request request = request_of(work, letter);
+  const bool asks_worker = !work.shard->local() && request.caller.address.valid() &&
+                           letter.traits.kind == LetterTraits::Kind::message;
+  if (request.history == nullptr && !request.durable && !asks_worker) return true;
+  letter.call = calls_.begin(request);
+  if (letter.call != nullptr) letter.progress.operation_slot = letter.call->slot;
+  return letter.call != nullptr;
 }
 
 // Whether `take` would end it, so that it is no reason to activate the entity.

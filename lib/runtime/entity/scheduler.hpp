@@ -7,12 +7,12 @@ namespace shardbus::runtime {
 
 class Scheduler {
  public:
-  Scheduler(DataContext& context, EntityTable& table, Activations& activations,
-            Operations& operations, Turns& turns, TrafficMeter& traffic)
+  Scheduler(DataContext& context, EntityTable& table, Activations& activations, Calls& calls,
+            Turns& turns, TrafficMeter& traffic)
       : context_(context),
         table_(table),
         activations_(activations),
-        operations_(operations),
+        calls_(calls),
         turns_(turns),
         traffic_(traffic) {}
 
@@ -48,7 +48,6 @@ class Scheduler {
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);
   bool is_prepared(Work& work, const Letter* letter);
-  bool is_repeat(Work& work, const Letter& letter);
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
@@ -60,7 +59,7 @@ class Scheduler {
   DataContext& context_;
   EntityTable& table_;
   Activations& activations_;
-  Operations& operations_;
+  Calls& calls_;
   Turns& turns_;
   TrafficMeter& traffic_;
 };

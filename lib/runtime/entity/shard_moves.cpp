@@ -79,7 +79,7 @@ void ShardMoves::close(EntityShard& shard) {
   std::erase(draining_, &shard);
   shard.backend->detach(shard, Backend::Ending::drained);
   if (shard.mode != Mode::moving || !shard.strict) return;
-  if (!context_.held) parts_.replies.release();  // into the operation window
+  if (!context_.held) parts_.outputs.check_lease();  // into the operation window
   shard.gate->close();
 }
 
@@ -146,7 +146,7 @@ void ShardMoves::serve_again(EntityShard& shard) {
   if (shard.mode == Mode::closing) {
     lose_saved(shard);
     (void)parts_.activations.timers().take_shard(shard.key(), context_.now);
-    (void)parts_.operations.take(shard);
+    (void)shard.kind.history->take(shard.id);
   }
   parts_.table.bind(shard);
   shard.sealed = false;
@@ -159,7 +159,7 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   const TypeInfo& type = *shard.kind.info;
   StoppedShard stopped{&type, shard.id};
   const ShardRecords records{parts_.activations.timers().take_shard(shard.key(), context_.recent()),
-                             parts_.operations.take(shard)};
+                             shard.kind.history->take(shard.id)};
   for (std::string& chunk : wire::encode_records(records)) {
     stopped.states.push_back({{}, std::move(chunk), true});
   }
@@ -239,7 +239,7 @@ void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
 }
 
 void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
-  parts_.operations.restore(shard, std::move(records.operations));
+  shard.kind.history->restore(shard.id, std::move(records.operations));
   for (SavedTimer& one : records.timers) {
     Work& work = parts_.table.work(shard, shard.cell(one.entity));
     work.details.has_timers = true;

@@ -28,10 +28,9 @@ class ShardMoves {
   struct Parts {
     EntityTable& table;
     Activations& activations;
-    Operations& operations;
     Turns& turns;
     Scheduler& scheduler;
-    HeldReplies& replies;
+    Outputs& outputs;
     MoveFaults& faults;
     DrainDeadlines& deadlines;
   };

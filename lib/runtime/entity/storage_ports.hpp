@@ -7,14 +7,9 @@
 #include <string_view>
 
 #include "runtime/entity/handler_scope.hpp"
-#include "runtime/entity/output_gate.hpp"
 #include "runtime/entity/turn.hpp"
 
 namespace shardbus::runtime {
-
-inline constexpr const char* kNotCommitted = "the sending entity's changes were not committed";
-inline constexpr const char* kCommitBacklog =
-    "too many messages wait for a commit; send more slowly";
 
 class DurablePort {
  public:
@@ -23,11 +18,6 @@ class DurablePort {
   virtual void set_owned(EntityShard& shard, bool owned) = 0;
   // The shard leaves this node. False: its writes or its lease are still open; ask again.
   virtual bool vacate(EntityShard& shard) = 0;
-  // Wraps the gate of a shard that runs in this process.
-  virtual std::shared_ptr<Messenger> messenger(EntityShard& shard) = 0;
-  // Calls `then` once the shard's finished turns are committed, or with false if they were not.
-  virtual void after_commit(EntityShard& shard, UniqueFunction<void(bool)> then) = 0;
-
   // For a reply that an entity of this process gave outside its handlers, perhaps after changing
   // itself. It is sent when the entity has been saved again, and fails if that activation has
   // ended.
@@ -44,16 +34,12 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // For a prepared letter: whether `begin` would end it.
-  virtual bool is_settled(Work& work, const Letter& letter) = 0;
-  // False: it must not run, and has been answered or will be.
-  virtual bool begin(Work& work, Letter& letter) = 0;
-
+  // Of a prepared entity.
+  virtual CallHistory& history(Work& work) = 0;
   virtual void open(Turn& turn) = 0;
-  // Returns the outcome that counts, which differs if the node could not accept the changes.
-  virtual TurnOutcome complete(Turn& turn, TurnOutcome outcome, std::string_view error) = 0;
-  // Answers the turn's messages.
-  virtual void abandon(Turn& turn, std::string_view why) = 0;
+  // Adds a turn whose code has run to the next commit, with its calls, or rolls it back. Changes
+  // the outcome if the turn does not count as run.
+  virtual void commit(Turn& turn, TurnResult& result) = 0;
   // The entity is inactive and has no messages.
   virtual void on_removed(EntityShard& shard, std::string_view id) = 0;
 };

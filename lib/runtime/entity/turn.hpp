@@ -9,6 +9,7 @@
 
 #include "base/model/behaviour.hpp"
 #include "core/shard/mailbox.hpp"
+#include "runtime/calls/call.hpp"
 #include "runtime/entity/cell.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/kept_message.hpp"
@@ -16,7 +17,6 @@
 
 namespace shardbus::runtime {
 
-struct DurableCall;
 struct EntityKind;
 struct EntityShard;
 
@@ -45,9 +45,12 @@ struct Letter {
   };
 
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
+  [[nodiscard]] Caller caller() const {
+    return {{kept.asker().value, kept.slot()}, kept.deadline()};
+  }
   [[nodiscard]] ReplyAddress reply_address(NodeKey self) const {
     if (progress.operation_slot != 0) return {self.value, progress.operation_slot};
-    return {kept.asker().value, kept.slot()};
+    return caller().address;
   }
   [[nodiscard]] bool expired(Time now) const {
     return kept.deadline() <= now && kept.asker() != kNoNode;
@@ -64,7 +67,7 @@ struct Letter {
   Progress progress;
   KeptMessage kept;
   std::unique_ptr<MessageTrace> trace;
-  std::shared_ptr<DurableCall> call;  // during a turn of a durable entity
+  CallPtr call;  // during its turn, if it needs a record
 };
 using Letters = core::Mailbox<Letter>;
 
@@ -100,7 +103,7 @@ struct Turn {
   EntityShard* shard = nullptr;
   Cell* cell = nullptr;
   Letters letters;
-  std::shared_ptr<const std::string> state;  // to load, or as saved
+  std::shared_ptr<const std::string> state;  // to load
   std::unique_ptr<DurableTurn> durable;
   Time since{};
   Time began = kNever;       // exact; set only if it is timed or traced
@@ -110,7 +113,7 @@ struct Turn {
 // Why a shard cannot start a turn.
 enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store };
 
-// Runs turns, and reports each to Turns::complete, during `start` or later.
+// Runs turns, and reports each to Turns::submit, during `start` or later.
 class Backend {
  public:
   virtual ~Backend() = default;

@@ -4,12 +4,12 @@
 
 namespace shardbus::runtime {
 
-Turns::Turns(DataContext& context, AskTable& asks, Parts parts)
+Turns::Turns(DataContext& context, Parts parts)
     : context_(context),
-      asks_(asks),
       table_(parts.table),
       activations_(parts.activations),
-      operations_(parts.operations),
+      calls_(parts.calls),
+      outputs_(parts.outputs),
       faults_(parts.faults),
       traffic_(parts.traffic),
       tracer_(parts.tracer),
@@ -68,20 +68,25 @@ void Turns::close(Work& work, Turn& turn) {
   if (!work.shard->local() && (*next)->began != kNever) (*next)->began = context_.exact_time();
 }
 
-void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
+void Turns::submit(Turn& turn, TurnResult& result) {
+  if (turn.durable && !result.outcome) return;  // it may still be rolled back
   const Raised queue_only(context_.in_user_code);
   Work& work = *turn.cell->work;
-  close(work, turn);
-  if (turn.durable) {
-    outcome = table_.durable()->complete(turn, outcome, error);
-    if (!turn.durable->refusal.empty()) error = turn.durable->refusal;
+  for (Effect& effect : result.effects) {
+    if (!turn.durable || result.outcome == TurnOutcome::done ||
+        effect.kind == Effect::Kind::passivate)
+      activations_.apply(*turn.shard, *turn.cell, std::move(effect));
   }
+  result.effects.clear();
+  if (!result.outcome) return;
+  close(work, turn);
+  if (turn.durable && has_run(*result.outcome)) table_.durable()->commit(turn, result);
   if (turn.keeps && turn.kind == Turn::Kind::activate) {
-    loaded(work, outcome, error);
-  } else if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
-    ran(work, turn, outcome == TurnOutcome::failed, error);
+    loaded(work, *result.outcome, result.error);
+  } else if (has_run(*result.outcome)) {
+    ran(work, turn, result);
   } else {
-    did_not_run(work, turn, outcome, error);
+    did_not_run(work, turn, *result.outcome, result.error);
   }
   const Work::Details& details = work.details;
   const bool draining = work.shard->draining();
@@ -91,7 +96,9 @@ void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
   more ? table_.schedule(work) : table_.tidy(work);
 }
 
-void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
+void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
+  const bool failed = result.outcome == TurnOutcome::failed;
+  const std::string_view error = result.error;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
   const Duration limit = shard.kind.options().slow_handler;
@@ -111,7 +118,7 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
       if (!shard.untracked) tracer_.end(*letter, turn.began, failed ? failure : "");
-      if (letter->traits.outbox && !turn.durable) operations_.on_handled(shard, *letter);
+      if (letter->traits.outbox && letter->call) calls_.acknowledge(*letter->call);
       table_.recycle(std::move(letter));
     }
     return;
@@ -128,17 +135,19 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
       refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
     }
   } else {
-    deactivated(work, turn, failed, error);
+    deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
 }
 
-void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view error) {
+void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
+  const bool failed = result.outcome == TurnOutcome::failed;
+  const std::string& error = result.error;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
-  Activations::set_dormant(work, turn.keeps && (failed || turn.state));
+  Activations::set_dormant(work, turn.keeps && (failed || result.saved));
   activations_.end(shard, cell, turn.reason);
-  if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
+  if (turn.reason == StopReason::moved) work.details.saved = std::move(result.saved);
   work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
   if (shard.active < shard.progress.fewest_active) {
     shard.progress.fewest_active = shard.active;
@@ -170,6 +179,11 @@ void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
 void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
   EntityShard& shard = *work.shard;
   const bool inactive = outcome == TurnOutcome::inactive;
+  if (turn.durable) outputs_.fail_unsaved(turn.durable->late_replies);
+  if (turn.durable && outcome == TurnOutcome::expired) {  // a worker sent these for its next turn
+    for (Effect& change : turn.durable->timers)
+      activations_.apply(shard, *work.cell, std::move(change));
+  }
   if (turn.kind == Turn::Kind::deactivate) {
     work.cell->phase = core::Phase::active;
   } else if (work.turns.empty() && (inactive || turn.activates)) {
@@ -179,7 +193,7 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
     activations_.end(shard, *work.cell, std::nullopt);
   }
   for (Letter& letter : turn.letters) {
-    if (letter.traits.has_operation) operations_.abort(shard, letter.message());
+    if (const CallPtr call = std::move(letter.call)) calls_.withdraw(*call);
     letter.progress.operation_slot = 0;
     letter.progress.tick = 0;  // its timer is consumed, so it is an ordinary message now
   }
@@ -230,16 +244,17 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
-    const bool answered = turn->durable && turn->kind == Turn::Kind::invoke;
-    if (answered) table_.durable()->abandon(*turn, why);
+    if (turn->durable) outputs_.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
       tracer_.end(letter, turn->started() ? turn->since : kNever, why);
       const ReplyAddress caller = letter.reply_address(context_.self());
-      if (!turn->durable && letter.traits.outbox) {
-        operations_.on_abandoned(*work.shard, letter, why);
-      } else if (!answered && (caller.valid() || !work.shard->local())) {
-        asks_.answer(caller, {Errc::unknown_outcome, why, {}});
+      const CallPtr call = std::move(letter.call);
+      // Only the store and the outbox can have it run again.
+      if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
+        calls_.fail(*call, Errc::unknown_outcome, why);
+      } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
+        calls_.answer(caller, {Errc::unknown_outcome, why, {}});
       }
     }
   }
@@ -251,7 +266,7 @@ void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view t
   letter->kind->totals.refusals.add(code);
   if (letter->trace != nullptr)
     tracer_.end(*letter, kNever, Status(code, std::string(text)).message());
-  asks_.answer(letter->reply_address(context_.self()), {code, text, {}});
+  calls_.answer(letter->reply_address(context_.self()), {code, text, {}});
   table_.recycle(std::move(letter));
 }
 
@@ -278,10 +293,10 @@ void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, b
   table_.recycle(std::move(letter));
   if (!caller.valid()) return;
   const auto answer = [this, caller, changed](bool committed) {
-    asks_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
-                                   : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
+    calls_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
+                                    : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
   };
-  shard.kind.durable != nullptr ? shard.kind.durable->after_commit(shard, answer) : answer(true);
+  shard.kind.durable != nullptr ? outputs_.after_commit(shard.output, answer) : answer(true);
 }
 
 }  // namespace shardbus::runtime

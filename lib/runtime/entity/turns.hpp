@@ -6,7 +6,6 @@
 
 #include "runtime/entity/activations.hpp"
 #include "runtime/entity/move_faults.hpp"
-#include "runtime/entity/operations.hpp"
 #include "runtime/entity/tracer.hpp"
 #include "runtime/entity/traffic_meter.hpp"
 
@@ -17,17 +16,22 @@ class Turns {
   struct Parts {
     EntityTable& table;
     Activations& activations;
-    Operations& operations;
+    Calls& calls;
+    Outputs& outputs;
     MoveFaults& faults;
     TrafficMeter& traffic;
     Tracer& tracer;
   };
-  Turns(DataContext& context, AskTable& asks, Parts parts);
+  Turns(DataContext& context, Parts parts);
 
   // The caller passes it to Backend::start.
   std::shared_ptr<Turn> open(Work& work, Turn::Kind kind, Letters letters);
   // The caller keeps `turn` alive. Its cell may be gone afterwards.
-  void complete(Turn& turn, TurnOutcome outcome, std::string_view error = {});
+  void submit(Turn& turn, TurnResult& result);
+  void complete(Turn& turn, TurnOutcome outcome, std::string_view error = {}) {
+    TurnResult result{outcome, std::string(error)};
+    submit(turn, result);
+  }
   // Closes all turns of an entity whose shard cannot wait; their messages end in unknown_outcome.
   void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why);
 
@@ -41,17 +45,17 @@ class Turns {
  private:
   void close(Work& work, Turn& turn);
   void start_clock(Turn& turn);
-  void ran(Work& work, Turn& turn, bool failed, std::string_view error);
-  void deactivated(Work& work, Turn& turn, bool failed, std::string_view error);
+  void ran(Work& work, Turn& turn, TurnResult& result);
+  void deactivated(Work& work, Turn& turn, TurnResult& result);
   void loaded(Work& work, TurnOutcome outcome, std::string_view error);
   void did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error);
   std::string activation_failed(Work& work, Turn& turn, std::string_view error);
 
   DataContext& context_;
-  AskTable& asks_;
   EntityTable& table_;
   Activations& activations_;
-  Operations& operations_;
+  Calls& calls_;
+  Outputs& outputs_;
   MoveFaults& faults_;
   TrafficMeter& traffic_;
   Tracer& tracer_;

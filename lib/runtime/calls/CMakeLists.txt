@@ -1,0 +1,1 @@
+shardbus_module(runtime_calls SOURCES calls.cpp memory_history.cpp)

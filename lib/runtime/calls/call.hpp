@@ -1,0 +1,62 @@
+// The record of one call on its owner, and the history that recognises its repeats.
+#pragma once
+
+#include "base/model/changes.hpp"
+#include "wire/headers.hpp"
+
+namespace shardbus::runtime {
+
+class CallHistory;
+
+struct Caller {
+  ReplyAddress address;
+  Time deadline = kNever;
+};
+
+struct Call {
+  enum class Stage : std::uint8_t {
+    direct,         // not durable: its reply leaves at once
+    acknowledging,  // likewise, from an outbox; the handler has ended without a reply so far
+    uncommitted,
+    committed,
+  };
+  Stage stage = Stage::direct;
+  bool is_tell = false;
+  bool from_outbox = false;
+  bool ran_before = false;  // only its reply belongs to the turn
+  bool reply_stored = false;
+  std::uint64_t shard = 0;  // see EntityShard::key
+  std::string entity;
+  Caller caller;  // until it is answered
+  std::vector<Caller> repeats;
+  std::uint64_t slot = 0;  // until the reply is here
+  std::optional<OwnedReply> reply;
+  std::string operation;  // empty: none
+  std::uint64_t fingerprint = 0;
+  std::weak_ptr<CallHistory> history;  // with an operation
+};
+using CallPtr = std::shared_ptr<Call>;
+
+// The operations that have run, in memory or in the store.
+class CallHistory : public std::enable_shared_from_this<CallHistory> {
+ public:
+  struct Earlier {
+    Call* open = nullptr;  // if set, the rest is unused
+    std::uint64_t fingerprint = 0;
+    OwnedReply reply{};
+  };
+  virtual ~CallHistory() = default;
+  virtual std::optional<Earlier> find(std::uint64_t shard, std::string_view entity,
+                                      std::string_view operation) = 0;
+  // Why a new operation must not run.
+  virtual std::optional<OwnedReply> objection(const wire::Headers& /*headers*/) { return {}; }
+  virtual void open(const CallPtr& call) = 0;
+  // False: the reply has to be committed first, after which the call is released again.
+  virtual bool finish(const CallPtr& call, const ReplyView& reply) = 0;
+  virtual void forget(const Call& call) = 0;
+};
+
+inline constexpr const char* kReplyNotStored =
+    "the operation was applied, but its reply was not stored";
+
+}  // namespace shardbus::runtime

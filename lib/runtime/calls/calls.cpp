@@ -1,0 +1,181 @@
+#include "runtime/calls/calls.hpp"
+
+#include "base/block_cache.hpp"
+#include "core/delivery/refusals.hpp"
+#include "runtime/calls/fingerprint.hpp"
+
+namespace shardbus::runtime {
+
+bool Calls::is_settled(const Request& request) {
+  const wire::Headers headers = wire::parse_headers(request.message.headers);
+  return request.history->find(request.shard, request.message.id, *headers.operation) ||
+         request.history->objection(headers);
+}
+
+CallPtr Calls::begin(const Request& request) {
+  CallPtr call = std::allocate_shared<Call>(CachedAllocator<Call>());
+  if (CallHistory* const history = request.history) {
+    const wire::Headers headers = wire::parse_headers(request.message.headers);
+    if (auto first = history->find(request.shard, request.message.id, *headers.operation)) {
+      repeat(request, *headers.operation, std::move(*first));
+      return nullptr;
+    }
+    if (const auto objection = history->objection(headers)) {
+      asks_.answer(request.caller.address, objection->view());
+      return nullptr;
+    }
+    call->operation = *headers.operation;
+    call->fingerprint = fingerprint_of(request.message, context_.fingerprints);
+    call->history = history->weak_from_this();
+  }
+  call->stage = request.durable ? Call::Stage::uncommitted : Call::Stage::direct;
+  call->shard = request.shard;
+  call->entity = request.message.id;
+  call->caller = request.caller;
+  call->is_tell = !request.caller.address.valid();
+  call->from_outbox = request.from_outbox;
+  if (!call->is_tell && !open_slot(call)) return nullptr;
+  if (request.history != nullptr) request.history->open(call);
+  return call;
+}
+
+void Calls::repeat(const Request& request, std::string_view operation, CallHistory::Earlier first) {
+  constexpr std::size_t kRepeatsMax = 1024;
+  const ReplyAddress& caller = request.caller.address;
+  if (!has_fingerprint(request.message,
+                       first.open != nullptr ? first.open->fingerprint : first.fingerprint)) {
+    const std::string text =
+        "operation \"" + std::string(operation) +
+        "\" was used with another method, payload or kind of call; give each operation its own id";
+    return asks_.answer(caller, {Errc::operation_conflict, text, {}});
+  }
+  context_.count(Count::operations_repeated);
+  if (!caller.valid()) return;
+  if (first.open != nullptr) {
+    std::vector<Caller>& waiting = first.open->repeats;
+    std::erase_if(waiting, [this](const Caller& one) { return one.deadline <= context_.now; });
+    if (waiting.size() < kRepeatsMax) return waiting.push_back(request.caller);
+    first.reply = {Errc::unknown_outcome, "the operation is still running; retry later"};
+  } else if (request.from_outbox && error_info(first.reply.code).retry != Retry::no) {
+    // This answer never changes, so the sender's later messages must not wait for another.
+    first.reply = {Errc::handler_failed, "the handler started, but its outcome is unknown"};
+  }
+  asks_.answer(caller, first.reply.view());
+}
+
+bool Calls::open_slot(const CallPtr& call) {
+  // A retry may follow its caller's timeout, and should still get the reply.
+  constexpr Duration kReplyWait = std::chrono::minutes(10);
+  if (asks_.slots().full()) {
+    answer(*call, {Errc::overloaded, core::kAsksFull, {}});
+    return false;
+  }
+  Time until = std::min(call->caller.deadline, context_.now + milliseconds(wire::kTimeLeftMsMax));
+  if (!call->operation.empty()) until += kReplyWait;
+  const auto [slot, ask] = asks_.slots().open(context_.self(), until);
+  ask.origin.become([this, held = call](const ReplyView& reply) { on_reply(held, reply); });
+  ask.origin.admin = true;  // the caller's own ask is the one that is counted
+  ask.origin.call = call.get();
+  call->slot = slot;
+  return true;
+}
+
+void Calls::close_slot(Call& call) {
+  if (call.slot != 0) (void)asks_.slots().close(std::exchange(call.slot, 0));
+}
+
+void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
+  if (std::exchange(call->slot, 0) == 0) return;
+  if (call->stage == Call::Stage::direct) return finish(call, reply);
+  if (call->stage == Call::Stage::acknowledging)
+    return finish(call, reply.error == Errc::timeout ? ReplyView{Errc::no_reply, {}, {}} : reply);
+  // These two promise nothing, and are no result of the operation.
+  if (reply.error == Errc::timeout || reply.error == Errc::unknown_outcome) {
+    answer(*call, reply);
+    call->reply = {Errc::reply_evicted, kReplyNotStored};
+  } else {
+    call->reply = OwnedReply::of(reply);
+  }
+  if (call->stage == Call::Stage::committed) release(call);
+}
+
+void Calls::set_reply(Call& call, OwnedReply reply) {
+  close_slot(call);
+  call.reply = std::move(reply);
+}
+
+void Calls::acknowledge(Call& call) {
+  // A refusal from another thread or a worker may still be on its way.
+  constexpr Duration kGrace = milliseconds(50);
+  call.stage = Call::Stage::acknowledging;
+  asks_.slots().wait_until(call.slot, context_.now + kGrace);
+}
+
+void Calls::release(const CallPtr& call) {
+  call->stage = Call::Stage::committed;
+  if (call->reply) finish(call, call->reply->view());
+}
+
+void Calls::finish(const CallPtr& call, const ReplyView& reply) {
+  const std::shared_ptr<CallHistory> history = call->history.lock();
+  if (history == nullptr || history->finish(call, reply)) answer(*call, reply);
+}
+
+void Calls::fail(Call& call, Errc code, std::string_view text) {
+  close_slot(call);
+  forget_operation(call);
+  if (call.is_tell) asks_.refuse(kNoNode, 0, code, text);
+  answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
+}
+
+void Calls::withdraw(Call& call) {
+  close_slot(call);
+  forget_operation(call);
+  call.caller = {};
+  answer(call, {Errc::unknown_outcome, "the first attempt has not run yet; retry", {}});
+}
+
+void Calls::forget_operation(Call& call) {
+  if (const auto history = std::exchange(call.history, {}).lock()) history->forget(call);
+  call.operation.clear();
+}
+
+void Calls::answer(Call& call, const ReplyView& reply) {
+  const auto send = [&](const Caller& caller) {
+    // The caller's node reports that itself, and would count this one as a late reply.
+    const bool timed_out = reply.error == Errc::timeout && caller.deadline <= context_.now;
+    if (caller.address.valid() && !timed_out) asks_.answer(caller.address, reply);
+  };
+  send(std::exchange(call.caller, {}));
+  for (const Caller& one : std::exchange(call.repeats, {})) send(one);
+}
+
+wire::Correlation Calls::assign(const Call* call, NodeKey worker) {
+  if (call == nullptr || call->slot == 0) return {};
+  if (Asks::Ask* const ask = asks_.slots().find(call->slot)) ask->target = worker;
+  return {{}, context_.self(), call->slot};
+}
+
+std::optional<Caller> Calls::take_back(std::uint64_t slot, NodeKey worker) {
+  const Asks::Ask* const ask = asks_.slots().find(slot);
+  if (ask == nullptr || ask->target != worker) return std::nullopt;
+  const auto taken = asks_.slots().close(slot);  // owns the call
+  const Caller caller = taken->origin.call->caller;
+  withdraw(*taken->origin.call);
+  return caller;
+}
+
+std::set<std::string> Calls::fail_assigned(NodeKey worker, std::optional<std::uint64_t> shard,
+                                           std::string_view text) {
+  std::set<std::string> entities;
+  const auto wanted = [&](const Asks::Ask& ask) {
+    return ask.target == worker && (!shard || ask.origin.call->shard == *shard);
+  };
+  asks_.slots().close_if(wanted, [&](Asks::Ask&& ask) {
+    entities.insert(ask.origin.call->entity);
+    asks_.fail(std::move(ask), Errc::unknown_outcome, text);
+  });
+  return entities;
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,62 @@
+// Keeps one record for each started call that is durable, runs in a worker or has an operation id.
+#pragma once
+
+#include "runtime/asks/ask_table.hpp"
+#include "runtime/calls/call.hpp"
+
+namespace shardbus::runtime {
+
+// An operation runs once, and its caller and all its repeats get the same answer, once. A handler
+// replies to a slot of this node, so this holds even for a port that was passed to another entity.
+class Calls {
+ public:
+  struct Request {
+    std::uint64_t shard = 0;
+    const wire::Message& message;
+    Caller caller;
+    CallHistory* history = nullptr;  // null: it is not deduplicated
+    bool durable = false;
+    bool from_outbox = false;
+  };
+
+  Calls(DataContext& context, AskTable& asks) : context_(context), asks_(asks) {}
+
+  // Whether `begin` would end it.
+  [[nodiscard]] static bool is_settled(const Request& request);
+  // Null: it must not run, and has been answered or will be.
+  CallPtr begin(const Request& request);
+  void set_reply(Call& call, OwnedReply reply);
+  // For a message from an outbox to an entity that is not durable. Once the handler has ended, it
+  // is acknowledged even if the handler kept the port.
+  void acknowledge(Call& call);
+  // Its commit has succeeded, or it needs none.
+  void release(const CallPtr& call);
+  // Its operation may run again.
+  void fail(Call& call, Errc code, std::string_view text);
+  // Undoes `begin` for a message that did not run.
+  void withdraw(Call& call);
+  static void forget_operation(Call& call);
+  // For a message without a record, or from outside its handler.
+  void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
+
+  // From now on, the end of the worker fails the call. Returns where the worker replies to.
+  wire::Correlation assign(const Call* call, NodeKey worker);
+  // Withdraws the call of a slot; nothing if the worker no longer has it.
+  std::optional<Caller> take_back(std::uint64_t slot, NodeKey worker);
+  // Fails the calls that a worker has, of one shard or of all. Returns the ids of their entities.
+  std::set<std::string> fail_assigned(NodeKey worker, std::optional<std::uint64_t> shard,
+                                      std::string_view text);
+
+ private:
+  void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);
+  bool open_slot(const CallPtr& call);
+  void close_slot(Call& call);
+  void on_reply(const CallPtr& call, const ReplyView& reply);
+  void finish(const CallPtr& call, const ReplyView& reply);
+  void answer(Call& call, const ReplyView& reply);
+
+  DataContext& context_;
+  AskTable& asks_;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,145 @@
+#include "runtime/entity/entity_messenger.hpp"
+
+#include <future>
+
+#include "runtime/entity/entity_table.hpp"
+#include "runtime/shared/user_code.hpp"
+
+namespace shardbus::runtime {
+
+HandlerEnvironment* EntityMessenger::handler() const {
+  HandlerEnvironment* const running = HandlerScope::current();
+  return running != nullptr && running->context.messenger().get() == this ? running : nullptr;
+}
+
+DurableTurn* EntityMessenger::turn() const {
+  return handler() == nullptr ? nullptr : handler()->durable;
+}
+
+Outgoing EntityMessenger::labelled(Outgoing message, std::string& headers) const {
+  message.from_entity = true;
+  const HandlerEnvironment* const running = handler();
+  if (running == nullptr) return message;
+  return running->trace == nullptr ? message : running->trace->pass_on(message, headers);
+}
+
+Status EntityMessenger::check_room() const {
+  constexpr std::size_t kWaitingBytesMax = std::size_t{64} << 20;
+  if (!is_open()) return {Errc::not_ready, inlet_ ? kNotCommitted : kFenced};
+  return !inlet_ || inlet_->bytes < kWaitingBytesMax ? Status()
+                                                     : Status(Errc::overloaded, kCommitBacklog);
+}
+
+void EntityMessenger::after_commit(std::size_t bytes, Send send) {
+  // A node that stops destroys its waiting work, and the sender must still hear of that.
+  const auto finish = [self = shared_from_this(), bytes](Send* waiting) {
+    const std::unique_ptr<Send> owned(waiting);
+    self->inlet_->bytes -= bytes;
+    if (*owned) (void)failure_of([&] { (*owned)(false); });
+  };
+  inlet_->bytes += bytes;
+  const std::shared_ptr<Send> waiting(new Send(std::move(send)), finish);
+  inlet_->completions->post([this, waiting] {
+    inlet_->outputs.after_commit(shard_.output, [this, waiting](bool committed) {
+      (void)failure_of([&] { std::exchange(*waiting, {})(committed && is_open()); });
+    });
+  });
+}
+
+Status EntityMessenger::tell(const Outgoing& message) {
+  std::string headers;
+  if (!inlet_) return is_open() ? node_->tell(labelled(message, headers)) : check_room();
+  if (Status valid = node_->validate(message); !valid) return valid;
+  if (message.type.starts_with('$')) return {Errc::no_such_type, std::string(message.type)};
+  store::OutboxMessage owned = owned_message(labelled(message, headers));
+  if (const DurableTurn* const running = turn()) {
+    if (!running->replaying) handler()->result.changes.tells.push_back(std::move(owned));
+    return {};
+  }
+  if (Status room = check_room(); !room) return room;
+  const std::size_t bytes = bytes_of(owned);
+  after_commit(bytes, [this, owned = std::move(owned)](bool committed) {
+    const Status sent =
+        committed ? node_->keep_tell(view_of(owned)) : Status(Errc::not_ready, kNotCommitted);
+    if (!sent) (void)node_->answer({}, {sent.code(), sent.text(), {}});  // counts and logs it
+  });
+  return {};
+}
+
+void EntityMessenger::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+  if (const Status room = check_room(); !room) return done({room.code(), room.text(), {}});
+  std::string headers;
+  if (!inlet_) return node_->ask(labelled(message, headers), timeout, std::move(done));
+  if (DurableTurn* const running = turn()) running->asked = true;
+  store::OutboxMessage owned = owned_message(labelled(message, headers));
+  const std::size_t bytes = bytes_of(owned);
+  after_commit(bytes, [this, owned = std::move(owned), timeout,
+                       done = std::move(done)](bool committed) mutable {
+    if (!committed) return done({Errc::not_ready, kNotCommitted, {}});
+    node_->ask(view_of(owned), timeout, std::move(done));
+  });
+}
+
+Result<std::string> EntityMessenger::ask_and_wait(const Outgoing& message, milliseconds timeout) {
+  if (inlet_ && node_->may_block()) {  // otherwise the ask itself is refused
+    std::promise<bool> promise;
+    std::future<bool> committed = promise.get_future();
+    after_commit(0, [promise = std::move(promise)](bool ok) mutable { promise.set_value(ok); });
+    if (committed.wait_for(timeout) != std::future_status::ready)
+      return Status(Errc::expired, kNotCommitted);
+    if (!committed.get()) return Status(Errc::not_ready, kNotCommitted);
+  }
+  if (!is_open()) return check_room();
+  if (DurableTurn* const running = turn()) running->asked = true;
+  std::string headers;
+  const Outgoing sent = labelled(message, headers);
+  const HandlerScope::Waiting others_may_run;
+  return node_->ask_and_wait(sent, timeout);
+}
+
+Status EntityMessenger::answer(const ReplyAddress& to, const ReplyView& reply) {
+  const bool plain = !lease_ && !inlet_ && !is_closed() && reply.ok();
+  return plain ? node_->answer(to, reply) : answer_checked(to, reply);
+}
+
+[[gnu::noinline]] Status EntityMessenger::answer_checked(const ReplyAddress& to,
+                                                         const ReplyView& reply) {
+  HandlerEnvironment* const running = handler();
+  if (running != nullptr && running->trace != nullptr) running->trace->note_reply(to, reply);
+  if (!inlet_) return send_reply(to, reply);
+  OwnedReply owned = OwnedReply::of(reply);
+  const bool in_turn = running != nullptr && running->durable != nullptr;
+  // The rollback makes this one true.
+  const bool postpones = owned.code == Errc::overloaded && in_turn &&
+                         running->durable->outbox_port == to && to.valid();
+  if (denies_delivery(owned.code) && !postpones)
+    owned = {Errc::handler_failed, Status(owned.code, owned.data).message()};
+  if (in_turn) {
+    running->result.changes.replies.push_back({to, std::move(owned)});
+    return {};
+  }
+  inlet_->completions->post([this, self = shared_from_this(), to, owned = std::move(owned)] {
+    inlet_->outputs.after_commit(shard_.output, [self, to, owned](bool committed) {
+      (void)self->send_reply(
+          to, committed ? owned.view() : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
+    });
+  });
+  return {};
+}
+
+Status EntityMessenger::send_reply(const ReplyAddress& to, const ReplyView& reply) {
+  if (!is_open()) return node_->answer(to, {Errc::unknown_outcome, kFenced, {}});
+  return lease_ == nullptr ? node_->answer(to, reply) : node_->answer_by_right(to, reply);
+}
+
+Status EntityMessenger::answer_for(const ActivationName& holder, const ReplyAddress& to,
+                                   const ReplyView& reply) {
+  if (turn() != nullptr || !reply.ok()) return answer(to, reply);
+  inlet_->completions->post(
+      [&shard = shard_, holder, late = Changes::Reply{to, OwnedReply::of(reply)}] {
+        shard.kind.durable->save_before(shard, holder, late);
+      });
+  return {};
+}
+
+}  // namespace shardbus::runtime
