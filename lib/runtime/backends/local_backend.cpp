@@ -18,14 +18,14 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
 
 void LocalBackend::resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) {
   LocalTurn& local = as_local(*turn);
-  Work::Details& details = turn->cell->work->details;
-  details.executing = true;
+  EntityState& state = turn->cell->work->state;
+  state.set_host(EntityState::Host::executing);
   // Saving and loading for a move must not wait behind handlers that are stuck.
   const bool moves = turn->kind == Turn::Kind::deactivate
                          ? turn->reason == StopReason::moved
-                         : turn->state != nullptr && !details.load_failed;
+                         : turn->state != nullptr && !state.load_failed();
   if (executor_ != nullptr && (!moves || turn->shard->kind.behaviour.hooks)) {
-    return post(local, local.issue_ticket(task), details.may_have_chained);
+    return post(local, local.issue_ticket(task), turn->cell->work->hints.may_have_chained);
   }
   local.step_inline(task);
   after_step(local);
@@ -57,7 +57,7 @@ void LocalBackend::after_step(LocalTurn& turn) {
   EntityShard& shard = *turn.shard;
   Work& work = *turn.cell->work;
   LocalTurn::Report& report = turn.report();
-  work.details.executing = false;
+  work.state.set_host(EntityState::Host::ready);
   for (LocalTurn::Wait& wait : report.waits) {
     if (wait.blocking) {
       turn.start_blocking(std::move(wait));
@@ -84,7 +84,7 @@ void LocalBackend::after_step(LocalTurn& turn) {
 void LocalBackend::cancel(Cell& cell) {
   const std::shared_ptr<Turn> turn = cell.work->turns.back();
   if (!as_local(*turn).claim(LocalTurn::kFirstTicket)) return;
-  cell.work->details.executing = false;
+  cell.work->state.set_host(EntityState::Host::ready);
   entities_.turns.complete(*turn, TurnOutcome::skipped);
 }
 
@@ -106,14 +106,14 @@ void LocalBackend::expedite(Cell& cell) {
 bool LocalBackend::salvage(EntityShard& shard, Cell& cell,
                            std::shared_ptr<const std::string>& state) {
   if (cell.work != nullptr) {
-    bool executing = cell.work->details.executing;
+    bool executing = cell.work->state.host() == EntityState::Host::executing;
     for (const std::shared_ptr<Turn>& turn : cell.work->turns) {
       LocalTurn& local = as_local(*turn);
       if (!local.withdraw_blocking()) return false;
       if (local.claim(local.ticket())) executing = false;
     }
     if (executing) return false;
-    if (cell.phase == core::Phase::starting || cell.work->details.stop) return true;
+    if (cell.phase() == core::Phase::starting || cell.work->state.must_stop()) return true;
   }
   const std::string failure = cell.entity == nullptr ? "" : save_entity(*cell.entity, state);
   if (failure.empty()) return true;

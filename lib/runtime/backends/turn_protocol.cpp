@@ -203,7 +203,8 @@ void TurnProtocol::complete(Sent& sent, const wire::Completed::Entry& report) {
     if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
     if (!turn.keeps || (outcome == TurnOutcome::done && !result.saved)) forget(*turn.cell);
   } else if (outcome == TurnOutcome::skipped) {
-    turn.cell->work->details.interrupted |= turn.concurrent && turn.letters.front()->traits.chained;
+    if (turn.concurrent && turn.letters.front()->traits.chained)
+      turn.cell->work->state.set_host(EntityState::Host::interrupted);
     entities_.activations.request_stop(*turn.shard, *turn.cell, StopReason::moved);
   } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
     outcome = TurnOutcome::inactive;
@@ -217,7 +218,8 @@ void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request)
     return context_.count(Count::stale_messages);
   }
   Cell& cell = *found->second.cell;
-  if (cell.phase == core::Phase::inactive) return context_.count(Count::stale_messages);  // dormant
+  if (cell.phase() == core::Phase::inactive)
+    return context_.count(Count::stale_messages);  // dormant
   if (request.effect.kind == Effect::Kind::save)
     return entities_.request_save(*found->second.shard, cell);
   entities_.activations.apply(*found->second.shard, cell, std::move(request.effect));

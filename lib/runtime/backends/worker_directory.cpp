@@ -185,8 +185,8 @@ std::string WorkerDirectory::report_timeout(const Worker& worker, const EntitySh
       entities_.calls.fail_assigned(worker.key(), shard.key(), kMovedFromWorker);
   std::size_t saved = 0;
   for (const Cell::Owner& cell : shard.cells) {
-    if (cell->phase != core::Phase::inactive) running.emplace(cell->id());
-    if (cell->work == nullptr || !cell->work->details.saved) continue;
+    if (cell->phase() != core::Phase::inactive) running.emplace(cell->id());
+    if (cell->work == nullptr || !cell->work->state.saved()) continue;
     running.erase(std::string(cell->id()));
     ++saved;
   }

@@ -103,7 +103,7 @@ void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holde
   DurableShard& durable = table_.shard(shard);
   const Cell* const cell = shard.cells.find(holder.id);
   const auto record = durable.records.find(holder.id);
-  const bool alive = cell != nullptr && cell->phase == core::Phase::active &&
+  const bool alive = cell != nullptr && cell->phase() == core::Phase::active &&
                      record != durable.records.end() && record->second->activation == holder.number;
   if (!alive) return entities_.outputs.fail_unsaved({std::move(late)});
   std::vector<Changes::Reply>& waiting = durable.late_replies[holder.id];

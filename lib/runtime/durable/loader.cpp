@@ -26,7 +26,7 @@ store::EntityKey key_of(const Record& record) {
 }  // namespace
 
 bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
-  if (!record.loaded || (work.cell->phase == core::Phase::inactive && !record.can_recover())) {
+  if (!record.loaded || (work.cell->phase() == core::Phase::inactive && !record.can_recover())) {
     if (record.committed_revision == record.stored.revision) load(record);  // or after the commit
     return false;
   }
@@ -216,7 +216,7 @@ void Loader::refuse_damaged(Record& record, const std::string& why) {
                          "type=" + record.shard.type() + " id=" + record.id + " error=" + why);
   Work* const work = record.work();
   if (work == nullptr) return;
-  work->details.has_timers = false;  // or it would load again without end
+  work->state.set_has_timers(false);  // or it would load again without end
   parts_.entities.turns.refuse_queued(*work, Turns::Which::all, Errc::recovery_failed, why);
 }
 

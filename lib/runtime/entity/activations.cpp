@@ -49,7 +49,7 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
 }
 
 void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
-  cell.phase = phase;
+  EntityState::begin(cell.life, phase);
   ++shard.active;
   if (shard.mode == EntityShard::Mode::arriving) return;
   ++shard.kind.totals.activations;
@@ -60,15 +60,11 @@ void Activations::begin(EntityShard& shard, Cell& cell, core::Phase phase) {
 }
 
 void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason) {
-  if (std::exchange(cell.phase, core::Phase::inactive) == core::Phase::inactive) return;
+  if (cell.phase() == core::Phase::inactive) return;
+  EntityState::end(cell.life, cell.work == nullptr ? nullptr : &cell.work->state);
   --shard.active;
-  if (cell.work == nullptr || !cell.work->details.dormant) shard.backend->forget(cell);
+  if (cell.work == nullptr || !cell.work->state.dormant()) shard.backend->forget(cell);
   if (cell.usage != 0) shard.kind.usage.remove(std::exchange(cell.usage, 0));
-  if (cell.work != nullptr) {
-    Work::Details& details = cell.work->details;
-    details.stop = details.stop_when_idle = std::nullopt;
-    details.interrupted = false;
-  }
   if (shard.mode == EntityShard::Mode::arriving) return;
   const bool stays = reason && *reason != StopReason::moved;
   const bool failed = reason == StopReason::failed;
@@ -90,8 +86,8 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
 }
 
 void Activations::drop_dormant(Work& work) {
-  if (!work.details.dormant) return;
-  set_dormant(work, false);
+  if (!work.state.drop_object()) return;
+  --work.shard->dormant;
   work.shard->backend->forget(*work.cell);
   work.cell->entity.reset();
 }
@@ -99,13 +95,12 @@ void Activations::drop_dormant(Work& work) {
 Work* Activations::use(EntityShard& shard, Cell& cell) {
   EntityKind& kind = shard.kind;
   if (cell.usage != 0) {
-    if (cell.work != nullptr && std::exchange(cell.work->details.use_counted, false))
-      return nullptr;
+    if (cell.work != nullptr && std::exchange(cell.work->hints.use_counted, false)) return nullptr;
     kind.usage.use(cell.usage, context_.recent());
     return nullptr;
   }
   if (kind.is_singleton(cell.id())) return nullptr;
-  if (cell.work != nullptr) cell.work->details.stop_when_idle.reset();
+  if (cell.work != nullptr) cell.work->state.on_used();
   Work* evicted = nullptr;
   const std::uint32_t limit = kind.options().max_active;
   while (limit > 0 && kind.usage.size() >= limit) {
@@ -120,7 +115,7 @@ Work& Activations::doom(EntityKind::Used used, StopReason reason) {
   Cell& cell = *used.cell;
   used.shard->kind.usage.remove(std::exchange(cell.usage, 0));
   Work& work = table_.work(*used.shard, cell);
-  work.details.stop_when_idle = reason;
+  work.state.request_stop(EntityState::Stop::when_idle, reason);
   return work;
 }
 
@@ -153,9 +148,9 @@ Time Activations::next_idle() const {
 }
 
 void Activations::request_stop(EntityShard& shard, Cell& cell, StopReason reason) {
-  if (cell.phase == core::Phase::inactive) return;
+  if (cell.phase() == core::Phase::inactive) return;
   Work& work = table_.work(shard, cell);
-  work.details.stop = std::max(work.details.stop.value_or(reason), reason);
+  work.state.request_stop(EntityState::Stop::before_next, reason);
   table_.schedule(work);
 }
 
@@ -172,8 +167,8 @@ void Activations::apply(EntityShard& shard, Cell& cell, Effect effect) {
 void Activations::change_timer(EntityShard& shard, Cell& cell, Effect effect) {
   const std::string& name = effect.timer.name;
   const bool sets = effect.kind == Effect::Kind::set_timer;
-  if (sets && cell.phase == core::Phase::starting &&
-      timers_.serial_of(shard.key(), cell.id(), name) <= cell.work->details.moved_timers) {
+  if (sets && cell.phase() == core::Phase::starting &&
+      timers_.serial_of(shard.key(), cell.id(), name) <= cell.work->hints.moved_timers) {
     return;
   }
   timers_.cancel(shard.key(), cell.id(), name);
@@ -194,12 +189,11 @@ void Activations::handler_failed(EntityShard& shard, Cell& cell, std::string_vie
       LogLevel::warn, "entity.handler_failed",
       describe(shard, cell) + " method=" + std::string(method) + " error=" + std::string(error));
   const LifecycleOptions& options = shard.kind.options();
-  const bool retried = cell.phase == core::Phase::inactive && shard.kind.is_singleton(cell.id());
+  const bool retried = cell.phase() == core::Phase::inactive && shard.kind.is_singleton(cell.id());
   if (options.on_failure != OnFailure::restart && !retried) return;
-  if (cell.failures < UINT8_MAX) ++cell.failures;
-  const Time restart_at = context_.recent() + core::restart_delay(options, cell.failures);
-  table_.work(shard, cell).details.restart_at = restart_at;
-  table_.sweep_by(restart_at);
+  EntityState& state = table_.work(shard, cell).state;
+  state.back_off(cell.life, options, context_.recent());
+  table_.sweep_by(state.restart_at());
   request_stop(shard, cell, StopReason::failed);
 }
 

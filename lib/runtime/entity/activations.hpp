@@ -19,11 +19,6 @@ class Activations {
   void begin(EntityShard& shard, Cell& cell, core::Phase phase);
   // Without a reason, it failed to start or was abandoned; its timers then stay.
   void end(EntityShard& shard, Cell& cell, std::optional<StopReason> reason);
-  // While it is set, `end` leaves the object with its host.
-  static void set_dormant(Work& work, bool dormant) {
-    if (std::exchange(work.details.dormant, dormant) == dormant) return;
-    dormant ? ++work.shard->dormant : --work.shard->dormant;
-  }
   // Destroys the object of a dormant entity, which must have no turn.
   static void drop_dormant(Work& work);
   // Does nothing unless the type is remembered.

@@ -172,7 +172,8 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
   EntityTable::note(work, *letter);
   table_.enqueue(work, std::move(letter));
   table_.schedule(work);
-  if (traits.chained && work.details.executing) shard.backend->expedite(cell);
+  if (traits.chained && work.state.host() == EntityState::Host::executing)
+    shard.backend->expedite(cell);
   const bool stalled = shard.pause == Pause::no_lease || shard.pause == Pause::no_host;
   if (stalled || (traits.chained && shard.draining())) table_.sweep_by(context_.now);
 }

@@ -57,8 +57,8 @@ void CallCycles::examine(Work& work) {
       draining || work.turns.empty() ? work.shard->draining_since : work.turns.front()->since;
   if (!draining && (work.turns.empty() || now - since < kSuspicious)) return;
   if (draining) table_.sweep_by(now + kWhileDraining);
-  if (now - work.details.probed < (now - since) / 8) return;
-  work.details.probed = now;
+  if (now - work.hints.probed < (now - since) / 8) return;
+  work.hints.probed = now;
   const auto begin = [&](const Letter& letter, std::uint64_t turn, std::uint64_t round) {
     const wire::ChainLink self = link_of(work, turn);
     send(chain_of(letter.message()), kProbeMethod,

@@ -7,12 +7,13 @@
 #include <new>
 #include <string_view>
 
-#include "core/shard/entity_rules.hpp"
+#include "core/entity/entity_state.hpp"
 #include "shardbus/entity.hpp"
 
 namespace shardbus::runtime {
 
 struct Work;
+using core::EntityState;
 
 struct Cell {
   struct Free {
@@ -33,12 +34,13 @@ struct Cell {
     return {reinterpret_cast<const char*>(this + 1), id_size};
   }
 
+  [[nodiscard]] core::Phase phase() const { return life.phase(); }
+
   Work* work = nullptr;
   std::unique_ptr<Entity> entity{};  // in this process only; belongs to the executing turn, if any
   std::uint32_t usage = 0;           // handle in the type's UsageOrder
   const std::uint16_t id_size = 0;
-  core::Phase phase = core::Phase::inactive;
-  std::uint8_t failures = 0;  // consecutive, for the restart backoff
+  core::Life life{};
 };
 
 }  // namespace shardbus::runtime

@@ -111,14 +111,14 @@ std::vector<EntityShard*> EntityTable::shards() {
 }
 
 void EntityTable::tidy(Work& work) {
-  const Work::Details& details = work.details;
-  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || details.arrived()) return;
+  const EntityState& state = work.state;
+  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || state.arrived()) return;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
-  if (cell.phase != core::Phase::inactive) return release(work);
+  if (cell.phase() != core::Phase::inactive) return release(work);
   // The failure count must outlast the backoff, or the backoff would never grow.
-  const Time forgiven = details.restart_at + shard.kind.options().restart_backoff_max;
-  if (cell.failures > 0 && context_.now < forgiven) return;
+  const Time forgiven = state.restart_at() + shard.kind.options().restart_backoff_max;
+  if (cell.life.has_failed() && context_.now < forgiven) return;
   release(work);
   if (shard.durable != nullptr) durable_->on_removed(shard, cell.id());
   (void)shard.cells.take(cell);
@@ -164,9 +164,9 @@ void EntityTable::recycle(std::unique_ptr<Letter> letter) {
 
 void EntityTable::note(Work& work, const Letter& letter) {
   work.involved = true;
-  work.details.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
-  work.details.may_have_chained |= letter.traits.chained;
-  work.details.may_have_admitted |= letter.progress.admitted;
+  work.hints.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
+  work.hints.may_have_chained |= letter.traits.chained;
+  work.hints.may_have_admitted |= letter.progress.admitted;
 }
 
 void EntityTable::pause(EntityShard& shard, Pause why) {

@@ -32,27 +32,11 @@ struct Work {
     std::shared_ptr<Turn> turn;
     std::coroutine_handle<> task;
   };
-  // Only an entity that is `involved` has any of this.
-  struct Details {
-    // From a move, and not activated since.
-    [[nodiscard]] bool arrived() const { return saved != nullptr || has_timers || dormant; }
-
-    core::TurnLoad load;
-    bool has_timers = false;
-    std::uint64_t moved_timers = 0;  // while starting: the last serial from before
-    bool executing = false;          // its code is running, or waits for a thread
-    bool interrupted = false;        // its worker skips every turn until it is deactivated
-    bool load_failed = false;
-    // Its object exists but is not active, while a move is undecided. An activation resumes it.
-    bool dormant = false;
-    bool wants_load = false;   // its shard is arriving
+  // What the scheduler notes beside the entity's state.
+  struct Hints {
     bool use_counted = false;  // its activation counted as the use by the next message
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
-    std::optional<StopReason> stop;            // before the next message
-    std::optional<StopReason> stop_when_idle;  // unless a message comes first
-    std::shared_ptr<const std::string> saved;  // until it is loaded or moves on
-    std::shared_ptr<const std::string> fault;  // why it could not be saved or loaded for a move
-    Time restart_at{};
+    std::uint64_t moved_timers = 0;  // while starting: the last serial from before
     Time probed{};
   };
 
@@ -73,7 +57,8 @@ struct Work {
   Letters mailbox;
   CachedList<std::shared_ptr<Turn>> turns;  // in progress, oldest first
   CachedList<Wake> wakes;
-  Details details;
+  EntityState state;  // these two only if it is `involved`
+  Hints hints;
 };
 
 // What handler threads need of a type. They may outlive the data plane.
@@ -224,7 +209,10 @@ class EntityTable {
   }
   // It must have no messages or turns, and must not be ready.
   void release(Work& work) {
-    if (std::exchange(work.involved, false)) work.details = {};
+    if (std::exchange(work.involved, false)) {
+      work.state = {};
+      work.hints = {};
+    }
     std::exchange(work.cell, nullptr)->work = nullptr;
     work.next = std::exchange(free_work_, &work);
   }

@@ -60,7 +60,7 @@ EntityActivity activity_of(EntityTable& table, const TypeInfo& type, std::string
   const Cell* const cell = used ? shards[shard]->cells.find(id) : nullptr;
   if (cell == nullptr) return {};
   const Work* const work = cell->work;
-  const bool active = cell->phase != core::Phase::inactive;
+  const bool active = cell->phase() != core::Phase::inactive;
   if (work == nullptr) return {active};
   return {active, work->mailbox.size() + work->pipelined(), work->turns.size() - work->pipelined()};
 }
@@ -71,7 +71,7 @@ std::vector<std::string> active_ids(EntityTable& table, std::string_view type,
   for (const EntityShard* const shard : table.shards()) {
     if (limit == 0 || shard->kind.info->name != type) continue;
     for (const Cell::Owner& cell : shard->cells) {
-      if (cell->phase == core::Phase::inactive || (after && cell->id() <= *after)) continue;
+      if (cell->phase() == core::Phase::inactive || (after && cell->id() <= *after)) continue;
       if (page.size() == limit && cell->id() > *page.rbegin()) continue;
       page.insert(cell->id());
       if (page.size() > limit) page.erase(std::prev(page.end()));

@@ -39,8 +39,8 @@ void MoveFaults::strand(const EntityShard& shard) {
   std::size_t count = 0;
   std::string ids;
   for (const Cell::Owner& cell : shard.cells) {
-    const bool arrived = cell->work != nullptr && cell->work->details.arrived();
-    if (cell->phase == core::Phase::inactive && !arrived) continue;
+    const bool arrived = cell->work != nullptr && cell->work->state.arrived();
+    if (cell->phase() == core::Phase::inactive && !arrived) continue;
     if (count > 0 && count <= kNamedMax) ids += ',';
     if (count <= kNamedMax) ids += count < kNamedMax ? cell->id() : "...";
     ++count;

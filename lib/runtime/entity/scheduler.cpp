@@ -33,7 +33,7 @@ bool is_repeat(Work& work, const Letter& letter) {
 
 void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,
                             const wire::Message& message) {
-  if (cell.phase != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
+  if (cell.phase() != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
   if (shard.kind.passivates) use(shard, cell);
   HandlerEnvironment& environment = *shard.environment;
   environment.context.serve(cell.id(), sender);
@@ -51,7 +51,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
     cell.entity->handle(delivery);
   });
   if (failure.empty()) [[likely]] {
-    cell.failures = 0;
+    EntityState::on_success(cell.life);
     if (environment.result.effects.empty() && context_.pulse() == pulse) [[likely]]
       return;
   } else if (delivery.port.valid()) {
@@ -113,9 +113,9 @@ void Scheduler::step(EntityShard& shard) {
 
 [[gnu::noinline]] void Scheduler::advance(Work& work) {
   EntityShard& shard = *work.shard;
-  Work::Details& details = work.details;
-  const core::Phase phase = work.cell->phase;
-  if (details.executing) return;
+  const EntityState& state = work.state;
+  const core::Phase phase = work.cell->phase();
+  if (state.host() == EntityState::Host::executing) return;
   if (shard.sealed) return load(work);
   if (!work.wakes.empty()) {
     if (!shard.draining() && !can_start(work, nullptr)) return;  // or its reply would be fenced
@@ -130,24 +130,15 @@ void Scheduler::step(EntityShard& shard) {
     take(work, *letter, none);
     return table_.schedule(work);
   }
-  std::optional<StopReason> stop = details.stop;
   const auto is_message = [](const Letter& queued) { return queued.progress.tick == 0; };
-  if (!stop && details.stop_when_idle && !shard.draining() &&
-      work.mailbox.find(is_message) == nullptr) {
-    stop = details.stop_when_idle;
-  }
+  const bool idle =
+      state.stop() == EntityState::Stop::when_idle && work.mailbox.find(is_message) == nullptr;
   const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
   const bool separate = shard.kind.behaviour.hooks || shard.kind.durable != nullptr ||
                         (shard.kind.overlaps && !shard.untracked);
-  switch (
-      core::next_step({.phase = phase,
-                       .busy = !work.turns.empty(),
-                       .has_message = letter != nullptr && stop == details.stop,
-                       .must_stop = stop.has_value(),
-                       .draining = shard.draining(),
-                       .backing_off = context_.now < details.restart_at,
-                       .restorable = details.arrived() && !details.load_failed,
-                       .separate_activation = !is_control && (details.arrived() || separate)})) {
+  const EntityState::Facts facts{letter != nullptr, idle, shard.draining(),
+                                 !is_control && (state.arrived() || separate)};
+  switch (state.next(work.cell->life, facts, context_.now)) {
     case core::Step::wait:
       return table_.tidy(work);
     case core::Step::activate:
@@ -156,7 +147,7 @@ void Scheduler::step(EntityShard& shard) {
     case core::Step::invoke:
       return is_control ? control(work, *letter) : invoke(work, *letter);
     case core::Step::deactivate:
-      return start(work, Turn::Kind::deactivate, {}, stop.value_or(StopReason::moved));
+      return start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
   }
 }
 
@@ -164,7 +155,7 @@ void Scheduler::step(EntityShard& shard) {
 void Scheduler::load(Work& work) {
   EntityShard& shard = *work.shard;
   if (shard.mode != EntityShard::Mode::arriving || !shard.backend->keeps_objects(shard)) return;
-  if (!work.details.wants_load || work.details.dormant || !work.turns.empty()) return;
+  if (work.state.object() != EntityState::Object::to_load || !work.turns.empty()) return;
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
   turn->keeps = true;
   shard.backend->start(turn);
@@ -172,20 +163,23 @@ void Scheduler::load(Work& work) {
 
 // The message that the entity's turns in progress allow to start, if any.
 Letter* Scheduler::pick(Work& work) {
-  Work::Details& details = work.details;
+  const EntityState& state = work.state;
   const bool draining = work.shard->draining();
-  if (draining && !details.may_have_admitted) return nullptr;
+  if (draining && !work.hints.may_have_admitted) return nullptr;
   const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
   Letter* const first = work.mailbox.find(eligible);
   if (first == nullptr) return nullptr;
-  if (!details.stop && (work.turns.empty() || may_follow(work, *first))) return first;
-  if (work.turns.empty() || !details.may_have_reentrant || details.interrupted) return nullptr;
+  if (!state.must_stop() && (work.turns.empty() || may_follow(work, *first))) return first;
+  if (work.turns.empty() || !work.hints.may_have_reentrant ||
+      state.host() == EntityState::Host::interrupted)
+    return nullptr;
   Letter* const overtaking = work.mailbox.find([&](const Letter& letter) {
     // An entity that is about to stop only takes calls that its own handlers may be waiting for.
     return eligible(letter) && letter.traits.access == MethodAccess::reentrant &&
-           (!details.stop || letter.traits.chained);
+           (!state.must_stop() || letter.traits.chained);
   });
-  if (overtaking == nullptr && !draining && !details.stop) details.may_have_reentrant = false;
+  if (overtaking == nullptr && !draining && !state.must_stop())
+    work.hints.may_have_reentrant = false;
   return overtaking;
 }
 
@@ -193,7 +187,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
-  if (work.details.load.admits(traits.access)) return true;
+  if (work.state.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
   if (shard.kind.overlaps || !shard.backend->may_pipeline(work, letter.bytes)) return false;
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
@@ -211,7 +205,7 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
   if (why == Pause::none && shard.kind.durable != nullptr) why = shard.kind.durable->check(shard);
   if (why == Pause::none) return is_prepared(work, letter);
   if (shard.draining()) {
-    work.details.may_have_admitted = false;  // until the next probe; a drain must not pause
+    work.hints.may_have_admitted = false;  // until the next probe; a drain must not pause
   } else {
     table_.pause(shard, why);
   }
@@ -223,7 +217,7 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
 bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   const EntityKind& kind = work.shard->kind;
   if (kind.durable != nullptr && !kind.durable->prepare(work, letter)) return false;
-  if (kind.remember == nullptr || work.cell->phase != core::Phase::inactive) return true;
+  if (kind.remember == nullptr || work.cell->phase() != core::Phase::inactive) return true;
   const bool stays_inactive =
       letter != nullptr &&
       (letter->traits.kind == LetterTraits::Kind::passivate || is_moot(work, *letter));
@@ -274,14 +268,13 @@ void Scheduler::control(Work& work, Letter& letter) {
     return turns_.refuse(letters.pop(), Errc::config_mismatch,
                          "the entity's worker lacks the lifecycle feature; upgrade the worker");
   }
-  const bool active = work.cell->phase == core::Phase::active;
+  const bool active = work.cell->phase() == core::Phase::active;
   if (letter.traits.kind == LetterTraits::Kind::passivate) {
     if (active)
       return start(work, Turn::Kind::deactivate, std::move(letters), StopReason::requested);
     activations_.timers().cancel_all(shard.key(), work.cell->id());
     Activations::note(shard, *work.cell, RememberPort::Step::passivated);
-    work.details.load_failed = work.details.has_timers = false;
-    const bool had_state = std::exchange(work.details.saved, {}) != nullptr || work.details.dormant;
+    const bool had_state = work.state.drop_saved() || work.state.dormant();
     Activations::drop_dormant(work);
     return turns_.answer_control(shard, letters.pop(), had_state);
   }

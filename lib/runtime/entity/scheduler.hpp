@@ -18,7 +18,7 @@ class Scheduler {
 
   // Whether a plain message for this entity, which has no turn in progress, needs none either.
   [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
-    return shard.direct && (cell.phase == core::Phase::active || !shard.kind.starts_in_turn) &&
+    return shard.direct && (cell.phase() == core::Phase::active || !shard.kind.starts_in_turn) &&
            (!shard.strict || context_.strict_right->holds());
   }
   // Runs the handler on the borrowed message. The caller sets `in_user_code`.

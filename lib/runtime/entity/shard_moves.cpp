@@ -117,10 +117,10 @@ bool ShardMoves::may_finish(EntityShard& shard, bool stopped, Clearance clearanc
 void ShardMoves::release_dormant(EntityShard& shard) {
   if (shard.dormant == 0) return;
   for (Cell* const cell : cells_of(shard)) {
-    if (cell->work == nullptr || !cell->work->details.dormant || !cell->work->turns.empty())
+    if (cell->work == nullptr || !cell->work->state.dormant() || !cell->work->turns.empty())
       continue;
-    const Work::Details& details = cell->work->details;
-    if (!details.saved && details.fault) parts_.faults.lose_unsaved(shard, *cell, *details.fault);
+    const EntityState& state = cell->work->state;
+    if (!state.saved() && state.fault()) parts_.faults.lose_unsaved(shard, *cell, *state.fault());
     Activations::drop_dormant(*cell->work);
   }
 }
@@ -166,8 +166,8 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   while (!shard.ready.empty()) shard.ready.pop().ready = false;
   for (const Cell::Owner& cell : shard.cells) {
     Work& work = *cell->work;
-    if (work.details.saved)
-      stopped.states.push_back({std::string(cell->id()), {}, false, work.details.saved});
+    if (work.state.saved())
+      stopped.states.push_back({std::string(cell->id()), {}, false, work.state.saved()});
     while (!work.mailbox.empty()) {
       std::unique_ptr<Letter> letter = work.mailbox.pop();
       if (letter->progress.tick == 0 && !letter->expired(context_.now)) {
@@ -205,8 +205,8 @@ void ShardMoves::receive(EntityShard& shard, std::vector<core::SavedEntity> stat
   parts_.table.unpause(shard);
   for (core::SavedEntity& saved : states) {
     Work& work = parts_.table.work(shard, shard.cell(saved.id));
-    work.details.saved = std::make_shared<const std::string>(std::move(saved.state));
-    work.details.wants_load = work.cell->phase == core::Phase::inactive;
+    work.state.on_arrived(work.cell->life,
+                          std::make_shared<const std::string>(std::move(saved.state)));
     parts_.table.schedule(work);
   }
 }
@@ -226,9 +226,9 @@ void ShardMoves::restore(EntityShard& shard, core::SavedEntity saved) {
   end_last_stay(shard);
   if (!saved.records) {
     Work& work = parts_.table.work(shard, shard.cell(saved.id));
-    work.details.saved = saved.shared != nullptr
+    work.state.set_saved(saved.shared != nullptr
                              ? std::move(saved.shared)
-                             : std::make_shared<const std::string>(std::move(saved.state));
+                             : std::make_shared<const std::string>(std::move(saved.state)));
     return parts_.table.schedule(work);
   }
   ShardRecords records;
@@ -242,7 +242,7 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
   shard.kind.history->restore(shard.id, std::move(records.operations));
   for (SavedTimer& one : records.timers) {
     Work& work = parts_.table.work(shard, shard.cell(one.entity));
-    work.details.has_timers = true;
+    work.state.set_has_timers(true);
     parts_.table.schedule(work);
     parts_.activations.timers().set(shard.key(), one.entity, std::move(one.timer), context_.now);
   }
@@ -251,16 +251,16 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
 // Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
 // cell.
 void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
-  if (cell.phase == core::Phase::inactive) {
+  if (cell.phase() == core::Phase::inactive) {
     if (cell.work != nullptr) Activations::drop_dormant(*cell.work);
     return;
   }
   Work& work = parts_.table.work(shard, cell);
-  Activations::set_dormant(work, false);
+  if (work.state.drop_object()) --shard.dormant;
   parts_.activations.end(shard, cell, std::nullopt);
   const std::shared_ptr<Cell> old = shard.cells.take(cell);
   work.cell = &shard.cell(old->id());
-  work.cell->failures = old->failures;
+  work.cell->life = old->life;
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
   parts_.turns.abandon(work, old, why);
@@ -271,11 +271,12 @@ void ShardMoves::force(EntityShard& shard) {
   if (shard.local()) shard.gate->close();
   shard.backend->detach(shard, Backend::Ending::timed_out);
   for (Cell* const cell : cells_of(shard)) {
-    if (cell->phase == core::Phase::inactive) continue;
+    if (cell->phase() == core::Phase::inactive) continue;
     Work& work = parts_.table.work(shard, *cell);
-    const bool kept =
-        shard.kind.durable != nullptr || work.details.saved ||
-        (!work.details.dormant && shard.backend->salvage(shard, *cell, work.details.saved));
+    EntityState::Bytes saved = work.state.saved();
+    const bool kept = shard.kind.durable != nullptr || saved ||
+                      (!work.state.dormant() && shard.backend->salvage(shard, *cell, saved));
+    work.state.set_saved(saved);
     const std::string_view method =
         work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
     context_.count(Count::forced_stops);
@@ -307,9 +308,7 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
 void ShardMoves::lose_saved(EntityShard& shard) {
   std::size_t states = 0;
   for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work == nullptr) continue;
-    cell->work->details.has_timers = false;
-    if (std::exchange(cell->work->details.saved, {})) ++states;
+    if (cell->work != nullptr && cell->work->state.drop_saved()) ++states;
   }
   lost_.add(*shard.kind.info, shard.id, states);
 }
@@ -370,7 +369,7 @@ void ShardMoves::interrupt(EntityShard& shard, std::string_view why) {
   }
   if (shard.backend == nullptr) return;
   for (const Cell::Owner& cell : shard.cells) {
-    if (cell->phase == core::Phase::active)
+    if (cell->phase() == core::Phase::active)
       parts_.activations.timers().cancel_all(shard.key(), cell->id());
   }
   if (shard.active > 0) shard.backend->interrupt(shard, why);
@@ -389,7 +388,7 @@ void ShardMoves::drop_all(std::string_view why) {
 void ShardMoves::host_lost(EntityShard& shard) {
   const Raised queue_only(context_.in_user_code);
   for (Cell* const cell : cells_of(shard)) {
-    if (cell->phase == core::Phase::active) {
+    if (cell->phase() == core::Phase::active) {
       parts_.activations.timers().cancel_all(shard.key(), cell->id());
     }
     discard(shard, *cell, "the worker that had the message is gone");

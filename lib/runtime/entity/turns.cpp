@@ -29,20 +29,19 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
     start_clock(*turn);
   }
   if (kind == Turn::Kind::activate) {
-    turn->resumes = work.details.dormant;
-    const bool loaded_in_advance = turn->resumes && work.details.wants_load;
-    if (!loaded_in_advance) turn->state = work.details.saved;
-    work.details.moved_timers = activations_.timers().last_serial();
+    turn->resumes = work.state.dormant();
+    if (work.state.object() != EntityState::Object::loaded) turn->state = work.state.saved();
+    work.hints.moved_timers = activations_.timers().last_serial();
   }
-  if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
-  turn->concurrent = !work.turns.empty() && work.details.load.admits(turn->access);
-  turn->activates = work.cell->phase == core::Phase::inactive && !shard.untracked;
+  if (kind == Turn::Kind::deactivate) work.state.on_stopping(work.cell->life);
+  turn->concurrent = !work.turns.empty() && work.state.admits(turn->access);
+  turn->activates = work.cell->phase() == core::Phase::inactive && !shard.untracked;
   if (turn->activates) {
     const bool separate = kind == Turn::Kind::activate;
     activations_.begin(shard, *work.cell, separate ? core::Phase::starting : core::Phase::active);
   }
   work.involved = true;
-  work.details.load.add(turn->access);
+  work.state.on_turn_opened(turn->access);
   work.turns.push_back(turn);
   ++shard.turns;
   if (shard.kind.durable != nullptr) shard.kind.durable->open(*turn);
@@ -60,7 +59,7 @@ void Turns::start_clock(Turn& turn) {
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
-  work.details.load.remove(turn.access);
+  work.state.on_turn_closed(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
   if (next == work.turns.end() || (*next)->concurrent) return;
@@ -88,11 +87,11 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   } else {
     did_not_run(work, turn, *result.outcome, result.error);
   }
-  const Work::Details& details = work.details;
+  const EntityState& state = work.state;
   const bool draining = work.shard->draining();
-  const bool more = !work.mailbox.empty() || !work.wakes.empty() || details.stop ||
-                    details.stop_when_idle ||
-                    (draining ? work.cell->phase == core::Phase::active : details.arrived());
+  const bool more = !work.mailbox.empty() || !work.wakes.empty() ||
+                    state.stop() != EntityState::Stop::none ||
+                    (draining ? work.cell->phase() == core::Phase::active : state.arrived());
   more ? table_.schedule(work) : table_.tidy(work);
 }
 
@@ -111,7 +110,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
       shard.kind.usage.refresh(cell.usage, context_.recent());
     }
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
-    if (!failed && !work.details.stop) cell.failures = 0;
+    if (!failed && !work.state.must_stop()) EntityState::on_success(cell.life);
     if (turn.weight > 0)
       traffic_.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
@@ -124,14 +123,11 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     return;
   }
   if (turn.kind == Turn::Kind::activate) {
-    if (turn.activates) cell.phase = core::Phase::active;
-    work.details.saved.reset();
-    work.details.fault.reset();
-    Activations::set_dormant(work, false);
-    work.details.load_failed = work.details.has_timers = work.details.wants_load = false;
-    work.details.use_counted = turn.letters.empty();
+    if (work.state.dormant()) --shard.dormant;
+    work.state.on_activated(cell.life);
+    work.hints.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
-    if (work.details.stop && !work.mailbox.empty() && turn.letters.empty()) {
+    if (work.state.must_stop() && !work.mailbox.empty() && turn.letters.empty()) {
       refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
     }
   } else {
@@ -145,10 +141,13 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
   const std::string& error = result.error;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
-  Activations::set_dormant(work, turn.keeps && (failed || result.saved));
+  if (turn.keeps && (failed || result.saved)) {
+    work.state.on_kept();
+    ++shard.dormant;
+  }
   activations_.end(shard, cell, turn.reason);
-  if (turn.reason == StopReason::moved) work.details.saved = std::move(result.saved);
-  work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
+  if (turn.reason == StopReason::moved) work.state.set_saved(std::move(result.saved));
+  work.state.set_has_timers(activations_.timers().has_any(shard.key(), cell.id()));
   if (shard.active < shard.progress.fewest_active) {
     shard.progress.fewest_active = shard.active;
     shard.progress.advanced = context_.recent();
@@ -159,7 +158,7 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
         LogLevel::warn, "entity.handler_failed",
         describe(shard, cell) + " method=(deactivation) error=" + std::string(error));
   } else if (failed && turn.keeps) {
-    work.details.fault = std::make_shared<const std::string>(error);
+    work.state.on_fault(error);
     shard.faulted = true;
   } else if (failed && turn.reason == StopReason::moved) {
     faults_.lose_unsaved(shard, cell, error);
@@ -168,10 +167,9 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
 
 // After any other outcome, the state is loaded by the first activation.
 void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
-  Activations::set_dormant(work, outcome == TurnOutcome::done);
-  work.details.wants_load = work.details.dormant;
-  if (outcome == TurnOutcome::inactive)
-    work.details.fault = std::make_shared<const std::string>(error);
+  work.state.on_loaded(outcome == TurnOutcome::done);
+  if (work.state.dormant()) ++work.shard->dormant;
+  if (outcome == TurnOutcome::inactive) work.state.on_fault(error);
   activations_.end(*work.shard, *work.cell, std::nullopt);
   work.shard->progress.advanced = context_.recent();
 }
@@ -185,10 +183,10 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
       activations_.apply(shard, *work.cell, std::move(change));
   }
   if (turn.kind == Turn::Kind::deactivate) {
-    work.cell->phase = core::Phase::active;
+    EntityState::on_stop_skipped(work.cell->life);
   } else if (work.turns.empty() && (inactive || turn.activates)) {
     // Without a saved state, the object is all there is.
-    if (inactive && work.details.saved) Activations::drop_dormant(work);
+    if (inactive && work.state.saved()) Activations::drop_dormant(work);
     if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
     activations_.end(shard, *work.cell, std::nullopt);
   }
@@ -224,12 +222,13 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
     context_.listener->log(LogLevel::error, "entity.recovery_failed",
                            describe(*work.shard, *work.cell) + " error=" + std::string(error));
   }
-  if (!work.details.saved && !work.details.dormant) {
-    work.details.has_timers = false;
+  if (!work.state.saved() && !work.state.dormant()) {
+    work.state.set_has_timers(false);
     activations_.timers().cancel_all(work.shard->key(), work.cell->id());
     return std::string(error);
   }
-  if (!std::exchange(work.details.load_failed, true)) {
+  if (!work.state.load_failed()) {
+    work.state.on_load_failed();
     context_.listener->log(LogLevel::error, "entity.load_failed",
                            describe(*work.shard, *work.cell) + " error=" + std::string(error));
   }
@@ -239,7 +238,6 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
 
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
   work.wakes.clear();
-  work.details.executing = false;
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);

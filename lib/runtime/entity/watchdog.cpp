@@ -19,13 +19,13 @@ void Watchdog::sweep() {
       turns_.drop_expired(work.mailbox.pop());
       table_.schedule(work);
     }
-    if (work.details.restart_at > context_.now) {
-      table_.sweep_by(work.details.restart_at);
-    } else if (work.cell->failures > 0) {
+    if (work.state.restart_at() > context_.now) {
+      table_.sweep_by(work.state.restart_at());
+    } else if (work.cell->life.has_failed()) {
       table_.schedule(work);
     }
     check_turns(work);
-    if (work.details.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);
+    if (work.hints.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);
   }
   if (std::exchange(emptied_, false)) {  // so that the scheduler removes empty cells
     table_.unpause(Pause::no_host);

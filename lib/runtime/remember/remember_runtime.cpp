@@ -34,7 +34,7 @@ bool RememberRuntime::may_activate(Work& work) {
       (entry->stored == RememberedIds::Stored::yes || (entry->wanted && entry->has_run)))
     return true;
   if (!write_failure_.empty()) {
-    if (options.on_failure == RememberFailure::fail_open || work.details.arrived()) return true;
+    if (options.on_failure == RememberFailure::fail_open || work.state.arrived()) return true;
     if (entry != nullptr && shard.loaded) ids_.forget(shard, id);
     entities_.turns.refuse_queued(work, Turns::Which::all, Errc::store_unavailable,
                                   "the entity cannot be remembered: " + write_failure_);

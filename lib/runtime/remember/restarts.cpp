@@ -40,7 +40,7 @@ bool Restarts::start(Item item) {
   if (item.stay != item.shard->stay || entry == nullptr) return false;
   entry->restarting = false;
   const Cell* const cell = shard.cells.find(item.id);
-  if (!entry->wanted || (cell != nullptr && cell->phase == core::Phase::active)) {
+  if (!entry->wanted || (cell != nullptr && cell->phase() == core::Phase::active)) {
     entry->attempts = 0;
     return false;
   }

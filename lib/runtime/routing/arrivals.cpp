@@ -73,7 +73,7 @@ std::string Arrivals::load_failure(const EntityShard& shard) const {
   constexpr std::size_t kErrorBytesMax = 500;  // leaves room for the remedy
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->work == nullptr) continue;
-    if (const auto& fault = cell->work->details.fault) {
+    if (const auto& fault = cell->work->state.fault()) {
       return entity_name(shard, *cell) +
              " could not be loaded: " + fault->substr(0, kErrorBytesMax) +
              "; fix `load`, or passivate the entity to discard its state";

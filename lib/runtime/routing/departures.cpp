@@ -33,12 +33,12 @@ Clearance Departures::clear(EntityShard& shard, bool stopped) {
 
 // Why the entity's state cannot go there, with the remedy; empty if it can.
 std::string Departures::objection(const Work& work, NodeKey next) {
-  const Work::Details& details = work.details;
-  if (!details.saved) {
-    if (!details.dormant || !details.fault) return {};
-    return "could not be saved: " + *details.fault;
+  const EntityState& state = work.state;
+  if (!state.saved()) {
+    if (!state.dormant() || !state.fault()) return {};
+    return "could not be saved: " + *state.fault();
   }
-  const std::size_t size = details.saved->size();
+  const std::size_t size = state.saved()->size();
   const auto too_large = [size](const std::string& limit) {
     return "has a state of " + std::to_string(size) + " bytes, " + limit;
   };
@@ -56,23 +56,23 @@ Clearance Departures::examine(EntityShard& shard, const core::Region& region, bo
   shard.faulted = false;
   std::vector<Work*> works;  // destructors may add cells
   for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work != nullptr && cell->work->details.arrived()) works.push_back(cell->work);
+    if (cell->work != nullptr && cell->work->state.arrived()) works.push_back(cell->work);
   }
   std::vector<core::SavedEntity> states;
   bool large = false;
   for (Work* const work : works) {
     const std::string why = objection(*work, region.next());
     if (why.empty()) {
-      if (!work->details.saved) continue;
-      large = large || work->details.saved->size() > wire::kPayloadBytesMax;
-      states.push_back({std::string(work->cell->id()), {}, false, work->details.saved});
+      if (!work->state.saved()) continue;
+      large = large || work->state.saved()->size() > wire::kPayloadBytesMax;
+      states.push_back({std::string(work->cell->id()), {}, false, work->state.saved()});
     } else if (entities_.deadlines.forced()) {
       entities_.faults.lose_unsaved(shard, *work->cell, "it " + why);
-      work->details.saved.reset();
+      work->state.set_saved({});
       Activations::drop_dormant(*work);
     } else {
       const char* const remedy =
-          work->details.saved ? "" : "; fix that, or passivate it to discard its state";
+          work->state.saved() ? "" : "; fix that, or passivate it to discard its state";
       entities_.faults.refuse(shard, entity_name(shard, *work->cell) + " " + why + remedy);
       return Clearance::stay;
     }

@@ -137,10 +137,10 @@ std::string PartitionOwner::unsaved(const Change& change) {
   for (const EntityShard* const shard : change.shards) {
     for (const Cell::Owner& cell : shard->cells) {
       if (cell->work == nullptr) continue;
-      const Work::Details& details = cell->work->details;
-      if (details.saved || !details.dormant || !details.fault) continue;
+      const EntityState& state = cell->work->state;
+      if (state.saved() || !state.dormant() || !state.fault()) continue;
       return entity_name(*shard, *cell) +
-             " could not be saved: " + details.fault->substr(0, kErrorBytesMax) +
+             " could not be saved: " + state.fault()->substr(0, kErrorBytesMax) +
              "; fix that, or passivate it to discard its state";
     }
   }

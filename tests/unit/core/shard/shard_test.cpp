@@ -4,7 +4,7 @@
 #include <map>
 
 #include "base/random.hpp"
-#include "core/shard/entity_rules.hpp"
+#include "core/entity/entity_state.hpp"
 #include "core/shard/mailbox.hpp"
 #include "core/shard/operation_window.hpp"
 #include "core/shard/timer_table.hpp"

@@ -1,0 +1,1 @@
+shardbus_module(core_entity SOURCES entity_state.cpp)
