@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,11 @@ struct EmittedType {
   std::string_view name;         // qualified; in static storage
   bool is_own = false;           // a struct or enum of the application
   std::string_view packed_as{};  // the class that has its MSGPACK_DEFINE*, which may be a base
+};
+
+struct CallingEntity {
+  std::string type;
+  std::string id;
 };
 
 // What a handler may see and use. Valid until the handler ends, except `entity()` results.
@@ -67,6 +73,15 @@ class SHARDBUS_EXPORT Context {
   [[nodiscard]] std::string traceparent() const;
   [[nodiscard]] std::string tracestate() const;
 
+  // The entity whose handler or hook sent the message, if one did.
+  [[nodiscard]] std::optional<CallingEntity> caller() const;
+  // The same for every retry and redelivery of the message, and different for every other one, so
+  // it can be the idempotency key of an outside service. ASCII; empty in a hook.
+  [[nodiscard]] std::string message_id() const;
+  // Is stopped when the ask is cancelled. Its callbacks run on a thread of the library, and must
+  // not block. Throws std::logic_error unless the method is `cancellable`.
+  [[nodiscard]] std::stop_token stop_token() const;
+
   // Deactivates the entity after this handler. The next message starts a new one.
   void passivate() const;
 
@@ -104,7 +119,8 @@ class SHARDBUS_EXPORT Context {
   // Deletes the state, events and reminders when this handler ends, and passivates the entity.
   void erase() const;
 
-  // Like timers, but stored: they activate a passivated entity and survive any restart.
+  // Like timers, but stored: they activate a passivated entity and survive any restart. The delay
+  // may be up to 36,500 days.
   template <class M = msgpack::type::nil_t>
   void set_reminder(std::string_view name, milliseconds delay, std::string_view method,
                     const M& message = {}) const {

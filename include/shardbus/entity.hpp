@@ -217,7 +217,8 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
   };
   for (const detail::Dispatch<T>& method : shared->methods) {
     const MethodOptions& how = method.options;
-    if (how.waits || how.access != MethodAccess::exclusive) type.methods.push_back(how);
+    if (how.waits || how.cancellable || how.access != MethodAccess::exclusive)
+      type.methods.push_back(how);
   }
   type.hooks = detail::HasActivationHook<T> || detail::HasDeactivationHook<T>;
   detail::note_unused_hooks<T>(type.warnings);

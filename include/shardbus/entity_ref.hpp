@@ -10,6 +10,7 @@
 
 #include "shardbus/codec.hpp"
 #include "shardbus/message.hpp"
+#include "shardbus/rejected.hpp"
 #include "shardbus/retry.hpp"
 #include "shardbus/task.hpp"
 
@@ -19,7 +20,7 @@ namespace detail {
 
 template <class R>
 Result<R> decode_reply(const ReplyView& reply) {
-  if (!reply.ok()) return Status::of_ask(reply.error, std::string(reply.text));
+  if (!reply.ok()) return Status::of_ask(reply.error, std::string(reply.text), reply.payload);
   if constexpr (std::is_void_v<R>) {
     return Result<void>();
   } else {
@@ -75,6 +76,8 @@ SHARDBUS_EXPORT std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger>
 SHARDBUS_EXPORT std::shared_ptr<Messenger> with_trace(std::shared_ptr<Messenger> via,
                                                       std::string_view traceparent,
                                                       std::string_view tracestate);
+SHARDBUS_EXPORT std::shared_ptr<Messenger> with_cancellation(std::shared_ptr<Messenger> via,
+                                                             std::stop_token stop);
 SHARDBUS_EXPORT Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout);
 SHARDBUS_EXPORT Result<std::uint32_t> shard_id(std::shared_ptr<Messenger> via,
                                                const std::string& type, const std::string& id,
@@ -120,7 +123,8 @@ class EntityRef {
   Result<R> ask(std::string_view method, const M& message = {},
                 milliseconds timeout = kDefaultAskTimeout) const {
     Result<std::string> reply = via_->ask_and_wait({type_, id_, method, pack(message)}, timeout);
-    if (!reply) return Status::of_ask(reply.error().code(), reply.error().text());
+    if (!reply)
+      return Status::of_ask(reply.error().code(), reply.error().text(), reply.error().details());
     return detail::decode_reply<R>(ReplyView{Errc::ok, {}, *reply});
   }
 
@@ -168,6 +172,13 @@ class EntityRef {
   [[nodiscard]] EntityRef with_trace(std::string_view traceparent,
                                      std::string_view tracestate = {}) const {
     return {detail::with_trace(via_, traceparent, tracestate), type_, id_};
+  }
+
+  // The same address, with asks that end in `cancelled` once a stop is requested. A queued call is
+  // removed, and a running one is signalled if its method is `cancellable`. Nothing is undone.
+  // Reads that a ReadCache shares with other callers are not cancelled.
+  [[nodiscard]] EntityRef with_cancellation(std::stop_token stop) const {
+    return {detail::with_cancellation(via_, std::move(stop)), type_, id_};
   }
 
   // Asks a node for the entity's shard, which never changes. Waits as `ask` does.

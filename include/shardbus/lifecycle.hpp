@@ -47,6 +47,8 @@ struct LifecycleOptions {
   std::uint32_t operation_window = 250'000;
   // Ids, at most 256, that start without a message wherever their shard is, and are kept alive.
   std::vector<std::string> singletons{};
+  // Handlers of the type that may be in progress on this node, up to 1'000'000; 0: no limit.
+  std::uint32_t max_concurrency = 0;
 
   friend bool operator==(const LifecycleOptions&, const LifecycleOptions&) = default;
 };
@@ -63,8 +65,10 @@ enum class MethodAccess : std::uint8_t {
 struct MethodOptions {
   std::string name;
   MethodAccess access = MethodAccess::exclusive;
-  std::uint32_t batch = 0;  // most messages per call, up to 10'000; 0: not a batch handler
-  bool waits = false;       // runs through Entity::run_task
+  std::uint32_t batch = 0;   // most messages per call, up to 10'000; 0: not a batch handler
+  bool waits = false;        // runs through Entity::run_task
+  bool coalesce = false;     // identical queued asks share one execution; for read-only methods
+  bool cancellable = false;  // has a Context::stop_token
 
   friend bool operator==(const MethodOptions&, const MethodOptions&) = default;
 };

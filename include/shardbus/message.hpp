@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -23,14 +24,21 @@ struct Outgoing {
   std::string_view payload;    // one msgpack value, or any bytes if both sides agree; may be empty
   std::string_view headers{};  // one msgpack map (PROTOCOL.md section 6.1), or empty
   bool from_entity = false;    // set by the library
+  const std::stop_token* stop = nullptr;  // cancels an ask; see EntityRef::with_cancellation
 };
 
 // How an ask ended: a payload, or an error with a text. Views live as long as the callback runs.
 struct ReplyView {
   Errc error = Errc::ok;
   std::string_view text;
-  std::string_view payload;
+  std::string_view payload;  // or the details of a rejection
   [[nodiscard]] bool ok() const { return error == Errc::ok; }
+  [[nodiscard]] Status status() const {
+    return ok() ? Status() : Status(error, std::string(text), payload);
+  }
+  [[nodiscard]] static ReplyView of(const Status& failure) {
+    return {failure.code(), failure.text(), failure.details()};
+  }
 };
 
 // Called exactly once: on a thread of the library, on one that waits in a blocking ask, or, where

@@ -51,13 +51,25 @@ struct Method {
   std::string name;
   MethodAccess access = MethodAccess::exclusive;
   std::uint32_t batch = 0;
+  bool coalesces = false;
+  bool cancels = false;
 
   // See MethodAccess.
-  [[nodiscard]] Method read_only() const { return {name, MethodAccess::read_only, batch}; }
-  [[nodiscard]] Method reentrant() const { return {name, MethodAccess::reentrant, batch}; }
+  [[nodiscard]] Method read_only() const {
+    return {name, MethodAccess::read_only, batch, coalesces, cancels};
+  }
+  [[nodiscard]] Method reentrant() const {
+    return {name, MethodAccess::reentrant, batch, coalesces, cancels};
+  }
+  // Read-only, and identical asks that are queued together share one execution.
+  [[nodiscard]] Method coalesced() const {
+    return {name, MethodAccess::read_only, batch, true, cancels};
+  }
+  // Its handler learns from Context::stop_token that the ask was cancelled.
+  [[nodiscard]] Method cancellable() const { return {name, access, batch, coalesces, true}; }
   // Refuses a payload with a key that M does not have (decode_failed, naming the key).
   [[nodiscard]] Method<typename detail::BindingOf<M>::Strictly> strict() const {
-    return {name, access, batch};
+    return {name, access, batch, coalesces, cancels};
   }
 };
 
@@ -142,6 +154,7 @@ void answer_value(Delivery& delivery, const Result<R>& result) {
   if (!result) {
     // The handler has run, so the code of a nested call must not claim that nothing happened.
     const Status& error = result.error();
+    if (error.code() == Errc::rejected) return (void)delivery.port.answer(ReplyView::of(error));
     const bool nested = error.is_of_ask() || error.code() == Errc::no_such_method;
     (void)delivery.port.fail(nested ? Errc::handler_failed : error.code(),
                              nested ? error.message() : error.text());
@@ -255,11 +268,17 @@ template <class T, class M>
 Dispatch<T> bind_method(const Method<M>& method) {
   using B = BindingOf<M>;
   if constexpr (B::kBatch) {
-    return {{method.name, method.access, method.batch, true}, nullptr, &decode_and_batch<T, B>};
+    return {{method.name, method.access, method.batch, true, method.coalesces, method.cancels},
+            nullptr,
+            &decode_and_batch<T, B>};
   } else if constexpr (kIsTask<HandleResult<T, B>>) {
-    return {{method.name, method.access, 0, true}, nullptr, &decode_and_await<T, B>};
+    return {{method.name, method.access, 0, true, method.coalesces, method.cancels},
+            nullptr,
+            &decode_and_await<T, B>};
   } else {
-    return {{method.name, method.access, 0, false}, &decode_and_call<T, B>, nullptr};
+    return {{method.name, method.access, 0, false, method.coalesces, method.cancels},
+            &decode_and_call<T, B>,
+            nullptr};
   }
 }
 

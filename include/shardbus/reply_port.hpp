@@ -9,6 +9,7 @@
 
 #include "shardbus/codec.hpp"
 #include "shardbus/message.hpp"
+#include "shardbus/rejected.hpp"
 
 namespace shardbus {
 
@@ -58,6 +59,9 @@ class AnyReplyPort {
   [[nodiscard]] bool valid() const { return state_ != nullptr; }
   Status fail(Errc code, std::string_view text) const {
     return state_ == nullptr ? Status() : state_->answer({code, text, {}});
+  }
+  Status reject(const Rejected& why) const {
+    return state_ == nullptr ? Status() : state_->answer(ReplyView::of(why.status()));
   }
   [[nodiscard]] const std::shared_ptr<detail::PortState>& state() const { return state_; }
 

@@ -48,6 +48,10 @@ class Status {
   Status() noexcept = default;
   Status(Errc code, std::string text) : code_(code), text_(std::move(text)) {}
   explicit Status(Errc code) : code_(code) {}
+  Status(Errc code, std::string text, std::string_view details)
+      : code_(code),
+        text_(std::move(text)),
+        details_(details.empty() ? nullptr : std::make_shared<const std::string>(details)) {}
 
   [[nodiscard]] bool ok() const noexcept { return code_ == Errc::ok; }
   // Throws ResultError where the call failed: for programs that can do nothing about it.
@@ -56,6 +60,10 @@ class Status {
   [[nodiscard]] Errc code() const noexcept { return code_; }
   // Detail of this one failure; may be empty.
   [[nodiscard]] const std::string& text() const noexcept { return text_; }
+  // Of `rejected`, whose text is the rejection's name: one packed value, valid as long as this is.
+  [[nodiscard]] std::string_view details() const noexcept {
+    return details_ ? *details_ : std::string_view();
+  }
   [[nodiscard]] std::string_view name() const noexcept { return error_info(code_).name; }
   // "name: detail", or the registry's sentence where there is no detail.
   [[nodiscard]] std::string message() const {
@@ -64,8 +72,8 @@ class Status {
     return std::string(info.name) + ": " + (text_.empty() ? std::string(info.sentence) : text_);
   }
   // An ask's error describes that ask, not the handler that made it and passes it on.
-  [[nodiscard]] static Status of_ask(Errc code, std::string text) {
-    Status status(code, std::move(text));
+  [[nodiscard]] static Status of_ask(Errc code, std::string text, std::string_view details = {}) {
+    Status status(code, std::move(text), details);
     status.of_ask_ = true;
     return status;
   }
@@ -77,6 +85,7 @@ class Status {
   Errc code_ = Errc::ok;
   bool of_ask_ = false;
   std::string text_;
+  std::shared_ptr<const std::string> details_;
 };
 
 // Thrown by `Result<T>::value()` and `Status::check()` of what failed.
@@ -90,8 +99,13 @@ class ResultError : public std::runtime_error {
   Status status_;
 };
 
+namespace detail {
+// Throws ResultError, or for a rejection its subclass Rejected.
+[[noreturn]] SHARDBUS_EXPORT void throw_error(const Status& status);
+}  // namespace detail
+
 inline void Status::check() const {
-  if (!ok()) throw ResultError(*this);
+  if (!ok()) detail::throw_error(*this);
 }
 
 class Client;
@@ -175,7 +189,7 @@ class [[nodiscard]] Result {
  private:
   template <class Self>
   static auto& checked(Self& self) {
-    if (!self.has_value()) throw ResultError(self.error());
+    if (!self.has_value()) detail::throw_error(self.error());
     return *std::get_if<0>(&self.data_);
   }
 

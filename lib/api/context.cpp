@@ -1,9 +1,11 @@
 #include "shardbus/context.hpp"
 
+#include <random>
 #include <stdexcept>
 
 #include "runtime/entity/handler_scope.hpp"
 #include "transport/validate.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus {
 
@@ -40,6 +42,29 @@ void change_reminder(const Context& context, Effect change) {
     environment_of(context).result.changes.reminders.push_back(std::move(change));
 }
 
+std::string percent_encoded(std::string_view bytes) {
+  constexpr std::string_view kPlain =
+      "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-._~";
+  std::string text;
+  for (const char byte : bytes) {
+    const auto value = static_cast<unsigned char>(byte);
+    text += kPlain.find(byte) != std::string_view::npos
+                ? std::string{byte}
+                : std::string{'%', kPlain[value / 16U], kPlain[value % 16U]};
+  }
+  return text;
+}
+
+std::string random_digits() {
+  std::random_device entropy;
+  std::string digits;
+  for (std::uint32_t bits = 0; digits.size() < 32; bits /= 16) {
+    if (digits.size() % 8 == 0) bits = entropy();
+    digits += "0123456789abcdef"[bits % 16];
+  }
+  return digits;
+}
+
 // `what`: "timer" or "reminder".
 Effect checked_timer(const std::string& what, std::string_view name, milliseconds delay,
                      bool periodic, const Outgoing& message) {
@@ -48,9 +73,11 @@ Effect checked_timer(const std::string& what, std::string_view name, millisecond
                                 " bytes; allowed: at most 128");
   }
   const std::string timer = what + " \"" + std::string(name) + "\": ";
-  if (delay > kLongestDelay || (periodic && delay.count() < 1)) {
+  const bool stored = what == "reminder";
+  if (delay > (stored ? kLongestReminder : kLongestDelay) || (periodic && delay.count() < 1)) {
     throw std::invalid_argument(timer + "the delay is " + std::to_string(delay.count()) +
-                                " ms; allowed: at most a year, and at least 1 ms if periodic");
+                                " ms; allowed: at most " + (stored ? "36500 days" : "a year") +
+                                ", and at least 1 ms if periodic");
   }
   const Status valid = transport::explain(transport::fault_of(message), message);
   if (!valid) throw std::invalid_argument(timer + valid.text());
@@ -69,6 +96,30 @@ std::string Context::traceparent() const {
 std::string Context::tracestate() const {
   const runtime::MessageTrace* const trace = environment_of(*this).trace;
   return trace == nullptr ? std::string() : trace->tracestate;
+}
+
+std::optional<CallingEntity> Context::caller() const {
+  const wire::Message* const message = environment_of(*this).message;
+  auto from = message == nullptr ? std::nullopt
+                                 : wire::parse_from(wire::parse_headers(message->headers).from);
+  if (!from) return std::nullopt;
+  return CallingEntity{std::move(from->type), std::move(from->id)};
+}
+
+std::string Context::message_id() const {
+  runtime::HandlerEnvironment& environment = environment_of(*this);
+  if (environment.message == nullptr) return {};
+  const auto operation = wire::parse_headers(environment.message->headers).operation;
+  if (!operation && environment.drawn_id.empty()) environment.drawn_id = random_digits();
+  return percent_encoded(type_) + '/' + percent_encoded(id_) + '/' +
+         percent_encoded(operation.value_or(environment.drawn_id));
+}
+
+std::stop_token Context::stop_token() const {
+  const std::stop_source& source = environment_of(*this).cancellation;
+  if (source.stop_possible()) return source.get_token();
+  throw std::logic_error(
+      "stop_token() needs a method that is bound with on<M>(name).cancellable()");
 }
 
 void Context::passivate() const {

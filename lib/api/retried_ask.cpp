@@ -57,30 +57,27 @@ Status check_retry_policy(const AskRetryPolicy& policy) {
 RetriedAsk::RetriedAsk(const AskRetryPolicy& policy, const Outgoing& message, milliseconds timeout,
                        Time now)
     : policy_(policy),
-      type_(message.type),
-      id_(message.id),
-      method_(message.method),
-      payload_(message.payload),
-      headers_(message.headers),
-      from_entity_(message.from_entity),
+      message_(message),
       started_(now),
       allowed_(timeout),
       timeout_(timeout),
       backoff_(policy.backoff) {
   // Invalid headers and timeouts stay as they are, so that the messenger refuses them.
-  if (headers_.empty() || wire::is_header_map(headers_))
-    headers_ = wire::with_operation(headers_, new_operation_id());
+  if (message_.headers.empty() || wire::is_header_map(message_.headers))
+    message_.headers = wire::with_operation(message_.headers, new_operation_id());
   if (timeout <= kLongestAsk) begin(Step::attempt, now);
 }
 
 Outgoing RetriedAsk::request() const {
-  if (step_ == Step::backoff) return {kDelayType, "", "backoff", {}};
-  if (step_ == Step::check) return {"$node", "", "deduplicates", question_};
-  return {type_, id_, method_, payload_, headers_, from_entity_};
+  const Outgoing attempt = message_.to(message_.id);
+  if (step_ == Step::backoff) return {kDelayType, "", "backoff", {}, {}, false, attempt.stop};
+  if (step_ == Step::check)
+    return {"$node", "", "deduplicates", question_, {}, false, attempt.stop};
+  return attempt;
 }
 
 bool RetriedAsk::advance(const ReplyView& reply, Time now) {
-  if (step_ == Step::attempt) return after_attempt(reply, now);
+  if (step_ == Step::attempt || reply.error == Errc::cancelled) return after_attempt(reply, now);
   if (step_ == Step::check) return after_check(reply, now);
   // A node that rejoins its cluster ends the backoff early, with not_ready.
   const bool waited = reply.error == Errc::expired || reply.error == Errc::not_ready;
@@ -93,15 +90,15 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
     return false;
   }
   const ErrorInfo& info = error_info(reply.error);
-  if (info.may_have_happened || !uncertain_) {
-    failure_ = {reply.error, std::string(reply.text)};
+  if (info.may_have_happened || !uncertain_ || reply.error == Errc::rejected) {
+    failure_ = reply.status();
   } else if (info.retry == Retry::no) {
     failure_ = {failure_.code(), "an attempt may have had its effect, and its repeat failed with " +
-                                     Status(reply.error, std::string(reply.text)).message()};
+                                     reply.status().message()};
   }
   if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;
   if (info.may_have_happened && !std::exchange(uncertain_, true))
-    headers_ = wire::with_repeat(headers_);
+    message_.headers = wire::with_repeat(message_.headers);
   return begin(Step::backoff, now);
 }
 
@@ -133,7 +130,7 @@ bool RetriedAsk::begin(Step step, Time now) {
     wire::Writer out(question_);
     out.map(2);
     out.str("type");
-    out.str(type_);
+    out.str(message_.type);
     out.str("since_ms");
     out.uint(static_cast<std::uint64_t>(elapsed.count()));
   }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "api/hotkeys/relay.hpp"
 #include "base/time.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/retry.hpp"
@@ -35,8 +36,7 @@ class RetriedAsk {
   bool begin(Step step, Time now);
 
   AskRetryPolicy policy_;
-  std::string type_, id_, method_, payload_, headers_;
-  bool from_entity_;
+  KeptMessage message_;
   Time started_;
   milliseconds allowed_;
   milliseconds timeout_;

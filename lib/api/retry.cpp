@@ -27,7 +27,7 @@ void run_step(const std::shared_ptr<RetryCall>& call) {
   call->via->ask(call->steps.request(), call->steps.timeout(), [call](const ReplyView& reply) {
     if (call->steps.advance(reply, retry_clock())) return run_step(call);
     const Status& failure = call->steps.failure();
-    call->done(failure.ok() ? reply : ReplyView{failure.code(), failure.text(), {}});
+    call->done(failure.ok() ? reply : ReplyView::of(failure));
   });
 }
 
@@ -56,8 +56,7 @@ class RetryMessenger final : public Messenger, public ReplySource {
     RetriedAsk steps(policy_, message, timeout, retry_clock());
     for (;;) {
       Result<std::string> reply = inner_->ask_and_wait(steps.request(), steps.timeout());
-      const ReplyView view = reply ? ReplyView{Errc::ok, {}, *reply}
-                                   : ReplyView{reply.error().code(), reply.error().text(), {}};
+      const ReplyView view = reply ? ReplyView{Errc::ok, {}, *reply} : ReplyView::of(reply.error());
       if (steps.advance(view, retry_clock())) continue;
       if (steps.failure().ok()) return reply;
       return steps.failure();

@@ -22,7 +22,7 @@ void throw_failure(const Status& status) {
 bool refuses_message(Errc code) {
   return code == Errc::no_such_method || code == Errc::decode_failed ||
          code == Errc::invalid_argument || code == Errc::not_authorised ||
-         code == Errc::revision_conflict;
+         code == Errc::revision_conflict || code == Errc::rejected;
 }
 
 class CallbackEntity final : public Entity {

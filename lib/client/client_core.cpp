@@ -10,6 +10,7 @@
 #include "client/exit_flush.hpp"
 #include "security/credentials.hpp"
 #include "transport/blocking_ask.hpp"
+#include "transport/cancellable_ask.hpp"
 #include "transport/descriptors.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
@@ -172,6 +173,12 @@ void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallbac
     return done({why.code(), why.text(), {}});
   }
   if (stopped_.load()) return done({Errc::stopped, {}, {}});
+  if (message.stop != nullptr && message.stop->stop_possible()) {
+    const auto plane = [this]() -> ClientPlane& { return plane_; };
+    if (!transport::ask_cancellably(reactor_, plane, message, timeout, done))
+      done({Errc::overloaded, kInboxFull, {}});
+    return;
+  }
   if (reactor_.try_run([&] { plane_.ask(message, timeout, std::move(done)); })) return;
   if (!reactor_.leave_message(message, timeout, done)) done({Errc::overloaded, kInboxFull, {}});
 }

@@ -145,9 +145,12 @@ std::uint64_t ClientPlane::pending_tells() const {
   return tells;
 }
 
-void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
-  if (stopped_) return callbacks_.run(std::move(done), {Errc::stopped, kStopped, {}});
-  if (asks_.full()) return callbacks_.run(std::move(done), {Errc::overloaded, core::kAsksFull, {}});
+std::uint64_t ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
+  if (stopped_ || asks_.full()) {
+    callbacks_.run(std::move(done), stopped_ ? ReplyView{Errc::stopped, kStopped, {}}
+                                             : ReplyView{Errc::overloaded, core::kAsksFull, {}});
+    return 0;
+  }
   if (!callbacks_.running()) sessions_.hurry();
   const Time deadline = now_ + timeout;
   const auto [slot, opened] = asks_.open(kNoNode, deadline, deadline + kGrace);
@@ -158,6 +161,14 @@ void ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&&
   message.correlation.opaque = correlation.view();
   const Errc outcome = submit(message, slot, deadline);
   if (outcome != Errc::ok) refuse(slot, outcome, out.type);
+  return slot;
+}
+
+void ClientPlane::cancel(std::uint64_t slot, std::string_view type, std::string_view id) {
+  auto ask = asks_.close(slot);
+  if (!ask) return;
+  sessions_.withdraw(ask->target, {{SlotText(slot).view(), kNoNode, 0}, type, id});
+  callbacks_.run(std::move(ask->origin.callback), {Errc::cancelled, {}, {}});
 }
 
 // The one way out for what cannot be sent: an ask hears it, a tell is counted and logged.

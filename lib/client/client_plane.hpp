@@ -57,7 +57,9 @@ class ClientPlane final : private SessionEvents {
   // Whether nodes have read them all. Call it with the same point until they have.
   [[nodiscard]] bool flushed(FlushPoint& point);
   [[nodiscard]] std::uint64_t pending_tells() const;
-  void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  // Returns its slot, for `cancel`.
+  std::uint64_t ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  void cancel(std::uint64_t slot, std::string_view type, std::string_view id);
   // Says goodbye, ends every pending ask in `stopped`, and refuses all later calls with it.
   void stop(std::string_view text);
   // Counts and logs a tell that was refused after its caller had gone on.

@@ -191,7 +191,25 @@ Time ClientSessions::Session::held_until() const {
   return small && owed >= kSeveral ? std::min(sent, heard) + kHold : Time{};
 }
 
+void ClientSessions::withdraw(NodeKey node, const wire::Withdraw& ask) {
+  Session* const session = find_ready(node);
+  if (session == nullptr) return;
+  if (!session->waiting.empty()) session->withdrawn.emplace(ask.correlation.opaque);
+  if (!session->calls) return;
+  const std::size_t before = session->batch.size();
+  wire::encode(session->batch, ask);
+  take(*session, before, wire::Kind::withdraw);
+}
+
 void ClientSessions::pump(Session& session) {
+  if (!session.withdrawn.empty()) {
+    for (Waiting& one : std::exchange(session.waiting, {})) {
+      const bool dropped =
+          session.withdrawn.contains(wire::own_envelope(one.envelope).correlation.opaque);
+      dropped ? session.receipts.on_taken_back(false) : session.waiting.push_back(std::move(one));
+    }
+    session.withdrawn.clear();
+  }
   while (!session.waiting.empty()) {
     const Waiting& next = session.waiting.front();
     if (wire::is_counted(next.kind) && !session.credit.covers(next.envelope.size())) return;
@@ -210,7 +228,7 @@ void ClientSessions::greet(Session& session) {
   hello.role = wire::Role::client;
   hello.sender = settings_.sender;
   hello.max_batch = wire::kBatchMax;
-  hello.lifecycle = true;
+  hello.lifecycle = hello.calls = true;
   hello.wants_table = settings_.wants_table;
   std::string frame;
   wire::encode(frame, hello);
@@ -382,6 +400,7 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   session.state = State::ready;
   session.node = welcome.node.key;
   session.lifecycle = welcome.lifecycle;
+  session.calls = welcome.calls;
   session.order = ++orders_;
   session.credit = {};
   session.credit.grant(welcome.credit.envelopes, welcome.credit.bytes);
@@ -452,6 +471,7 @@ void ClientSessions::tick() {
   for (auto& [peer, session] : sessions_) {
     if (session.next_hello <= now_) greet(session);
     if (session.state != State::ready) continue;
+    if (!session.withdrawn.empty()) pump(session);
     if (!session.blocked.empty()) flush(session);
     if (now_ >= session.next_ping()) ping(session);
     if (now_ >= session.gone_at()) silent.push_back(peer);

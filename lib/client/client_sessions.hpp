@@ -9,6 +9,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -21,6 +22,7 @@
 #include "core/delivery/credit.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
+#include "wire/calls_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/limits.hpp"
@@ -112,6 +114,8 @@ class ClientSessions {
       return commit(*session, before, wire::Kind::fence);
     }
   }
+  // Drops the ask if it waits for credit, and tells the node in case it has been sent.
+  void withdraw(NodeKey node, const wire::Withdraw& ask);
   // While this stands full queues take more: what the client has accepted is not refused later.
   [[nodiscard]] bool& accepted() { return accepted_; }
   [[nodiscard]] bool full() const;
@@ -172,6 +176,8 @@ class ClientSessions {
     std::deque<std::string> blocked;
     std::size_t waiting_bytes = 0;
     std::deque<Waiting> waiting;
+    std::set<std::string, std::less<>> withdrawn;  // correlations, until `waiting` is filtered
+    bool calls = false;                            // the feature, from WELCOME
     Receipts receipts;
     Time heard{}, sent{}, pinged{}, doubted{};
     Time down_since{};

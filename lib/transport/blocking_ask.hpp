@@ -20,7 +20,7 @@ Result<std::string> wait_for_reply(Passes& passes, Ask ask) {
       if (reply.ok()) {
         result.emplace(std::string(reply.payload));
       } else {
-        result.emplace(Status(reply.error, std::string(reply.text)));
+        result.emplace(reply.status());
       }
       waiting.end();
     });

@@ -19,9 +19,10 @@ std::string_view next(const char*& at, std::uint32_t size) {
 
 }  // namespace
 
-bool Inbox::leave(Work work) {
+bool Inbox::leave(Work work, std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   open_.items.emplace_back(std::move(work));
+  bytes_ += bytes;
   return depth_.fetch_add(1) == 0;
 }
 

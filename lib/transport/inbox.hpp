@@ -25,7 +25,7 @@ class Inbox {
   static constexpr std::size_t kBytesMax = 64U << 20;
 
   // Both say whether it was empty before: then whoever takes has to hear of it.
-  bool leave(Work work);
+  bool leave(Work work, std::size_t bytes = 0);
   bool leave(const Outgoing& message, milliseconds timeout, ReplyCallback done);
 
   // True while there is as much as callers may leave. The library's own work is never refused.

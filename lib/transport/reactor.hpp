@@ -115,7 +115,10 @@ class Reactor final : public DescriptorSet {
   void run(Work work);
   void wake() { polls_.wake(); }
   // The same as `run`, but never opens a pass on this thread, whose caller may hold locks.
-  void post(Work work) { in_own_pass() ? work() : heed(inbox_.leave(std::move(work))); }
+  void post(Work work, std::size_t bytes = 0) {
+    in_own_pass() ? work() : heed(inbox_.leave(std::move(work), bytes));
+  }
+  [[nodiscard]] bool inbox_crowded() const { return inbox_.crowded(); }
   // Leaves a message for the next pass, as there is none for this thread now: see PassHooks::take.
   // False: the inbox is full, or what tells would wait in behind it; `done` is as it was, and the
   // message is to be refused.

@@ -27,7 +27,7 @@ void read_reminder_change(Cursor& in, Effect& out) {
   read_array(in, 6, [&] {
     out.kind =
         static_cast<Effect::Kind>(in.uint(static_cast<std::uint64_t>(Effect::Kind::cancel_timer)));
-    read_timer(in, out.timer);
+    read_timer(in, out.timer, kLongestReminder);
   });
   if (out.kind == Effect::Kind::passivate) in.fail();
   if (out.kind == Effect::Kind::set_timer && out.timer.method.empty()) in.fail();

@@ -35,6 +35,7 @@ enum class Kind : std::uint8_t {
   who = 19,
   here = 20,
   pressure = 21,
+  withdraw = 22,
   // routing
   moved = 30,
   table = 31,
@@ -82,6 +83,7 @@ enum class Kind : std::uint8_t {
   effect = 79,
   part = 80,
   part_ack = 81,
+  abort = 82,
 };
 
 constexpr bool is_stream(Kind kind) {
@@ -133,7 +135,7 @@ struct Message {
   }
 };
 
-// reply (code == 0, payload) and error (code, text).
+// reply (code == 0, payload) and error (code, text). The payload of a rejection is its details.
 struct Reply {
   Correlation correlation;
   std::uint16_t code = 0;
@@ -165,6 +167,7 @@ struct Hello {
   bool durable = false;                           // the feature, DURABLE.md
   bool transfer = false;                          // the feature, TRANSFER.md
   bool pressure = false;                          // the feature, PRESSURE.md
+  bool calls = false;                             // the feature, CALLS.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -189,6 +192,7 @@ struct Welcome {
   bool durable = false;
   bool transfer = false;
   bool pressure = false;
+  bool calls = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -33,6 +33,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       if (!id.empty()) out.operation = id;
     } else if (key == "$chain") {
       out.chain = bytes;
+    } else if (key == "$from") {
+      out.from = bytes;
     } else if (key == "$repeat") {
       out.repeat = true;
     } else if (key == "$outbox") {
@@ -65,6 +67,29 @@ CallChain parse_chain(std::string_view raw) {
   });
   if (!in.ok()) chain.clear();
   return chain;
+}
+
+std::optional<ChainLink> parse_from(std::string_view raw) {
+  ChainLink from;
+  Cursor in(raw);
+  read_array(in, 2, [&] {
+    read_type(in, from.type);
+    from.id = in.bytes(kEntityIdBytesMax);
+  });
+  return in.ok() ? std::optional(from) : std::nullopt;
+}
+
+std::string with_from(std::string_view headers, std::string_view type, std::string_view id,
+                      std::size_t limit) {
+  if (!headers.empty() && (!is_header_map(headers) || !parse_headers(headers).from.empty()))
+    return std::string(headers);
+  std::string out = with_header_key(headers, "$from");
+  Writer to(out);
+  to.array(2);
+  to.str(type);
+  to.bin(id);
+  if (out.size() > limit) out = headers;
+  return out;
 }
 
 bool is_header_map(std::string_view raw) noexcept {

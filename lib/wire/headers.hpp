@@ -17,6 +17,7 @@ inline constexpr std::size_t kChainBytesMax = 2048;
 struct Headers {
   std::optional<std::string_view> operation;
   std::string_view chain;  // raw array; empty: none
+  std::string_view from;   // likewise
   std::uint64_t activation = 0;
   bool bad_operation = false;  // present, but not a string of at most 64 bytes
   bool repeat = false;         // an earlier attempt may have had its effect
@@ -38,6 +39,7 @@ using CallChain = std::vector<ChainLink>;
 // Total: what cannot be read is left out.
 Headers parse_headers(std::string_view raw) noexcept;
 CallChain parse_chain(std::string_view raw);
+std::optional<ChainLink> parse_from(std::string_view raw);
 // Whether `raw` is exactly one map within the size limit.
 bool is_header_map(std::string_view raw) noexcept;
 
@@ -45,6 +47,9 @@ bool is_header_map(std::string_view raw) noexcept;
 std::string with_operation(std::string_view headers, std::string_view operation);
 // Leaves out the oldest links beyond kChainBytesMax.
 std::string with_chain(std::string_view headers, const CallChain& chain);
+// Names the sending entity, unless `headers` do so, are invalid or would exceed `limit` bytes.
+std::string with_from(std::string_view headers, std::string_view type, std::string_view id,
+                      std::size_t limit);
 // Adds the key that sets Headers::repeat.
 std::string with_repeat(std::string_view headers);
 // `after` may be empty.

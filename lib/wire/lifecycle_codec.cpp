@@ -25,8 +25,8 @@ void write_delay(Writer& out, Duration delay) {
   out.uint(static_cast<std::uint64_t>(std::clamp(rounded, {}, kLongestDelay).count()));
 }
 
-milliseconds read_delay(Cursor& in) {
-  const std::uint64_t count = in.uint(static_cast<std::uint64_t>(kLongestDelay.count()));
+milliseconds read_delay(Cursor& in, milliseconds longest = kLongestDelay) {
+  const std::uint64_t count = in.uint(static_cast<std::uint64_t>(longest.count()));
   return milliseconds(in.ok() ? count : 0);
 }
 
@@ -75,6 +75,8 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
   }
   if (key == "max_active") {
     options.max_active = in.narrow<std::uint32_t>();
+  } else if (key == "max_concurrency") {
+    options.max_concurrency = in.narrow<std::uint32_t>();
   } else if (key == "eviction") {
     options.eviction = read_enum_number(in, Eviction::segmented_lru);
   } else if (key == "on_failure") {
@@ -96,11 +98,13 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
               [&](std::string& id) { id = in.bytes(kEntityIdBytesMax); });
   } else if (key == "methods") {
     read_list(in, kBatchMax, out.methods, [&](MethodOptions& method) {
-      read_array(in, 3, [&] {
-        method.name = in.text(kMethodBytesMax);
-        method.access = read_enum_number(in, MethodAccess::reentrant);
-        method.batch = in.narrow<std::uint32_t>();
-      });
+      const std::uint32_t items = in.array();
+      if (items < 3) return in.fail();
+      method.name = in.text(kMethodBytesMax);
+      method.access = read_enum_number(in, MethodAccess::reentrant);
+      method.batch = in.narrow<std::uint32_t>();
+      method.coalesce = items > 3 && in.boolean();
+      if (items > 4) in.skip(items - 4);
     });
   } else {
     return false;
@@ -113,7 +117,12 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   const bool stored = behaviour.persistence != Persistence::none || behaviour.remember ||
                       behaviour.durability.reads != Reads::checked;
   const bool trims = behaviour.durability.keep_events >= 0;
-  out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0));
+  out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
+          (options.max_concurrency > 0 ? 1 : 0));
+  if (options.max_concurrency > 0) {
+    out.str("max_concurrency");
+    out.uint(options.max_concurrency);
+  }
   if (stored) {
     out.str("persistence");
     write_enum_number(out, behaviour.persistence);
@@ -146,10 +155,11 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   out.str("methods");
   out.array(behaviour.methods.size());
   for (const MethodOptions& method : behaviour.methods) {
-    out.array(3);
+    out.array(method.coalesce ? 4 : 3);
     out.str(method.name);
     write_enum_number(out, method.access);
     out.uint(method.batch);
+    if (method.coalesce) out.boolean(true);
   }
 }
 
@@ -251,7 +261,7 @@ Errc decode(const Envelope& in, Completed& out) {
   read_list(from, kFrameBytesMax, out.entries, [&](Completed::Entry& entry) {
     read_array(from, 3, [&] {
       entry.turn = from.uint();
-      entry.outcome = read_enum_number(from, TurnOutcome::expired);
+      entry.outcome = read_enum_number(from, TurnOutcome::refused);
       entry.data = read_optional_bytes(from);
     });
   });
@@ -274,10 +284,10 @@ Errc decode(const Envelope& in, EffectRequest& out) {
   return from.error();
 }
 
-void read_timer(Cursor& in, TimerSpec& out) {
+void read_timer(Cursor& in, TimerSpec& out, milliseconds longest) {
   out.name = in.bytes(kTimerNameBytesMax);
-  out.delay = read_delay(in);
-  out.period = read_delay(in);
+  out.delay = read_delay(in, longest);
+  out.period = read_delay(in, longest);
   out.method = in.text(kMethodBytesMax);
   out.payload = in.bytes(kPayloadBytesMax);
 }

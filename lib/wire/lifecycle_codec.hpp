@@ -87,7 +87,7 @@ Errc decode(const Envelope& in, Completed& out);
 Errc decode(const Envelope& in, EffectRequest& out);
 
 // Five elements: name, delay, period, method and payload.
-void read_timer(Cursor& in, TimerSpec& out);
+void read_timer(Cursor& in, TimerSpec& out, std::chrono::milliseconds longest = kLongestDelay);
 
 // The `behaviours` key of HELLO.
 void write_behaviours(Writer& out, const std::map<std::string, Behaviour>& behaviours);

@@ -21,6 +21,7 @@ inline constexpr std::uint32_t kUserHeadersBytesMax = 3072;  // fit beside the l
 inline constexpr std::uint32_t kNodeNameBytesMax = 64;
 inline constexpr std::uint32_t kEndpointBytesMax = 256;
 inline constexpr std::uint32_t kTextBytesMax = 1024;
+inline constexpr std::uint32_t kDetailsBytesMax = 65536;  // of a rejection
 inline constexpr std::uint32_t kDepthMax = 32;
 inline constexpr std::uint32_t kMembersMax = 1024;
 inline constexpr std::uint32_t kTypesMax = 256;

@@ -2,6 +2,7 @@
 #include <cassert>
 #include <limits>
 
+#include "wire/calls_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/cursor.hpp"
 #include "wire/fields.hpp"
@@ -75,6 +76,8 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::effect:
     case Kind::part:
     case Kind::part_ack:
+    case Kind::withdraw:
+    case Kind::abort:
     case Kind::state_part:
     case Kind::state_ack:
       return true;
@@ -132,6 +135,12 @@ void read_reply(Cursor& in, std::uint32_t items, Envelope& out) {
     reply.code = read_code(in);
     if (items > 1) reply.text = in.text(kTextBytesMax);
     taken = 2;
+    const auto next = static_cast<unsigned char>(in.remaining() > 0 ? *in.at() : 0);
+    if (items > 2 && Errc{reply.code} == Errc::invalid_argument && next >= 0xc4 && next <= 0xc6) {
+      reply.code = static_cast<std::uint16_t>(Errc::rejected);
+      reply.payload = in.bytes(kDetailsBytesMax);
+      taken = 3;
+    }
   } else {
     if (items > 0 && !in.take_nil()) reply.payload = in.bytes(kPayloadBytesMax);
     taken = 1;
@@ -231,6 +240,7 @@ void encode(std::string& out, const Message& message) {
 }
 
 void encode(std::string& out, const Reply& reply) {
+  if (Errc{reply.code} == Errc::rejected) return encode_rejection(out, reply);
   std::string scratch;
   const bool failed = reply.code != 0;
   const std::string_view content = failed ? clean_text(reply.text, scratch) : reply.payload;

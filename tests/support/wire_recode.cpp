@@ -1,5 +1,6 @@
 #include "support/wire_recode.hpp"
 
+#include "wire/calls_codec.hpp"
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
@@ -62,6 +63,10 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::EffectRequest>(in, out);
     case Kind::part:
       return through<wire::Part>(in, out);
+    case Kind::withdraw:
+      return through<wire::Withdraw>(in, out);
+    case Kind::abort:
+      return through<wire::Abort>(in, out);
     case Kind::part_ack:
       return through<wire::PartAck>(in, out);
     case Kind::pressure:

@@ -33,15 +33,14 @@ void on_copy_reply(const std::shared_ptr<OneCopyCall>& call, const ReplyView& re
                      (reply.payload.empty() || reply.payload == pack_nothing());
   if (!empty && (reply.ok() || !fails_over(call->choice.failover, reply.error)))
     return call->done(reply);
-  if (!empty) call->failure = {reply.error, std::string(reply.text)};
+  if (!empty) call->failure = reply.status();
   if (call->tried < call->copies->ids.size()) {
     const milliseconds left = time_until(call->deadline);
     if (left.count() > 0) return ask_next_copy(call, left);
     if (call->failure.ok()) call->failure = Status(Errc::timeout);
   }
   // A copy that failed may be the one that has the state, so nil would be a guess.
-  call->done(call->failure.ok() ? reply
-                                : ReplyView{call->failure.code(), call->failure.text(), {}});
+  call->done(call->failure.ok() ? reply : ReplyView::of(call->failure));
 }
 
 void ask_next_copy(const std::shared_ptr<OneCopyCall>& call, milliseconds left) {
@@ -66,6 +65,7 @@ Status combined_failure(const std::vector<Status>& outcomes, bool write) {
       worst = &outcomes[copy];
   }
   if (worst == nullptr) return {};
+  if (worst->code() == Errc::rejected && (!write || failed == outcomes.size())) return *worst;
   std::string text = std::to_string(failed) + " of " + std::to_string(outcomes.size()) +
                      " copies failed (" + numbers + "): " + worst->message();
   if (!write || failed == outcomes.size()) return {worst->code(), std::move(text)};
@@ -97,12 +97,11 @@ struct AllCopiesCall {
   }
 
   void take(std::size_t copy, const ReplyView& reply) {
-    outcomes[copy] = {reply.error, std::string(reply.text)};
+    outcomes[copy] = reply.status();
     if (merge != nullptr || copy == 0) replies[copy] = reply.payload;
     if (--open > 0) return;
     const Result<std::string> all = result();
-    done(all ? ReplyView{Errc::ok, {}, *all}
-             : ReplyView{all.error().code(), all.error().text(), {}});
+    done(all ? ReplyView{Errc::ok, {}, *all} : ReplyView::of(all.error()));
   }
 };
 

@@ -49,7 +49,7 @@ Result<std::string> ask_blocking(Messenger& via, const Outgoing& message, millis
   std::future<Result<std::string>> outcome = promise.get_future();
   via.ask(chained, timeout, [promise = std::move(promise)](const ReplyView& reply) mutable {
     if (reply.ok()) return promise.set_value(std::string(reply.payload));
-    promise.set_value(Status(reply.error, std::string(reply.text)));
+    promise.set_value(reply.status());
   });
   if (outcome.wait_for(milliseconds(0)) == std::future_status::ready) return outcome.get();
   const runtime::Lane::Blocked blocked;

@@ -20,13 +20,16 @@ struct KeptMessage {
         method(message.method),
         payload(message.payload),
         headers(message.headers),
-        from_entity(message.from_entity) {}
+        from_entity(message.from_entity) {
+    if (message.stop != nullptr) stop = *message.stop;
+  }
   [[nodiscard]] Outgoing to(std::string_view entity) const {
-    return {type, entity, method, payload, headers, from_entity};
+    return {type, entity, method, payload, headers, from_entity, stop ? &*stop : nullptr};
   }
 
   std::string type, id, method, payload, headers;
   bool from_entity;
+  std::optional<std::stop_token> stop;
 };
 
 // The methods that an application has declared read-only.

@@ -15,7 +15,9 @@ namespace {
 constexpr std::size_t kWaitingBytesMax = std::size_t{64} << 20;
 // A timer cannot be cancelled, so this is how long one may outlive its flight.
 constexpr milliseconds kLongestTimer{250};
-constexpr Outgoing kTimerAsk{kDelayType, "", "read-cache", {}};
+// One caller must not cancel what others are waiting for.
+const std::stop_token kNeverStopped;
+constexpr Outgoing kTimerAsk{kDelayType, "", "read-cache", {}, {}, false, &kNeverStopped};
 
 // With their lengths, so that the key of one entity is no prefix of another's.
 std::string key_of(std::initializer_list<std::string_view> parts) {
@@ -107,6 +109,7 @@ void SharedReads::join(const std::string& key, const Outgoing& message, Waiter w
   if (first) {
     Outgoing own = message;
     own.headers = waiter.headers;
+    own.stop = &kNeverStopped;
     own.from_entity = waiter.from_entity;
     // Within a millisecond, the first caller's deadline is the flight's, and needs no timer.
     const Time least = now + options_.shared_timeout;

@@ -24,6 +24,7 @@ Status check_behaviour(const Behaviour& behaviour) {
                              options.restart_backoff.count(), year},
                             {"slow_handler ms", options.slow_handler.count(), 0, year},
                             {"operation_window", options.operation_window, 1, 10'000'000},
+                            {"max_concurrency", options.max_concurrency, 0, 1'000'000},
                             {"keep_events", behaviour.durability.keep_events, -1, INT64_MAX},
                             {"number of singletons", std::ssize(options.singletons), 0, 256}};
   for (const std::string& id : options.singletons) {
@@ -37,6 +38,11 @@ Status check_behaviour(const Behaviour& behaviour) {
       return {Errc::invalid_argument, "method " + method.name +
                                           " is reentrant, so it could commit half of another "
                                           "handler's changes; make it exclusive or read-only"};
+    }
+    if (method.coalesce && (method.access != MethodAccess::read_only || method.batch > 0)) {
+      return {
+          Errc::invalid_argument,
+          "method " + method.name + " cannot be coalesced; make it read-only and without a batch"};
     }
     if (method.batch > 0) ranges.push_back({"batch of " + method.name, method.batch, 1, 10'000});
   }

@@ -14,6 +14,7 @@
 namespace shardbus {
 
 inline constexpr std::chrono::milliseconds kLongestDelay = std::chrono::hours(24 * 365);
+inline constexpr std::chrono::milliseconds kLongestReminder = 100 * kLongestDelay;
 inline constexpr std::size_t kTimerNameBytesMax = 128;
 
 struct Behaviour {

@@ -19,14 +19,19 @@ inline constexpr std::string_view kSaveMethod = "$save";
 
 struct OwnedReply {
   static OwnedReply of(const ReplyView& reply) {
+    if (reply.error == Errc::rejected)
+      return {reply.error, std::string(reply.text).append(1, '\0').append(reply.payload)};
     return {reply.error, std::string(reply.ok() ? reply.payload : reply.text)};
   }
   [[nodiscard]] ReplyView view() const {
+    const std::string_view both = data;
+    const std::size_t end = code == Errc::rejected ? both.find('\0') : std::string_view::npos;
+    if (end != std::string_view::npos) return {code, both.substr(0, end), both.substr(end + 1)};
     return code == Errc::ok ? ReplyView{code, {}, data} : ReplyView{code, data, {}};
   }
 
   Errc code = Errc::ok;
-  std::string data{};  // the payload, or the text of an error
+  std::string data{};  // the payload, the text of an error, or a rejection (CALLS.md)
 };
 
 inline store::OutboxMessage owned_message(const Outgoing& message) {

@@ -77,6 +77,7 @@ class CreditGrant {
     told_bytes_ = std::max(told_bytes_, size);
     return more;
   }
+  [[nodiscard]] bool used_up() const { return received_envelopes_ >= told_envelopes_; }
   [[nodiscard]] std::uint64_t told_envelopes() const { return told_envelopes_; }
   [[nodiscard]] std::uint64_t told_bytes() const { return told_bytes_; }
 

@@ -115,12 +115,16 @@ class PendingAsks {
   // Takes every ask for which `matches` holds, in the order of slots; as for expire.
   template <class Matches, class Done>
   void close_if(Matches matches, Done done) {
-    if (open_ == 0) return;
+    if (open_ > 0) take_all(find_all(matches), done);
+  }
+
+  template <class Matches>
+  [[nodiscard]] std::vector<std::uint64_t> find_all(Matches matches) const {
     std::vector<std::uint64_t> matching;
     for (std::uint32_t index = 0; index < slots_.size(); ++index) {
       if (slots_[index].open && matches(slots_[index].ask)) matching.push_back(number(index));
     }
-    take_all(matching, done);
+    return matching;
   }
 
   template <class Matches>

@@ -31,6 +31,9 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
   if (reply.payload.size() > wire::kPayloadBytesMax) {
     return answer(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
   }
+  if (reply.error == Errc::rejected && reply.payload.size() > wire::kDetailsBytesMax)
+    return answer(node, slot,
+                  {Errc::handler_failed, "the details of a rejection may have 65536 bytes", {}});
   if (reply.text.size() > wire::kTextBytesMax) {
     const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
     return answer(node, slot, {reply.error, text, reply.payload});
@@ -44,7 +47,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
     wire::encode(early, envelope);
     if (early_replies_.hold(node, std::move(early), context_.now)) return;
   }
-  context_.count(Count::late_answers);
+  context_.drop_reply("the link to its caller is full or gone");
   // Large replies may fill the way back; that there is none must get through all the same.
   std::string error;
   wire::encode(error, wire::Reply{{{}, node, slot},
@@ -57,7 +60,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
 // Most are read where they stand.
 void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   Asks::Ask* const ask = asks_.find(slot);
-  if (ask == nullptr) return context_.count(Count::late_answers);
+  if (ask == nullptr) return context_.drop_reply("its ask has ended already");
   AskOrigin& origin = ask->origin;
   count_ending(origin, reply);
   if (origin.session != 0) {  // nothing of this comes back here, as a callback may
@@ -121,10 +124,7 @@ void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
 
 void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
   if (asker != kNoNode) return answer(asker, slot, {code, text, {}});
-  context_.count_dropped_tell(code);
-  context_.listener->log(
-      LogLevel::warn, "delivery.tell_dropped",
-      "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
+  context_.drop_tell(code, text);
 }
 
 void AskTable::refuse(const wire::Message& message, Errc code, std::string_view text) {
@@ -192,7 +192,7 @@ void AskTable::relay_early_replies() {
   if (oldest.key == context_.self()) return;
   for (const std::string& early : early_replies_.take_unclaimed(context_.now)) {
     if (!links_.send(oldest.key, wire::own_envelope(early).reply))
-      context_.count(Count::late_answers);
+      context_.drop_reply("the link to its caller is full or gone");
   }
 }
 
@@ -203,7 +203,8 @@ void AskTable::tick() {
     fail(std::move(ask), Errc::expired, why_unsent(""));
   });
   if (early_replies_.size() > 0) relay_early_replies();
-  context_.count(Count::late_answers, early_replies_.expire(context_.now));
+  if (const auto expired = early_replies_.expire(context_.now))
+    context_.drop_reply("its caller's node is unknown", expired);
 }
 
 Time AskTable::next_deadline() const {

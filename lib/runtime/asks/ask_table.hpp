@@ -36,7 +36,8 @@ class AskTable {
   void answer(NodeKey node, std::uint64_t slot, const ReplyView& reply);
   // The address may have come in a payload, with numbers that no envelope can carry.
   void answer(const ReplyAddress& to, const ReplyView& reply) {
-    if ((to.node | to.slot) > kMaxWireInteger) return context_.count(Count::late_answers);
+    if ((to.node | to.slot) > kMaxWireInteger)
+      return context_.drop_reply("its reply port is invalid");
     answer(NodeKey{to.node}, to.slot, reply);
   }
   void refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text);

@@ -16,6 +16,17 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
   return std::allocate_shared<LocalTurn>(CachedAllocator<LocalTurn>(), entities_.table, shard);
 }
 
+void LocalBackend::start(const std::shared_ptr<Turn>& turn) {
+  if (!turn->letters.empty() && turn->letters.front()->traits.cancellable)
+    as_local(*turn).cancellation() = std::stop_source();
+  resume(turn, {});
+}
+
+void LocalBackend::abort(const std::shared_ptr<Turn>& turn) {
+  if (!turn->started()) cancel(*turn->cell);
+  as_local(*turn).cancellation().request_stop();
+}
+
 void LocalBackend::resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) {
   LocalTurn& local = as_local(*turn);
   EntityState& state = turn->cell->work->state;

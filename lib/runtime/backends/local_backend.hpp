@@ -19,7 +19,8 @@ class LocalBackend final : public Backend {
 
   Pause check(EntityShard& /*shard*/, std::size_t /*bytes*/) override { return Pause::none; }
   std::shared_ptr<Turn> make_turn(EntityShard& shard) override;
-  void start(const std::shared_ptr<Turn>& turn) override { resume(turn, {}); }
+  void start(const std::shared_ptr<Turn>& turn) override;
+  void abort(const std::shared_ptr<Turn>& turn) override;
   void resume(const std::shared_ptr<Turn>& turn, std::coroutine_handle<> task) override;
   void cancel(Cell& cell) override;
   // Objects refer to the gate that they were made with.

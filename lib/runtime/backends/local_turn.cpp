@@ -76,6 +76,7 @@ void LocalTurn::step(std::coroutine_handle<> task) {
   } else {
     environment_.context.serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
     environment_.durable = durable.get();
+    if (kind == Kind::invoke) environment_.message = &letters.front()->message();
     const Letter* const traced = letters.find([](const Letter& one) { return one.traits.traced; });
     environment_.trace = traced == nullptr ? nullptr : traced->trace.get();
     if (traced != nullptr) traced->trace->caller = traced->reply_address(type_->node);
@@ -124,6 +125,7 @@ void LocalTurn::capture() {
 
 // Only the replies of a durable turn are known here, and only that is rolled back.
 bool LocalTurn::refused() const {
+  if (threw_refusal_) return true;
   return kind == Kind::invoke && letters.front()->traits.batch == 0 &&
          std::ranges::any_of(
              environment_.result.changes.replies, [this](const Changes::Reply& one) {
@@ -167,6 +169,8 @@ Task<> LocalTurn::invoke() {
       cell->entity->handle(first);
     }
     capture();
+  } catch (const ResultError& error) {
+    refuse(all, error);
   } catch (...) {
     result().error = caught_text();
   }
@@ -174,6 +178,20 @@ Task<> LocalTurn::invoke() {
   for (Delivery* const delivery : all) {
     if (delivery->port.valid()) (void)delivery->port.fail(Errc::handler_failed, result().error);
   }
+}
+
+// Any other error that a handler throws is a failure.
+void LocalTurn::refuse(Deliveries all, const ResultError& error) {
+  const Errc code = error.status().code();
+  threw_refusal_ = code == Errc::rejected ||
+                   (code == Errc::cancelled && environment_.cancellation.stop_requested());
+  if (!threw_refusal_) {
+    result().error = error.what();
+    return;
+  }
+  for (Delivery* const delivery : all) (void)delivery->port.answer(ReplyView::of(error.status()));
+  // Saving shows whether there is anything to roll back. A half-made change need not be savable.
+  if (!failure_of([this] { capture(); }).empty()) result().changes.state = nullptr;
 }
 
 Task<> LocalTurn::deactivate() {

@@ -52,6 +52,7 @@ class LocalTurn final : public Turn,
   [[nodiscard]] TurnResult& result() { return environment_.result; }
 
   // Within the pass.
+  [[nodiscard]] std::stop_source& cancellation() { return environment_.cancellation; }
   void make_ready(std::coroutine_handle<> task);
   void start_blocking(Wait wait);
   // No further blocking work starts. False: some is running.
@@ -74,6 +75,7 @@ class LocalTurn final : public Turn,
   bool construct();
   void capture();
   [[nodiscard]] bool refused() const;
+  void refuse(Deliveries all, const ResultError& error);
   Task<> activate();
   Task<> invoke();
   Task<> deactivate();
@@ -89,6 +91,7 @@ class LocalTurn final : public Turn,
   const DeliveryPort* port_ = nullptr;  // of its only message
   Report report_;
   bool constructed_ = false;
+  bool threw_refusal_ = false;
   std::optional<Task<>> task_;
   std::coroutine_handle<> ticket_task_;
   std::uint64_t tickets_ = 0;

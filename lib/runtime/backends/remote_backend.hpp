@@ -31,6 +31,7 @@ class RemoteBackend final : public Backend {
   void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/) override {
     by_turn_.abandon(turn);
   }
+  void abort(const std::shared_ptr<Turn>& turn) override { by_turn_.abort(*turn); }
   void forget(Cell& cell) override;
   void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;

@@ -1,4 +1,5 @@
 #include "runtime/backends/turn_protocol.hpp"
+#include "wire/calls_codec.hpp"
 
 #include <forward_list>
 
@@ -90,6 +91,14 @@ void TurnProtocol::forget(const Cell& cell) {
   --workers_.find(ended.session)->activations;
 }
 
+void TurnProtocol::abort(const Turn& turn) {
+  const FrontSession* const session = sessions_.find(sent_.at(turn.number).session);
+  if (session == nullptr || !session->calls) return;
+  std::string envelope;
+  wire::encode(envelope, wire::Abort{turn.number});
+  sessions_.send_raw(session->number, envelope);
+}
+
 void TurnProtocol::abandon(const Turn& turn) {
   Sent& sent = sent_.at(turn.number);
   if (turn.kind == Turn::Kind::activate && parts_.withdraw(sent.session, turn.number)) {
@@ -156,7 +165,9 @@ std::string TurnProtocol::read_state(Sent& sent, std::optional<std::string_view>
   if (sent.parts.size() > context_.config.max_state_bytes)
     return "its state is larger than max_state_bytes; raise that or shrink the state";
   if (!data) return {};
-  context_.state_flowed = context_.now;  // the worker's other shards wait behind this one
+  // The worker's other shards wait behind this one. Saving an entity again is no progress.
+  if (!sent.turn->shard->progress.woken_by.contains(sent.turn->cell->id()))
+    context_.state_flowed = context_.now;
   result.saved = std::make_shared<const std::string>(std::move(sent.parts += *data));
   return {};
 }

@@ -25,6 +25,7 @@ class TurnProtocol {
   void start(Worker& worker, const std::shared_ptr<Turn>& turn);
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
+  void abort(const Turn& turn);
   void abandon(const Turn& turn);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
 

@@ -27,9 +27,9 @@ struct Call {
   bool reply_stored = false;
   std::uint64_t shard = 0;  // see EntityShard::key
   std::string entity;
-  Caller caller;  // until it is answered
-  std::vector<Caller> repeats;
-  std::uint64_t slot = 0;  // until the reply is here
+  Caller caller;                // until it is answered
+  std::vector<Caller> repeats;  // or the asks that share a coalesced read
+  std::uint64_t slot = 0;       // until the reply is here
   std::optional<OwnedReply> reply;
   std::string operation;  // empty: none
   std::uint64_t fingerprint = 0;
@@ -55,6 +55,11 @@ class CallHistory : public std::enable_shared_from_this<CallHistory> {
   virtual bool finish(const CallPtr& call, const ReplyView& reply) = 0;
   virtual void forget(const Call& call) = 0;
 };
+
+// Whether repeats get this answer too, instead of running.
+inline bool is_final(Errc code) {
+  return code == Errc::rejected || error_info(code).may_have_happened;
+}
 
 inline constexpr const char* kReplyNotStored =
     "the operation was applied, but its reply was not stored";

@@ -19,7 +19,7 @@ void MemoryHistory::open(const CallPtr& call) {
 bool MemoryHistory::finish(const CallPtr& call, const ReplyView& reply) {
   core::OperationKey key = key_of(*call);
   open_.erase(key);
-  if (!reply.ok() && !error_info(reply.error).may_have_happened) return true;
+  if (!is_final(reply.error)) return true;
   finished_.record(std::move(key),
                    {call->fingerprint, context_.now, reply.error, OwnedReply::of(reply).data});
   return true;

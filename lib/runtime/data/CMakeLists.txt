@@ -1,2 +1,2 @@
 shardbus_module(runtime_data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_door.cpp
-  SOURCES front_access.cpp partition_commands.cpp storage.cpp)
+  SOURCES front_access.cpp partition_commands.cpp storage.cpp withdrawals.cpp)

@@ -53,6 +53,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   context_.wire = &wire;
   context_.listener = &listener;
   links_.set_events(topology_);
+  sessions_.set_crowded([this] { return gauge_.any(); });
   entities_.table.set_backends(local_, remote_);
   regions_.set_sender(router_);
   if (!context_.config.store.custom && !context_.config.remember.custom) return;
@@ -68,6 +69,7 @@ void DataPlane::end() {
   if (ended_) return;
   if (held()) return context_.rare.hit(Mark::pass_held);
   std::size_t budget = kPassBudget;
+  front_.withdrawals().flush();
   front_.dispatch().resume();
   context_.slice_end = context_.recent() + kSlice;
   if (storage_) storage_->receive();
@@ -101,6 +103,7 @@ void DataPlane::run(std::size_t& budget) {
   for (;;) {
     if (regions_.any_moving()) regions_.finish_moves();
     if (budget == 0 || !has_work()) return;
+    front_.withdrawals().flush();
     asks_.run_deferred(budget);
     entities_.scheduler.run(budget);
     for (const CallCycles::Tell& probe : std::exchange(entities_.cycles.outbox(), {})) {
@@ -249,18 +252,21 @@ bool DataPlane::take_tell(const Outgoing& message) {
   return room;
 }
 
-void DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
-  if (abandoned_) return refuse_late(done);
+std::uint64_t DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
+  if (abandoned_) {
+    refuse_late(done);
+    return 0;
+  }
   wire::Message message = wire::message_of(out, wire::Kind::ask, flags_of(out),
                                            static_cast<std::uint32_t>(timeout.count()));
-  router_.submit_ask(message, context_.recent() + timeout, std::move(done));
+  return router_.submit_ask(message, context_.recent() + timeout, std::move(done));
 }
 
 void DataPlane::ask_until(const Outgoing& out, Time deadline, ReplyCallback&& done) {
   const auto left = std::chrono::ceil<milliseconds>(deadline - context_.recent());
   if (left.count() >= 0 || abandoned_) {
-    return ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
-               std::move(done));
+    return (void)ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
+                     std::move(done));
   }
   const std::uint64_t slot = asks_.open_for(std::move(done), context_.now, false);
   if (slot != 0) asks_.refuse(context_.self(), slot, Errc::expired, {});

@@ -72,7 +72,11 @@ class DataPlane {
   bool take_tell(const Outgoing& message);
   // True while any queue is under pressure, so that a tell may be refused.
   [[nodiscard]] bool full() const { return gauge_.any(); }
-  void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  // Returns its slot, for `cancel`.
+  std::uint64_t ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  void cancel(std::uint64_t slot, std::string_view type, std::string_view id) {
+    front_.withdrawals().cancel(slot, type, id);
+  }
   void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);
   void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
   // Of an entity of a strict type: see NodeMessenger.
@@ -197,8 +201,8 @@ class DataPlane {
     return {links_, sessions_, asks_, shards_, held_, regions_, gauge_};
   }
   [[nodiscard]] bool has_work() {
-    return asks_.has_deferred() || !entities_.table.ready().empty() ||
-           !entities_.cycles.outbox().empty();
+    return asks_.has_deferred() || front_.withdrawals().any() || !entities_.table.ready().empty() ||
+           !entities_.table.freed().empty() || !entities_.cycles.outbox().empty();
   }
   Errc tell_under_pressure(wire::Message& message);
   void run(std::size_t& budget);

@@ -12,11 +12,12 @@ wire::Reject rejection(Errc code, std::string text, std::uint32_t retry_ms = 0) 
   return {static_cast<std::uint16_t>(code), std::move(text), retry_ms};
 }
 
-// With these, a message would pass for a stored reminder or outbox message of an entity.
+// With these, a message would pass for one from an entity, its outbox or its reminders.
 bool has_node_headers(const wire::Message& message) {
   if (message.headers.empty()) return false;
   const wire::Headers headers = wire::parse_headers(message.headers);
-  return headers.outbox || !headers.after.empty() || headers.reminder.has_value();
+  return headers.outbox || !headers.from.empty() || !headers.after.empty() ||
+         headers.reminder.has_value();
 }
 
 // An operator must be able to look at a node that is at its limits, and to free its memory.
@@ -114,7 +115,8 @@ bool FrontAccess::check(FrontSession& session, const wire::Message& message) {
       return false;
     }
     if (!rights->admin && has_node_headers(message)) {
-      deny(session, message, "may not set the headers of reminders and outbox messages");
+      deny(session, message,
+           "may not set the headers of reminders and outbox messages, or `$from`");
       return false;
     }
   }
@@ -136,10 +138,7 @@ bool FrontAccess::within_limits(FrontSession& session, const wire::Message& mess
                                : "the rate limit of " + std::to_string(session.rate->rate()) +
                                      " messages per second is reached; retry later";
   if (tell) {
-    context_.count_dropped_tell(Errc::overloaded);
-    context_.listener->log(
-        LogLevel::warn, "delivery.tell_dropped",
-        "reason=overloaded text=" + why + ", or send HELLO to be slowed instead");
+    context_.drop_tell(Errc::overloaded, why + ", or send HELLO to be slowed instead");
   } else {
     sessions_.send_error(session, message.correlation, Errc::overloaded, why);
   }

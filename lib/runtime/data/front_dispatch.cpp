@@ -64,8 +64,11 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   message.flags |= wire::kFlagFromEntity;
   const TurnProtocol::Sender sender = remote_.sender_of(message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
-  if (sender.shard == nullptr || sender.shard->kind.durable == nullptr)
-    return dispatch(session, message);
+  if (sender.shard == nullptr) return dispatch(session, message);
+  const std::string headers = wire::with_from(message.headers, sender.shard->kind.info->name,
+                                              sender.cell->id(), wire::kHeadersBytesMax);
+  message.headers = headers;
+  if (sender.shard->kind.durable == nullptr) return dispatch(session, message);
   if (const Work* const work = sender.cell->work) {
     for (const std::shared_ptr<Turn>& turn : work->turns) {
       if (turn != work->turns.front() && !turn->concurrent) break;

@@ -138,17 +138,8 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::ask:
       return on_message(session, envelope);
     case wire::Kind::reply:
-    case wire::Kind::error: {
-      const wire::Reply& reply = envelope.reply;
-      (void)session->credit.receive(envelope.raw.size());
-      (void)sessions_.begin(*session);  // for its credit
-      if (!reply.correlation.is_port()) return context_.count(Count::late_answers);
-      // From a worker, too_large is about the reply of a handler that has run.
-      const Errc code =
-          Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
-      return asks_.answer(reply.correlation.node, reply.correlation.slot,
-                          {code, reply.text, reply.payload});
-    }
+    case wire::Kind::error:
+      return on_reply(*session, envelope);
     case wire::Kind::ping: {
       (void)sessions_.begin(*session);
       wire::encode_empty(session->batch, wire::Kind::pong);
@@ -165,6 +156,9 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       if (wire::decode(envelope, fence) != Errc::ok || session->sender == 0) break;
       return dispatch_.on_fence(*session, std::move(fence), envelope.raw);
     }
+    case wire::Kind::withdraw:
+      if (withdrawals_.note(*session, envelope)) return;
+      break;
     case wire::Kind::released:
     case wire::Kind::completed:
     case wire::Kind::effect:
@@ -194,6 +188,18 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
   sessions_.send_error(*session, envelope.correlation, Errc::malformed, "");
 }
 
+void FrontDoor::on_reply(FrontSession& session, const wire::Envelope& envelope) {
+  const wire::Reply& reply = envelope.reply;
+  (void)session.credit.receive(envelope.raw.size());
+  (void)sessions_.begin(session);  // for its credit
+  if (reply.correlation.none() && reply.code != 0 && session.calls)
+    return context_.drop_tell(Errc{reply.code}, reply.text);
+  if (!reply.correlation.is_port()) return context_.drop_reply("it has no reply port");
+  // From a worker, too_large is about the reply of a handler that has run.
+  const Errc code = Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
+  asks_.answer(reply.correlation.node, reply.correlation.slot, {code, reply.text, reply.payload});
+}
+
 bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelope) {
   const bool within = session->implicit ? envelope.kind == wire::Kind::tell ||
                                               session->in_flight < wire::kImplicitAsksMax
@@ -204,7 +210,7 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
     sessions_.send_error(*session, envelope.correlation, Errc::overloaded,
                          session->implicit ? kImplicitAsksFull : "over the credit");
   } else {
-    context_.count_dropped_tell(Errc::overloaded);
+    context_.drop_tell(Errc::overloaded, "over the credit");
   }
   if (!session->implicit && ++session->strikes >= kStrikesMax) {
     context_.count(Count::kicked);
@@ -309,6 +315,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   access_.identify(*session);
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
+  session->calls = hello.calls;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->takes_reports = hello.pressure;
@@ -352,6 +359,7 @@ void FrontDoor::welcome(FrontSession& session) {
   wire::Welcome answer;
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
+  answer.calls = session.calls;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
   answer.pressure = session.takes_reports;

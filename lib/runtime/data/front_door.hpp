@@ -14,6 +14,7 @@
 
 #include "runtime/data/front_access.hpp"
 #include "runtime/data/front_dispatch.hpp"
+#include "runtime/data/withdrawals.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -56,6 +57,7 @@ class FrontDoor {
   // Nothing is open for them any more, and for a moment nothing new has come.
   [[nodiscard]] bool parted() const;
 
+  [[nodiscard]] Withdrawals& withdrawals() { return withdrawals_; }
   [[nodiscard]] FrontDispatch& dispatch() { return dispatch_; }
   void tick();
   [[nodiscard]] Time next_deadline() const;
@@ -74,6 +76,7 @@ class FrontDoor {
   wire::Reject objection(std::uint32_t connection, const wire::Hello& hello,
                          const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
+  void on_reply(FrontSession& session, const wire::Envelope& envelope);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
   void close(FrontSession& session, bool kick);
   [[nodiscard]] core::CreditGrant first_credit(const FrontSession& session) const;
@@ -95,6 +98,7 @@ class FrontDoor {
   RemoteBackend& remote_;
   FrontAccess access_;
   FrontDispatch dispatch_;
+  Withdrawals withdrawals_{context_, sessions_, asks_, router_};
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
   bool leaving_ = false;

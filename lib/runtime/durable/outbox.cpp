@@ -118,8 +118,12 @@ void Outbox::send_round(const Lane& lane) {
     }
     const bool alone = message.method.starts_with('$') || !catalog_.is_durable(message.type);
     if (alone && !previous.empty()) break;
-    const std::string headers = wire::with_outbox(message.headers, previous);
-    previous = wire::parse_headers(headers).operation.value_or("");
+    const wire::Headers stored = wire::parse_headers(message.headers);
+    std::string headers = wire::with_outbox(message.headers, previous);
+    if (!stored.reminder)
+      headers = wire::with_from(headers, lane->sender.shard.type(), lane->sender.id,
+                                wire::kHeadersBytesMax);
+    previous = stored.operation.value_or("");
     const std::size_t bytes = bytes_of(message);
     in_flight_ = {in_flight_.items + 1, in_flight_.bytes + bytes};
     ++lane->in_flight;

@@ -21,11 +21,17 @@ bool Reminders::fit(const Record& record, const std::vector<Effect>& changes) {
   return after.items <= kEntityLimit.items && after.bytes <= kEntityLimit.bytes;
 }
 
-void Reminders::apply(Record& record, Effect change) {
+void Reminders::apply(Record& record, Effect change, bool from_hook) {
   TimerSpec& timer = change.timer;
   if (record.mail != nullptr) {
+    const bool renews = from_hook && change.kind == Effect::Kind::set_timer;
+    const auto old = record.mail->reminders.find(timer.name);
+    if (renews && old != record.mail->reminders.end() && old->second.period_ms > 0 &&
+        milliseconds(old->second.period_ms) == timer.period && old->second.method == timer.method &&
+        old->second.payload == timer.payload)
+      return;
     remove(record, timer.name);
-    outbox_.withdraw_tick(record, timer.name);
+    if (!renews) outbox_.withdraw_tick(record, timer.name);
   }
   if (change.kind != Effect::Kind::set_timer) return;
   put(record, {std::move(timer.name), link_.store_time(context_.config.clock() + timer.delay) + 1,

@@ -19,7 +19,10 @@ class Reminders {
       : context_(context), link_(link), table_(table), outbox_(outbox) {}
 
   [[nodiscard]] static bool fit(const Record& record, const std::vector<Effect>& changes);
-  void apply(Record& record, Effect change);
+  // A hook runs whenever the entity starts or stops. What it sets therefore withdraws no tick, and
+  // does
+  // not put off an equal periodic reminder, or that might never fire.
+  void apply(Record& record, Effect change, bool from_hook);
   void cancel_all(Record& record);
   void restore(Record& record, std::vector<store::Reminder> reminders);
   // Schedules the entity's next reminder if it is within the horizon.

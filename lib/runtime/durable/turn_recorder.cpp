@@ -2,6 +2,23 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+bool has_refusal(const Call& call) {
+  const Errc own = call.reply ? call.reply->code : Errc::ok;
+  return own != Errc::ok && own != Errc::no_reply && own != Errc::reply_evicted;
+}
+
+// A worker reports a refusal as `done` if it has left the entity as it was.
+bool is_intact_refusal(const Turn& turn, const TurnResult& result) {
+  return turn.kind == Turn::Kind::invoke && has_refusal(*turn.letters.front()->call) &&
+         result.outcome == TurnOutcome::done && !turn.shard->local() && turn.letters.size() == 1 &&
+         !result.changes.alters_entity() && result.changes.bytes() == 0 &&
+         result.changes.replies.empty() && turn.durable->timers.empty();
+}
+
+}  // namespace
+
 void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
   DurableTurn& durable = *turn.durable;
   Changes& changes = result.changes;
@@ -13,6 +30,10 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
     return;
   }
   take_own_replies(turn, changes);
+  if (is_intact_refusal(turn, result)) {
+    result.outcome = TurnOutcome::refused;
+    result.intact = true;
+  }
   if (record.spoiled) {
     roll_back(record, turn, result,
               {Errc::handler_failed, "the message before it was rolled back"});
@@ -79,12 +100,11 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
     if (turn.kind != Turn::Kind::invoke) break;
     Call& call = *letter.call;
     if (call.is_tell && result.outcome == TurnOutcome::done) parts_.calls.answer({}, error.view());
-    const Errc own = call.reply ? call.reply->code : Errc::ok;
-    const bool explains = own != Errc::ok && own != Errc::no_reply && own != Errc::reply_evicted;
-    if (!explains || record.spoiled) parts_.calls.set_reply(call, error);
+    if (!has_refusal(call) || record.spoiled) parts_.calls.set_reply(call, error);
     // A refusal may be tried again, unless the outbox is about to report it as final.
     const ErrorInfo& info = error_info(call.reply->code);
-    const bool final = info.may_have_happened || (call.from_outbox && !is_passing(info.code));
+    const bool final = (is_final(info.code) && info.code != Errc::cancelled) ||
+                       (call.from_outbox && !is_passing(info.code));
     if (!final) Calls::forget_operation(call);
   }
   for (Changes::Reply& other : result.changes.replies) {
@@ -99,7 +119,8 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
 void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
   if (changes.alters_entity()) write_entity(record, changes);
   for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
-  for (Effect& change : changes.reminders) parts_.reminders.apply(record, std::move(change));
+  for (Effect& change : changes.reminders)
+    parts_.reminders.apply(record, std::move(change), turn.kind != Turn::Kind::invoke);
   for (Effect& change : turn.durable->timers)
     parts_.activations.change_timer(*turn.shard, *turn.cell, std::move(change));
   if (!changes.erase) return;

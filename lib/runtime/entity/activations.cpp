@@ -70,8 +70,7 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   const bool failed = reason == StopReason::failed;
   note(shard, cell,
        stays && !failed ? RememberPort::Step::passivated : RememberPort::Step::interrupted);
-  const bool rolled_back = failed && shard.kind.durable != nullptr &&
-                           shard.kind.options().on_failure == OnFailure::resume;
+  const bool rolled_back = failed && shard.kind.durable != nullptr && !cell.life.has_failed();
   if (stays && !rolled_back) {
     timers_.cancel_all(shard.key(), cell.id());
     ++(failed ? shard.kind.totals.restarts : shard.kind.totals.passivations);

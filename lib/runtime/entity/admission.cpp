@@ -1,6 +1,8 @@
 #include "runtime/entity/admission.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/entity/cancellation.hpp"
+#include "wire/calls_codec.hpp"
 #include "wire/outgoing.hpp"
 
 namespace shardbus::runtime {
@@ -69,8 +71,8 @@ constexpr std::string_view kBacklogFull =
   }
   const bool first = shard.ready.empty();
   queue(shard, cell, table_.make_letter(shard, sender, message, deadline), traits);
-  // A batch waits for the end of the pass, to take in the rest of the input.
-  if (now && first && traits.batch == 0) scheduler_.step(shard);
+  // A batch or a coalesced read waits for the end of the pass, to take in the rest of the input.
+  if (now && first && traits.batch == 0 && !traits.coalesce) scheduler_.step(shard);
 }
 
 void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
@@ -153,6 +155,10 @@ bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message
 
 // False: the message was refused, or was for the runtime itself.
 bool Admission::classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
+  if (message.method == wire::kCancelMethod && message.kind == wire::Kind::tell) {
+    cancel_asks(table_, shard, message, context_.now);
+    return false;
+  }
   traits = traits_of(shard.kind, message);
   if (message.headers.empty()) return true;
   if (!traits.has_operation && wire::parse_headers(message.headers).bad_operation) {
@@ -174,6 +180,7 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
   table_.schedule(work);
   if (traits.chained && work.state.host() == EntityState::Host::executing)
     shard.backend->expedite(cell);
+  if (traits.nested) table_.review_limit(shard.kind);
   const bool stalled = shard.pause == Pause::no_lease || shard.pause == Pause::no_host;
   if (stalled || (traits.chained && shard.draining())) table_.sweep_by(context_.now);
 }

@@ -37,6 +37,7 @@ bool CallCycles::admit(EntityShard& shard, const wire::Message& message, LetterT
     if (turn == nullptr || !blocks(*turn, traits)) continue;
     if (turn->access == MethodAccess::read_only && traits.access == MethodAccess::read_only) {
       traits.access = MethodAccess::reentrant;  // or a queued writer would close a cycle
+      traits.coalesce = false;
       return true;
     }
     asks_.refuse(message.correlation.node, message.correlation.slot, Errc::call_cycle,
@@ -84,7 +85,7 @@ bool CallCycles::take_probe(EntityShard& shard, const wire::Message& message) {
   std::optional<msgpack::zone> zone;
   const auto probe = detail::unpack_into<Probe>(zone, message.payload);
   if (cell == nullptr || cell->work == nullptr || !probe) return true;
-  message.method == kAdmitMethod ? let_through(*cell->work, probe->letter)
+  message.method == kAdmitMethod ? let_through(*cell->work, probe->letter, chain_of(message))
                                  : chase(*cell->work, *probe, chain_of(message));
   return true;
 }
@@ -95,7 +96,11 @@ void CallCycles::chase(Work& work, const Probe& probe, wire::CallChain path) {
   if (seen_.size() >= kProbesMax) seen_.clear();
   if (turn == nullptr || !seen_.emplace(probe.round, probe.target).second) return;
   if (probe.turn == 0 && work.shard->draining()) {
-    return send({{probe.type, probe.id, 0}}, kAdmitMethod, probe, path);
+    const auto& woken_by = work.shard->progress.woken_by;
+    const auto woken = woken_by.find(work.cell->id());
+    wire::CallChain hooks = woken == woken_by.end() ? wire::CallChain() : woken->second;
+    if (turn->kind == Turn::Kind::deactivate) hooks.push_back(link_of(work, 0));
+    return send({{probe.type, probe.id, 0}}, kAdmitMethod, probe, hooks);
   }
   // Only the probe of a cycle's highest turn gets around it, so only one ask fails.
   if (probe.turn != 0 && probe.turn <= turn->number) return;
@@ -117,10 +122,21 @@ void CallCycles::chase(Work& work, const Probe& probe, wire::CallChain path) {
 }
 
 // Earlier messages from entities go too, since the caller may have sent some of them.
-void CallCycles::let_through(Work& work, std::uint64_t sequence) {
+void CallCycles::let_through(Work& work, std::uint64_t sequence, wire::CallChain hooks) {
   Letter* const wanted =
       work.mailbox.find([&](const Letter& at) { return at.sequence == sequence; });
   if (wanted == nullptr || !work.shard->draining()) return;
+  // Hooks that ask each other would restart their entities for ever. They get two rounds to settle.
+  const auto is_self = [self = link_of(work, 0)](const wire::ChainLink& one) {
+    return one.type == self.type && one.id == self.id;
+  };
+  if (std::ranges::count_if(hooks, is_self) > 1) {
+    table_.schedule(work);
+    return turns_.refuse(work.mailbox.take(*wanted), Errc::call_cycle,
+                         report({std::ranges::find_if(hooks, is_self), hooks.end()}));
+  }
+  wire::CallChain& longest = work.shard->progress.woken_by[std::string(work.cell->id())];
+  if (hooks.size() > longest.size()) longest = std::move(hooks);
   const auto admit_earlier = [](Letter& letter) {
     letter.progress.admitted |= (letter.message().flags & wire::kFlagFromEntity) != 0;
   };

@@ -16,11 +16,17 @@ DurableTurn* EntityMessenger::turn() const {
   return handler() == nullptr ? nullptr : handler()->durable;
 }
 
-Outgoing EntityMessenger::labelled(Outgoing message, std::string& headers) const {
+// The outbox names the sender of a `stored` message itself.
+Outgoing EntityMessenger::labelled(Outgoing message, std::string& headers, bool stored) const {
   message.from_entity = true;
   const HandlerEnvironment* const running = handler();
   if (running == nullptr) return message;
-  return running->trace == nullptr ? message : running->trace->pass_on(message, headers);
+  if (running->trace != nullptr) message = running->trace->pass_on(message, headers);
+  if (stored) return message;
+  const Context& from = running->context;
+  message.headers = headers =
+      wire::with_from(message.headers, from.type(), from.id(), wire::kUserHeadersBytesMax);
+  return message;
 }
 
 Status EntityMessenger::check_room() const {
@@ -51,7 +57,7 @@ Status EntityMessenger::tell(const Outgoing& message) {
   if (!inlet_) return is_open() ? node_->tell(labelled(message, headers)) : check_room();
   if (Status valid = node_->validate(message); !valid) return valid;
   if (message.type.starts_with('$')) return {Errc::no_such_type, std::string(message.type)};
-  store::OutboxMessage owned = owned_message(labelled(message, headers));
+  store::OutboxMessage owned = owned_message(labelled(message, headers, true));
   if (const DurableTurn* const running = turn()) {
     if (!running->replaying) handler()->result.changes.tells.push_back(std::move(owned));
     return {};
@@ -74,9 +80,12 @@ void EntityMessenger::ask(const Outgoing& message, milliseconds timeout, ReplyCa
   store::OutboxMessage owned = owned_message(labelled(message, headers));
   const std::size_t bytes = bytes_of(owned);
   after_commit(bytes, [this, owned = std::move(owned), timeout,
+                       stop = message.stop == nullptr ? std::stop_token() : *message.stop,
                        done = std::move(done)](bool committed) mutable {
     if (!committed) return done({Errc::not_ready, kNotCommitted, {}});
-    node_->ask(view_of(owned), timeout, std::move(done));
+    Outgoing sent = view_of(owned);
+    sent.stop = &stop;
+    node_->ask(sent, timeout, std::move(done));
   });
 }
 

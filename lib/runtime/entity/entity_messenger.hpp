@@ -49,7 +49,8 @@ class EntityMessenger final : public Messenger,
   // durable.
   [[nodiscard]] HandlerEnvironment* handler() const;
   [[nodiscard]] DurableTurn* turn() const;
-  [[nodiscard]] Outgoing labelled(Outgoing message, std::string& headers) const;
+  [[nodiscard]] Outgoing labelled(Outgoing message, std::string& headers,
+                                  bool stored = false) const;
   [[nodiscard]] Status check_room() const;
   Status answer_checked(const ReplyAddress& to, const ReplyView& reply);
   Status send_reply(const ReplyAddress& to, const ReplyView& reply);

@@ -48,7 +48,7 @@ struct EntityRuntime {
   CallCycles cycles;
   Admission admission;
   ShardMoves moves{context, {table, activations, turns, scheduler, outputs, faults, deadlines}};
-  Watchdog watchdog{context, table, activations, turns, cycles};
+  Watchdog watchdog{context, table, activations, turns, cycles, moves};
 };
 
 }  // namespace shardbus::runtime

@@ -26,19 +26,27 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   for (const MethodOptions& method : kind.behaviour.methods) {
     if (method.name != message.method) continue;
     traits.access = method.access;
+    traits.coalesce = method.coalesce && message.kind == wire::Kind::ask;
+    traits.cancellable = method.cancellable;
     traits.batch = static_cast<std::uint16_t>(method.batch);
     traits.waits = method.waits || method.batch > 0;
     break;
   }
   if (!message.headers.empty()) {
     const wire::Headers headers = wire::parse_headers(message.headers);
-    traits.has_operation = headers.operation.has_value();
+    traits.coalesce &= !headers.outbox;
+    // A retry policy gives every ask an id, and a read may safely run again.
+    traits.has_operation = headers.operation && !traits.coalesce;
     traits.outbox = headers.outbox;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
     traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
+    traits.nested = traits.chained && kind.options().max_concurrency > 0 &&
+                    std::ranges::count(wire::parse_chain(headers.chain), kind.info->name,
+                                       &wire::ChainLink::type) > 0;
   }
-  traits.special = traits.waits || traits.has_operation || traits.traced ||
+  traits.special = traits.waits || traits.coalesce || traits.cancellable ||
+                   kind.options().max_concurrency > 0 || traits.has_operation || traits.traced ||
                    traits.kind != LetterTraits::Kind::message;
   return traits;
 }
@@ -165,6 +173,7 @@ void EntityTable::recycle(std::unique_ptr<Letter> letter) {
 void EntityTable::note(Work& work, const Letter& letter) {
   work.involved = true;
   work.hints.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
+  work.hints.may_have_nested |= letter.traits.nested;
   work.hints.may_have_chained |= letter.traits.chained;
   work.hints.may_have_admitted |= letter.progress.admitted;
 }

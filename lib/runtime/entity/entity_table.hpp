@@ -17,6 +17,7 @@
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
 #include "runtime/entity/entity_messenger.hpp"
+#include "runtime/entity/handler_limit.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/meters.hpp"
 #include "runtime/entity/storage_ports.hpp"
@@ -37,6 +38,8 @@ struct Work {
     bool use_counted = false;  // its activation counted as the use by the next message
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
     std::uint64_t moved_timers = 0;  // while starting: the last serial from before
+    bool may_have_nested = false;
+    std::uint64_t ticket = 0;  // while it waits in the HandlerLimit
     Time probed{};
   };
 
@@ -93,6 +96,7 @@ struct EntityKind {
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
+  HandlerLimit limit;
   std::shared_ptr<MemoryHistory> history;
   QueueSize queued;         // its part of the backlog, without the excess
   PartitionMap stored_map;  // the last one for which the store refused a lease
@@ -104,6 +108,8 @@ struct DrainProgress {
   // Only a new minimum is progress: a stuck handler can restart its neighbours forever.
   std::size_t fewest_active = 0;
   std::uint32_t extensions = 0;
+  // For entities that were called during the drain: the deactivation hooks that led to that.
+  std::map<std::string, wire::CallChain, std::less<>> woken_by{};
 };
 
 struct EntityShard {
@@ -210,6 +216,7 @@ class EntityTable {
   // It must have no messages or turns, and must not be ready.
   void release(Work& work) {
     if (std::exchange(work.involved, false)) {
+      if (work.hints.ticket != 0) work.shard->kind.limit.forget(work);
       work.state = {};
       work.hints = {};
     }
@@ -269,6 +276,11 @@ class EntityTable {
     if (shard.pause == Pause::none && !std::exchange(shard.scheduled, true)) ready_.push(shard);
   }
   [[nodiscard]] LinkedQueue<EntityShard>& ready() { return ready_; }
+  // Types whose HandlerLimit may have a place to give.
+  [[nodiscard]] std::vector<EntityKind*>& freed() { return freed_; }
+  void review_limit(EntityKind& kind) {
+    if (std::ranges::count(freed_, &kind) == 0) freed_.push_back(&kind);
+  }
   void pause(EntityShard& shard, Pause why);
   void unpause(EntityShard& shard);
   void unpause(Pause why);
@@ -307,6 +319,7 @@ class EntityTable {
   std::uint64_t sequence_ = 0;
   LinkedQueue<EntityShard> ready_;
   std::vector<EntityShard*> paused_;
+  std::vector<EntityKind*> freed_;
   Time next_sweep_{};
 };
 

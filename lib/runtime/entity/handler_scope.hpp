@@ -9,6 +9,7 @@
 #include "base/model/changes.hpp"
 #include "runtime/entity/message_trace.hpp"
 #include "shardbus/entity.hpp"
+#include "wire/envelope.hpp"
 
 namespace shardbus::runtime {
 
@@ -50,6 +51,9 @@ struct HandlerEnvironment {
   WaitingCaller* caller = nullptr;
   DurableTurn* durable = nullptr;
   MessageTrace* trace = nullptr;
+  const wire::Message* message = nullptr;  // the first that is being handled
+  std::string drawn_id{};                  // instead of an operation id, once it is needed
+  std::stop_source cancellation{std::nostopstate};
 };
 
 class HandlerScope {

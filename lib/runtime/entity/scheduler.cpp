@@ -1,6 +1,7 @@
 #include "runtime/entity/scheduler.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/entity/coalescing.hpp"
 #include "runtime/shared/user_code.hpp"
 
 namespace shardbus::runtime {
@@ -37,6 +38,8 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
   if (shard.kind.passivates) use(shard, cell);
   HandlerEnvironment& environment = *shard.environment;
   environment.context.serve(cell.id(), sender);
+  environment.message = &message;
+  environment.drawn_id.clear();
   const Time pulse = context_.pulse();
   const HandlerScope scope(environment);
   const ReplyAddress caller{message.correlation.node.value, message.correlation.slot};
@@ -48,7 +51,12 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
     if (cell.entity == nullptr) [[unlikely]] {
       cell.entity = create_entity(shard.kind.local->definition, environment.context);
     }
-    cell.entity->handle(delivery);
+    try {
+      cell.entity->handle(delivery);
+    } catch (const ResultError& error) {
+      if (error.status().code() != Errc::rejected) throw;
+      (void)delivery.port.answer(ReplyView::of(error.status()));
+    }
   });
   if (failure.empty()) [[likely]] {
     EntityState::on_success(cell.life);
@@ -87,6 +95,13 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
 
 void Scheduler::run(std::size_t& budget) {
   const Raised queue_only(context_.in_user_code);
+  while (!table_.freed().empty() && budget > 0) {
+    EntityKind& kind = *table_.freed().back();
+    Work* const work = kind.limit.next(kind.options().max_concurrency);
+    work == nullptr ? table_.freed().pop_back() : advance(*work);
+    kind.limit.end_grant();
+    budget = context_.slice_over() ? 0 : budget - 1;
+  }
   for (; !table_.ready().empty() && budget > 0; --budget) {
     EntityShard& shard = table_.ready().pop();
     if (!shard.ready.empty()) step(shard);
@@ -187,9 +202,12 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
+  if (traits.coalesce && awaits_same_read(work, letter)) return false;
   if (work.state.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
-  if (shard.kind.overlaps || !shard.backend->may_pipeline(work, letter.bytes)) return false;
+  if (shard.kind.overlaps || shard.kind.options().max_concurrency > 0 ||
+      !shard.backend->may_pipeline(work, letter.bytes))
+    return false;
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
       traits.reminder)
     return false;
@@ -229,7 +247,8 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   const Calls::Request request = request_of(work, letter);
   const bool asks_worker = !work.shard->local() && request.caller.address.valid() &&
                            letter.traits.kind == LetterTraits::Kind::message;
-  if (request.history == nullptr && !request.durable && !asks_worker) return true;
+  if (request.history == nullptr && !request.durable && !asks_worker && !letter.traits.coalesce)
+    return true;
   letter.call = calls_.begin(request);
   if (letter.call != nullptr) letter.progress.operation_slot = letter.call->slot;
   return letter.call != nullptr;
@@ -285,6 +304,9 @@ void Scheduler::control(Work& work, Letter& letter) {
 
 void Scheduler::invoke(Work& work, Letter& letter) {
   EntityShard& shard = *work.shard;
+  const std::uint32_t limit = shard.kind.options().max_concurrency;
+  if (limit > 0 && !shard.kind.limit.admit(work, limit)) return table_.review_limit(shard.kind);
+  if (letter.traits.coalesce && !shard.draining()) return invoke_shared(work);
   const bool batches = letter.traits.batch > 1 && &letter == work.mailbox.front() &&
                        !shard.draining() && !shard.untracked;
   Letters letters;
@@ -306,6 +328,16 @@ void Scheduler::invoke(Work& work, Letter& letter) {
   }
   if (!work.mailbox.empty() && !shard.local()) table_.schedule(work);
   start(work, Turn::Kind::invoke, std::move(letters));
+}
+
+void Scheduler::invoke_shared(Work& work) {
+  table_.schedule(work);
+  Letters letters;
+  if (!take(work, most_patient_read(work), letters)) return;
+  const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::invoke, std::move(letters));
+  turn->sharers = share_read(work, *turn->letters.front(), context_.recent());
+  if (work.shard->kind.passivates && !work.shard->untracked) use(*work.shard, *work.cell);
+  work.shard->backend->start(turn);
 }
 
 void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason reason) {

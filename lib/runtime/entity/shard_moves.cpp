@@ -250,14 +250,15 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
 
 // Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
 // cell.
-void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
+void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
+                         std::optional<StopReason> reason) {
   if (cell.phase() == core::Phase::inactive) {
     if (cell.work != nullptr) Activations::drop_dormant(*cell.work);
     return;
   }
   Work& work = parts_.table.work(shard, cell);
   if (work.state.drop_object()) --shard.dormant;
-  parts_.activations.end(shard, cell, std::nullopt);
+  parts_.activations.end(shard, cell, reason);
   const std::shared_ptr<Cell> old = shard.cells.take(cell);
   work.cell = &shard.cell(old->id());
   work.cell->life = old->life;
@@ -271,27 +272,36 @@ void ShardMoves::force(EntityShard& shard) {
   if (shard.local()) shard.gate->close();
   shard.backend->detach(shard, Backend::Ending::timed_out);
   for (Cell* const cell : cells_of(shard)) {
-    if (cell->phase() == core::Phase::inactive) continue;
-    Work& work = parts_.table.work(shard, *cell);
-    EntityState::Bytes saved = work.state.saved();
-    const bool kept = shard.kind.durable != nullptr || saved ||
-                      (!work.state.dormant() && shard.backend->salvage(shard, *cell, saved));
-    work.state.set_saved(saved);
-    const std::string_view method =
-        work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
-    context_.count(Count::forced_stops);
-    context_.listener->log(LogLevel::warn, "entity.forced_stop",
-                           describe(shard, *cell) + " shard=" + std::to_string(shard.id.value) +
-                               " method=" + std::string(method) +
-                               (kept ? " state=kept" : " state=lost") +
-                               " reason=its handler did not end in time");
-    if (!kept) {
-      parts_.activations.timers().cancel_all(shard.key(), cell->id());
-      parts_.faults.note_loss(shard, entity_name(shard, *cell) + " lost its state: method " +
-                                         std::string(method) + " did not end in time");
-    }
-    discard(shard, *cell, kMovedWhileRunning);
+    if (cell->phase() != core::Phase::inactive)
+      force(parts_.table.work(shard, *cell), StopReason::moved);
   }
+}
+
+void ShardMoves::force(Work& work, StopReason reason) {
+  EntityShard& shard = *work.shard;
+  Cell* const cell = work.cell;
+  const bool moves = reason == StopReason::moved;
+  EntityState::Bytes saved = work.state.saved();
+  const bool kept = shard.kind.durable != nullptr || saved ||
+                    (moves && !work.state.dormant() && shard.backend->salvage(shard, *cell, saved));
+  work.state.set_saved(saved);
+  const std::string_view method =
+      work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
+  context_.count(Count::forced_stops);
+  context_.listener->log(LogLevel::warn, "entity.forced_stop",
+                         describe(shard, *cell) + " shard=" + std::to_string(shard.id.value) +
+                             " method=" + std::string(method) +
+                             (kept ? " state=kept" : " state=lost") +
+                             " reason=its handler did not end in time");
+  if (!moves)
+    return discard(shard, *cell, "the deactivation hook did not end within handoff_timeout",
+                   reason);
+  if (!kept) {
+    parts_.activations.timers().cancel_all(shard.key(), cell->id());
+    parts_.faults.note_loss(shard, entity_name(shard, *cell) + " lost its state: method " +
+                                       std::string(method) + " did not end in time");
+  }
+  discard(shard, *cell, kMovedWhileRunning);
 }
 
 void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {

@@ -70,6 +70,8 @@ class ShardMoves {
   void host_lost(EntityShard& shard);
   // Discards the active entities of a durable shard, and fences their output. Queued messages stay.
   void interrupt(EntityShard& shard, std::string_view why);
+  // Ends an activation without waiting for its code. The rest of its shard goes on serving.
+  void force(Work& work, StopReason reason);
   // Ends every shard at once.
   void drop_all(std::string_view why);
   // The node has left: counts the states that nobody took, and runs the remaining hooks.
@@ -83,7 +85,8 @@ class ShardMoves {
  private:
   void cancel_unstarted(EntityShard& shard);
   void force(EntityShard& shard);
-  void discard(EntityShard& shard, Cell& cell, std::string_view why);
+  void discard(EntityShard& shard, Cell& cell, std::string_view why,
+               std::optional<StopReason> reason = {});
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
   void discard_entities(EntityShard& shard, std::string_view why);
   void close(EntityShard& shard);

@@ -31,6 +31,9 @@ struct LetterTraits {
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
   bool reminder = false;
   bool traced = false;
+  bool coalesce = false;
+  bool cancellable = false;
+  bool nested = false;  // a handler of its own type waits for it, under max_concurrency
   std::uint16_t batch = 0;
 };
 
@@ -42,6 +45,7 @@ struct Letter {
     std::uint64_t operation_slot = 0;  // the reply goes here, to be cached or held
     Time give_up{};                    // set while its shard is paused
     bool admitted = false;             // runs although its shard is draining
+    bool cancelled = false;            // after its turn was opened
   };
 
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
@@ -103,6 +107,7 @@ struct Turn {
   EntityShard* shard = nullptr;
   Cell* cell = nullptr;
   Letters letters;
+  Letters sharers;                           // of a coalesced read; its call answers them
   std::shared_ptr<const std::string> state;  // to load
   std::unique_ptr<DurableTurn> durable;
   Time since{};
@@ -124,6 +129,8 @@ class Backend {
   virtual void start(const std::shared_ptr<Turn>& turn) = 0;
   // Completes the entity's turns that have not started as skipped, now or later.
   virtual void cancel(Cell& cell) = 0;
+  // Nobody waits for the invocation: it does not start, or its handler is signalled.
+  virtual void abort(const std::shared_ptr<Turn>& turn) = 0;
   // The runtime no longer waits for the turn. Its code may still be using `cell`.
   virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
 

@@ -27,6 +27,7 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::invoke) {
     turn->access = turn->letters.front()->traits.access;
     start_clock(*turn);
+    if (shard.kind.options().max_concurrency > 0) shard.kind.limit.on_opened(turn->number, work);
   }
   if (kind == Turn::Kind::activate) {
     turn->resumes = work.state.dormant();
@@ -59,6 +60,7 @@ void Turns::start_clock(Turn& turn) {
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
+  if (work.shard->kind.limit.on_closed(turn.number)) table_.review_limit(work.shard->kind);
   work.state.on_turn_closed(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
@@ -110,9 +112,11 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
       shard.kind.usage.refresh(cell.usage, context_.recent());
     }
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
-    if (!failed && !work.state.must_stop()) EntityState::on_success(cell.life);
+    if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
+      EntityState::on_success(cell.life);
     if (turn.weight > 0)
       traffic_.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
+    end_sharers(turn);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
@@ -134,6 +138,14 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
+}
+
+void Turns::end_sharers(Turn& turn) {
+  while (!turn.sharers.empty()) {
+    context_.count(Count::coalesced);
+    tracer_.end(*turn.sharers.front(), turn.since, {});
+    table_.recycle(turn.sharers.pop());
+  }
 }
 
 void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
@@ -190,6 +202,8 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
     if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
     activations_.end(shard, *work.cell, std::nullopt);
   }
+  if (!turn.sharers.empty()) turn.letters.front()->call->repeats.clear();
+  while (!turn.sharers.empty()) turn.letters.push(turn.sharers.pop());
   for (Letter& letter : turn.letters) {
     if (const CallPtr call = std::move(letter.call)) calls_.withdraw(*call);
     letter.progress.operation_slot = 0;
@@ -198,7 +212,9 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   const std::string text = inactive ? activation_failed(work, turn, error) : std::string();
   while (!turn.letters.empty()) {
     std::unique_ptr<Letter> letter = turn.letters.pop();
-    if (inactive) {
+    if (letter->progress.cancelled) {
+      table_.recycle(std::move(letter));
+    } else if (inactive) {
       refuse(std::move(letter), turn.durable ? Errc::recovery_failed : Errc::handler_failed, text);
     } else if (outcome == TurnOutcome::expired) {
       drop_expired(std::move(letter));
@@ -242,6 +258,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
+    end_sharers(*turn);
     if (turn->durable) outputs_.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);

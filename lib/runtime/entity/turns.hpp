@@ -44,6 +44,7 @@ class Turns {
 
  private:
   void close(Work& work, Turn& turn);
+  void end_sharers(Turn& turn);
   void start_clock(Turn& turn);
   void ran(Work& work, Turn& turn, TurnResult& result);
   void deactivated(Work& work, Turn& turn, TurnResult& result);

@@ -25,6 +25,7 @@ void Watchdog::sweep() {
       table_.schedule(work);
     }
     check_turns(work);
+    if (work.cell->phase() == core::Phase::stopping && !work.shard->draining()) bound_stop(work);
     if (work.hints.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);
   }
   if (std::exchange(emptied_, false)) {  // so that the scheduler removes empty cells
@@ -44,6 +45,15 @@ void Watchdog::check_turns(Work& work) {
     if (limit.count() == 0 || took < limit || std::exchange(turn->logged_slow, true)) continue;
     activations_.log_slow(*work.shard, *work.cell, turn->method(), took);
   }
+}
+
+// A hook that holds up no message, or is saving a state, gets more time.
+void Watchdog::bound_stop(Work& work) {
+  const Turn& turn = *work.turns.front();
+  const bool urgent = !work.mailbox.empty() && turn.reason != StopReason::moved;
+  const Duration limit =
+      context_.config.handoff_timeout * (urgent ? 1 : DrainDeadlines::kStatePatience);
+  if (context_.now - turn.since >= limit) moves_.force(work, turn.reason);
 }
 
 Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) const {

@@ -3,18 +3,20 @@
 #pragma once
 
 #include "runtime/entity/call_cycles.hpp"
+#include "runtime/entity/shard_moves.hpp"
 
 namespace shardbus::runtime {
 
 class Watchdog {
  public:
   Watchdog(DataContext& context, EntityTable& table, Activations& activations, Turns& turns,
-           CallCycles& cycles)
+           CallCycles& cycles, ShardMoves& moves)
       : context_(context),
         table_(table),
         activations_(activations),
         turns_(turns),
-        cycles_(cycles) {}
+        cycles_(cycles),
+        moves_(moves) {}
 
   void sweep();
   // From now on, messages without a host wait to move with their shard.
@@ -22,6 +24,7 @@ class Watchdog {
 
  private:
   void check_turns(Work& work);
+  void bound_stop(Work& work);
   void expire_unleased(Work& work);
   void expire_stalled(Work& work, Pause why);
   [[nodiscard]] Time give_up_time(const Letter& letter, const EntityShard& shard) const;
@@ -31,6 +34,7 @@ class Watchdog {
   Activations& activations_;
   Turns& turns_;
   CallCycles& cycles_;
+  ShardMoves& moves_;
   bool leaving_ = false;
   bool emptied_ = false;
 };

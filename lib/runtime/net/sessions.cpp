@@ -41,7 +41,7 @@ FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
 void Sessions::answer(std::uint64_t number, std::string_view opaque,
                       core::ReplyWindow::Class reply_class, const ReplyView& reply) {
   FrontSession* session = find(number);
-  if (session == nullptr) return context_.count(Count::late_answers);
+  if (session == nullptr) return context_.drop_reply("its caller has disconnected");
   --session->in_flight;
   if (reply_class == session->awaited) session->resumed = context_.now;
   reply.ok() ? session->replies.on_reply(reply_class, reply.payload.size())
@@ -164,12 +164,32 @@ void Sessions::flush() {
   retry_ = dirty_.empty() ? kNever : context_.now + kRetry;
 }
 
+// Asks that hardly move are waiting for something other than this node, and must not block the
+// session's other calls. True: grant what is free now.
+bool Sessions::excuse_long_asks(FrontSession& session) {
+  constexpr Duration kStarved = milliseconds(250);
+  constexpr std::size_t kWindowsMax = 16;
+  session.starved = std::min(session.starved, context_.now);
+  if (context_.now - session.starved < kStarved) return false;
+  const std::size_t window = session.own_window(context_.config).messages;
+  const bool stalled = session.in_flight - session.excused >= window - window / 32;
+  if (stalled && session.in_flight < kWindowsMax * window && !crowded_())
+    session.excused = session.in_flight;
+  return session.in_flight - session.excused < window;
+}
+
 // Asks that are still open keep their share of the window, which bounds what one client has here.
 // Only at the end of a pass, and later while input is left: what waits in the socket was sent on
 // the credit of before. Renewed with every envelope, credit would never refuse a flood. False:
 // later.
 bool Sessions::renew_credit(FrontSession& session) {
-  if (session.implicit || closed_ || !session.credit.due(session.in_flight)) return true;
+  if (session.implicit || closed_) return true;
+  session.excused = std::min(session.excused, session.in_flight);
+  if (!session.credit.due(session.in_flight - session.excused)) {
+    if (!session.credit.used_up() || !session.calls) return true;
+    if (!excuse_long_asks(session)) return false;
+  }
+  const std::uint32_t open = session.in_flight - session.excused;
   // A client that does not read gets nothing more to ask.
   if (!session.unsent.empty() || !session.deferred.empty()) return false;
   if (session.rate != nullptr && session.rate->debt(context_.now) > Duration::zero()) return false;
@@ -185,12 +205,13 @@ bool Sessions::renew_credit(FrontSession& session) {
   }
   const bool trickles = level == Pressure::high;
   if (!trickles) {
-    session.credit.renew(session.in_flight);
-  } else if (!session.credit.extend(session.in_flight, FrontSession::kTrickle.messages,
+    session.credit.renew(open);
+  } else if (!session.credit.extend(open, FrontSession::kTrickle.messages,
                                     FrontSession::kTrickle.bytes)) {
     return false;
   }
   session.renewed = context_.now;
+  session.starved = kNever;
   (void)begin(session);
   wire::encode(session.batch,
                wire::Credit{session.credit.told_envelopes(), session.credit.told_bytes()});

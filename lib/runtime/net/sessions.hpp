@@ -54,12 +54,15 @@ struct FrontSession {
   bool lifecycle = false;
   bool durable = false;
   bool transfer = false;
+  bool calls = false;
   bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};
   core::CreditUse grant;  // what a worker granted us
   wire::Credit first_grant;
   std::uint32_t in_flight = 0;
+  std::uint32_t excused = 0;  // of those: open for so long that they no longer hold credit
+  Time starved = kNever;      // since when open asks have held all its credit
   std::uint32_t strikes = 0;  // envelopes over credit
   std::string batch;
   std::uint32_t batch_count = 0;
@@ -137,6 +140,8 @@ class Sessions {
 
   // Whether this pass leaves messages in the socket.
   void set_backlog(bool backlog) { backlog_ = backlog; }
+  // `crowded` tells whether any queue is under pressure.
+  void set_crowded(std::function<bool()> crowded) { crowded_ = std::move(crowded); }
   // The node is about to stop, so tells that would have to wait should go elsewhere.
   void begin_goodbye() { leaving_ = true; }
   // The node can pass nothing on any more. What waits for credit stays with its sender, which sends
@@ -148,6 +153,7 @@ class Sessions {
   [[nodiscard]] Time next_send() const { return next_send_; }
 
  private:
+  bool excuse_long_asks(FrontSession& session);
   bool renew_credit(FrontSession& session);
   void flush_session(FrontSession& session);
 
@@ -157,6 +163,7 @@ class Sessions {
   std::map<std::uint64_t, FrontSession*> by_sender_;
   FrontSession* last_ = nullptr;
   std::vector<std::uint64_t> dirty_;
+  std::function<bool()> crowded_;
   bool backlog_ = false;
   bool leaving_ = false;
   bool closed_ = false;

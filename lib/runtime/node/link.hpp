@@ -59,7 +59,10 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   // Runs `work` within a pass: now if the lock is free or held by this thread, else soon.
   void run(Work work);
   // See Reactor.
-  void post(UniqueFunction<void()> work) { reactor_.post(std::move(work)); }
+  void post(UniqueFunction<void()> work, std::size_t bytes = 0) {
+    reactor_.post(std::move(work), bytes);
+  }
+  [[nodiscard]] bool inbox_crowded() const { return reactor_.inbox_crowded(); }
   // See DataConfig.
   [[nodiscard]] const std::atomic<Time>& pulse() const { return pulse_; }
   // From the control loop, in every round. Advances the pulse, and while an inline handler holds up

@@ -16,6 +16,7 @@
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
+#include "transport/cancellable_ask.hpp"
 #include "transport/descriptors.hpp"
 #include "transport/node_addresses.hpp"
 #include "transport/now.hpp"
@@ -351,6 +352,12 @@ void NodeCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallback 
     return done({why.code(), why.text(), {}});
   }
   if (refuses_calls()) return done({Errc::stopped, {}, {}});
+  if (message.stop != nullptr && message.stop->stop_possible()) {
+    const auto plane = [this]() -> DataPlane& { return link_->plane(); };
+    if (!transport::ask_cancellably(*link_, plane, message, timeout, done))
+      done({Errc::overloaded, kInboxFull, {}});
+    return;
+  }
   const auto ask = [&](DataPlane& plane) { plane.ask(message, timeout, std::move(done)); };
   if (link_->try_run(ask)) return;
   if (!link_->leave_message(message, timeout, done)) done({Errc::overloaded, kInboxFull, {}});

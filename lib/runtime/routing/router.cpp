@@ -41,10 +41,11 @@ Errc Router::submit_tell(wire::Message& message, std::uint64_t client) {
   return route(*type, shard, message, 0, kNever);
 }
 
-void Router::submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done) {
+std::uint64_t Router::submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done) {
   const std::uint64_t slot =
       asks_.open_for(std::move(done), deadline, message.type.starts_with('$'));
   if (slot != 0) route_ask(message, slot, deadline, 0);
+  return slot;
 }
 
 void Router::submit_ask(wire::Message& message, Time deadline, const ClientAsk& ask,

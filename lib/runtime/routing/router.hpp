@@ -41,7 +41,7 @@ class Router final : public LocalSender {
   // proxied, or 0; its next fence for the shard takes the same route.
   Errc submit_tell(wire::Message& message, std::uint64_t client = 0);
   // Both end the ask exactly once, also when it is refused at once.
-  void submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done);
+  std::uint64_t submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done);
   void submit_ask(wire::Message& message, Time deadline, const ClientAsk& ask,
                   std::uint64_t client);
 

@@ -134,6 +134,9 @@ enum class Count : std::uint8_t {
   revoked,
   rate_limited,
   memory_refusals,
+  rejections,
+  cancellations,
+  coalesced,
   count_of_counts,
 };
 inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::count_of_counts)>
@@ -184,6 +187,9 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "revoked",
         "rate_limited",
         "memory_refusals",
+        "rejections",
+        "cancellations",
+        "coalesced",
     };
 
 // What identifies the message of an operation id. Release 0.2.0 knows only `bytes`.
@@ -243,12 +249,24 @@ struct DataContext {
     counts[static_cast<std::size_t>(what)] += times;
   }
   void count_failed_ask(Errc code) {
+    if (code == Errc::rejected) return count(Count::rejections);
+    if (code == Errc::cancelled) return count(Count::cancellations);
     count(Count::errors_answered);
     meters.failed_asks.add(code);
   }
   void count_dropped_tell(Errc code) {
     count(Count::tells_dropped);
     meters.refused_tells.add(code);
+  }
+  [[gnu::cold]] void drop_tell(Errc code, std::string_view text) {
+    if (code == Errc::rejected) return count(Count::rejections);
+    count_dropped_tell(code);
+    listener->log(LogLevel::warn, "delivery.tell_dropped",
+                  "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
+  }
+  [[gnu::cold]] void drop_reply(std::string_view why, std::uint64_t replies = 1) {
+    count(Count::late_answers, replies);
+    listener->log(LogLevel::info, "delivery.reply_dropped", "reason=" + std::string(why));
   }
   [[nodiscard]] std::uint64_t counted(Count what) const {
     return counts[static_cast<std::size_t>(what)];

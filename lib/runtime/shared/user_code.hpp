@@ -14,7 +14,7 @@ namespace shardbus::runtime {
 inline bool denies_delivery(Errc code) {
   return code != Errc::ok && !error_info(code).may_have_happened && code != Errc::no_such_method &&
          code != Errc::invalid_argument && code != Errc::not_authorised &&
-         code != Errc::revision_conflict;
+         code != Errc::revision_conflict && code != Errc::rejected;
 }
 
 // What the call threw, as text; empty if it returned.

@@ -1,0 +1,35 @@
+// Bounds the handlers of one type that are in progress on a node.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+namespace shardbus::runtime {
+
+struct Work;
+
+// Entities get a place in the order in which they began to wait. The exception is a call that
+// another handler of the type waits for. It goes first, and if every handler is waiting for such a
+// call, it runs in their stead, because none of them could end otherwise.
+class HandlerLimit {
+ public:
+  // False: the entity waits, and `next` will return it.
+  bool admit(Work& work, std::uint32_t limit);
+  void on_opened(std::uint64_t turn, Work& work) { running_[turn] = &work; }
+  // False: the turn was not counted.
+  bool on_closed(std::uint64_t turn) { return !running_.empty() && running_.erase(turn) > 0; }
+  // The entity that `admit` accepts until `end_grant`, if there is a place.
+  Work* next(std::uint32_t limit);
+  void end_grant() { granted_ = nullptr; }
+  void forget(Work& work);
+
+ private:
+  [[nodiscard]] bool all_wait_for_a_place() const;
+
+  std::map<std::uint64_t, Work*> running_;           // by turn
+  std::map<std::uint64_t, Work*> nested_, waiting_;  // by ticket
+  std::uint64_t tickets_ = 0;
+  const Work* granted_ = nullptr;
+};
+
+}  // namespace shardbus::runtime
