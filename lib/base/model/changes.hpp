@@ -19,14 +19,19 @@ inline constexpr std::string_view kSaveMethod = "$save";
 
 struct OwnedReply {
   static OwnedReply of(const ReplyView& reply) {
+    if (reply.error == Errc::rejected)
+      return {reply.error, std::string(reply.text).append(1, '\0').append(reply.payload)};
     return {reply.error, std::string(reply.ok() ? reply.payload : reply.text)};
   }
   [[nodiscard]] ReplyView view() const {
+    const std::string_view both = data;
+    const std::size_t end = code == Errc::rejected ? both.find('\0') : std::string_view::npos;
+    if (end != std::string_view::npos) return {code, both.substr(0, end), both.substr(end + 1)};
     return code == Errc::ok ? ReplyView{code, {}, data} : ReplyView{code, data, {}};
   }
 
   Errc code = Errc::ok;
-  std::string data{};  // the payload, or the text of an error
+  std::string data{};  // the payload, the text of an error, or a rejection (CALLS.md)
 };
 
 inline store::OutboxMessage owned_message(const Outgoing& message) {
@@ -75,6 +80,16 @@ struct Changes {
   std::vector<store::OutboxMessage> tells{};
   std::vector<Effect> reminders{};
   std::vector<Reply> replies{};
+};
+
+// What a backend reports of a turn. A handler that has only suspended has no outcome yet.
+struct TurnResult {
+  std::optional<TurnOutcome> outcome{};
+  std::string error{};
+  std::shared_ptr<const std::string> saved{};  // by a deactivation, for a move
+  std::vector<Effect> effects{};
+  Changes changes{};    // of a durable entity
+  bool intact = false;  // a refusal has left the entity as it was
 };
 
 }  // namespace shardbus

@@ -29,8 +29,6 @@ class LocalTurn final : public Turn,
     UniqueFunction<void()> blocking{};
   };
   struct Report {
-    std::optional<TurnOutcome> outcome;  // set once it has ended
-    std::string error;
     std::string hook_error;
     CachedList<Wait> waits;
   };
@@ -51,9 +49,10 @@ class LocalTurn final : public Turn,
   // Runs a step within the pass. A null `task` starts the turn.
   void step_inline(std::coroutine_handle<> task);
   [[nodiscard]] Report& report() { return report_; }
-  [[nodiscard]] std::vector<Effect>& effects() { return environment_.effects; }
+  [[nodiscard]] TurnResult& result() { return environment_.result; }
 
   // Within the pass.
+  [[nodiscard]] std::stop_source& cancellation() { return environment_.cancellation; }
   void make_ready(std::coroutine_handle<> task);
   void start_blocking(Wait wait);
   // No further blocking work starts. False: some is running.
@@ -75,7 +74,8 @@ class LocalTurn final : public Turn,
   void step(std::coroutine_handle<> task);
   bool construct();
   void capture();
-  void note_rejection();
+  [[nodiscard]] bool refused() const;
+  void refuse(Deliveries all, const ResultError& error);
   Task<> activate();
   Task<> invoke();
   Task<> deactivate();
@@ -84,13 +84,14 @@ class LocalTurn final : public Turn,
   // In this order, the coroutines are destroyed before the entity, and that before its names.
   EntityTable& table_;
   std::shared_ptr<const LocalType> type_;
-  OutputGate& gate_;  // kept alive by the context
+  EntityMessenger& gate_;  // kept alive by the context
   HandlerEnvironment environment_;
   Context* factory_context_ = &environment_.context;
   std::shared_ptr<Cell> orphan_;
   const DeliveryPort* port_ = nullptr;  // of its only message
   Report report_;
   bool constructed_ = false;
+  bool threw_refusal_ = false;
   std::optional<Task<>> task_;
   std::coroutine_handle<> ticket_task_;
   std::uint64_t tickets_ = 0;

@@ -1,14 +1,25 @@
 #include "runtime/entity/scheduler.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/entity/coalescing.hpp"
 #include "runtime/shared/user_code.hpp"
 
 namespace shardbus::runtime {
 
 namespace {
 
-DurablePort* durable_port_for(const Work& work, const Letter& letter) {
-  return letter.traits.kind == LetterTraits::Kind::message ? work.shard->kind.durable : nullptr;
+Calls::Request request_of(Work& work, const Letter& letter) {
+  const EntityKind& kind = work.shard->kind;
+  const bool durable = kind.durable != nullptr && letter.traits.kind == LetterTraits::Kind::message;
+  CallHistory* history = nullptr;
+  if (letter.traits.has_operation)
+    history = durable ? &kind.durable->history(work) : kind.history.get();
+  return {work.shard->key(), letter.message(), letter.caller(),
+          history,           durable,          letter.traits.outbox};
+}
+
+bool is_repeat(Work& work, const Letter& letter) {
+  return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
 }  // namespace
@@ -23,10 +34,12 @@ DurablePort* durable_port_for(const Work& work, const Letter& letter) {
 
 void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,
                             const wire::Message& message) {
-  if (cell.phase != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
+  if (cell.phase() != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
   if (shard.kind.passivates) use(shard, cell);
   HandlerEnvironment& environment = *shard.environment;
   environment.context.serve(cell.id(), sender);
+  environment.message = &message;
+  environment.drawn_id.clear();
   const Time pulse = context_.pulse();
   const HandlerScope scope(environment);
   const ReplyAddress caller{message.correlation.node.value, message.correlation.slot};
@@ -38,11 +51,16 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
     if (cell.entity == nullptr) [[unlikely]] {
       cell.entity = create_entity(shard.kind.local->definition, environment.context);
     }
-    cell.entity->handle(delivery);
+    try {
+      cell.entity->handle(delivery);
+    } catch (const ResultError& error) {
+      if (error.status().code() != Errc::rejected) throw;
+      (void)delivery.port.answer(ReplyView::of(error.status()));
+    }
   });
   if (failure.empty()) [[likely]] {
-    cell.failures = 0;
-    if (environment.effects.empty() && context_.pulse() == pulse) [[likely]]
+    EntityState::on_success(cell.life);
+    if (environment.result.effects.empty() && context_.pulse() == pulse) [[likely]]
       return;
   } else if (delivery.port.valid()) {
     (void)delivery.port.fail(Errc::handler_failed, failure);
@@ -57,7 +75,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
   const Duration took = context_.recent() - began;
   if (took >= limit && limit.count() > 0) activations_.log_slow(shard, cell, method, took);
   if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.recent());
-  for (Effect& effect : std::exchange(shard.environment->effects, {})) {
+  for (Effect& effect : std::exchange(shard.environment->result.effects, {})) {
     if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect));
   }
   if (cell.entity == nullptr) {
@@ -77,6 +95,13 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
 
 void Scheduler::run(std::size_t& budget) {
   const Raised queue_only(context_.in_user_code);
+  while (!table_.freed().empty() && budget > 0) {
+    EntityKind& kind = *table_.freed().back();
+    Work* const work = kind.limit.next(kind.options().max_concurrency);
+    work == nullptr ? table_.freed().pop_back() : advance(*work);
+    kind.limit.end_grant();
+    budget = context_.slice_over() ? 0 : budget - 1;
+  }
   for (; !table_.ready().empty() && budget > 0; --budget) {
     EntityShard& shard = table_.ready().pop();
     if (!shard.ready.empty()) step(shard);
@@ -103,9 +128,9 @@ void Scheduler::step(EntityShard& shard) {
 
 [[gnu::noinline]] void Scheduler::advance(Work& work) {
   EntityShard& shard = *work.shard;
-  Work::Details& details = work.details;
-  const core::Phase phase = work.cell->phase;
-  if (details.executing) return;
+  const EntityState& state = work.state;
+  const core::Phase phase = work.cell->phase();
+  if (state.host() == EntityState::Host::executing) return;
   if (shard.sealed) return load(work);
   if (!work.wakes.empty()) {
     if (!shard.draining() && !can_start(work, nullptr)) return;  // or its reply would be fenced
@@ -120,24 +145,15 @@ void Scheduler::step(EntityShard& shard) {
     take(work, *letter, none);
     return table_.schedule(work);
   }
-  std::optional<StopReason> stop = details.stop;
   const auto is_message = [](const Letter& queued) { return queued.progress.tick == 0; };
-  if (!stop && details.stop_when_idle && !shard.draining() &&
-      work.mailbox.find(is_message) == nullptr) {
-    stop = details.stop_when_idle;
-  }
+  const bool idle =
+      state.stop() == EntityState::Stop::when_idle && work.mailbox.find(is_message) == nullptr;
   const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
   const bool separate = shard.kind.behaviour.hooks || shard.kind.durable != nullptr ||
                         (shard.kind.overlaps && !shard.untracked);
-  switch (
-      core::next_step({.phase = phase,
-                       .busy = !work.turns.empty(),
-                       .has_message = letter != nullptr && stop == details.stop,
-                       .must_stop = stop.has_value(),
-                       .draining = shard.draining(),
-                       .backing_off = context_.now < details.restart_at,
-                       .restorable = details.arrived() && !details.load_failed,
-                       .separate_activation = !is_control && (details.arrived() || separate)})) {
+  const EntityState::Facts facts{letter != nullptr, idle, shard.draining(),
+                                 !is_control && (state.arrived() || separate)};
+  switch (state.next(work.cell->life, facts, context_.now)) {
     case core::Step::wait:
       return table_.tidy(work);
     case core::Step::activate:
@@ -146,7 +162,7 @@ void Scheduler::step(EntityShard& shard) {
     case core::Step::invoke:
       return is_control ? control(work, *letter) : invoke(work, *letter);
     case core::Step::deactivate:
-      return start(work, Turn::Kind::deactivate, {}, stop.value_or(StopReason::moved));
+      return start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
   }
 }
 
@@ -154,7 +170,7 @@ void Scheduler::step(EntityShard& shard) {
 void Scheduler::load(Work& work) {
   EntityShard& shard = *work.shard;
   if (shard.mode != EntityShard::Mode::arriving || !shard.backend->keeps_objects(shard)) return;
-  if (!work.details.wants_load || work.details.dormant || !work.turns.empty()) return;
+  if (work.state.object() != EntityState::Object::to_load || !work.turns.empty()) return;
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
   turn->keeps = true;
   shard.backend->start(turn);
@@ -162,20 +178,23 @@ void Scheduler::load(Work& work) {
 
 // The message that the entity's turns in progress allow to start, if any.
 Letter* Scheduler::pick(Work& work) {
-  Work::Details& details = work.details;
+  const EntityState& state = work.state;
   const bool draining = work.shard->draining();
-  if (draining && !details.may_have_admitted) return nullptr;
+  if (draining && !work.hints.may_have_admitted) return nullptr;
   const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
   Letter* const first = work.mailbox.find(eligible);
   if (first == nullptr) return nullptr;
-  if (!details.stop && (work.turns.empty() || may_follow(work, *first))) return first;
-  if (work.turns.empty() || !details.may_have_reentrant || details.interrupted) return nullptr;
+  if (!state.must_stop() && (work.turns.empty() || may_follow(work, *first))) return first;
+  if (work.turns.empty() || !work.hints.may_have_reentrant ||
+      state.host() == EntityState::Host::interrupted)
+    return nullptr;
   Letter* const overtaking = work.mailbox.find([&](const Letter& letter) {
     // An entity that is about to stop only takes calls that its own handlers may be waiting for.
     return eligible(letter) && letter.traits.access == MethodAccess::reentrant &&
-           (!details.stop || letter.traits.chained);
+           (!state.must_stop() || letter.traits.chained);
   });
-  if (overtaking == nullptr && !draining && !details.stop) details.may_have_reentrant = false;
+  if (overtaking == nullptr && !draining && !state.must_stop())
+    work.hints.may_have_reentrant = false;
   return overtaking;
 }
 
@@ -183,14 +202,16 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
-  if (work.details.load.admits(traits.access)) return true;
+  if (traits.coalesce && awaits_same_read(work, letter)) return false;
+  if (work.state.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
-  if (shard.kind.overlaps || !shard.backend->may_pipeline(work, letter.bytes)) return false;
+  if (shard.kind.overlaps || shard.kind.options().max_concurrency > 0 ||
+      !shard.backend->may_pipeline(work, letter.bytes))
+    return false;
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
       traits.reminder)
     return false;
-  return letter.progress.tick == 0 &&
-         !(traits.has_operation && operations_.is_repeat(shard, letter));
+  return letter.progress.tick == 0 && (shard.kind.durable != nullptr || !is_repeat(work, letter));
 }
 
 // If not, it arranges for the entity to be advanced again.
@@ -202,7 +223,7 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
   if (why == Pause::none && shard.kind.durable != nullptr) why = shard.kind.durable->check(shard);
   if (why == Pause::none) return is_prepared(work, letter);
   if (shard.draining()) {
-    work.details.may_have_admitted = false;  // until the next probe; a drain must not pause
+    work.hints.may_have_admitted = false;  // until the next probe; a drain must not pause
   } else {
     table_.pause(shard, why);
   }
@@ -214,25 +235,23 @@ bool Scheduler::can_start(Work& work, const Letter* letter) {
 bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   const EntityKind& kind = work.shard->kind;
   if (kind.durable != nullptr && !kind.durable->prepare(work, letter)) return false;
-  if (kind.remember == nullptr || work.cell->phase != core::Phase::inactive) return true;
+  if (kind.remember == nullptr || work.cell->phase() != core::Phase::inactive) return true;
   const bool stays_inactive =
       letter != nullptr &&
       (letter->traits.kind == LetterTraits::Kind::passivate || is_moot(work, *letter));
   return stays_inactive || kind.remember->may_activate(work);
 }
 
-bool Scheduler::is_repeat(Work& work, const Letter& letter) {
-  if (!letter.traits.has_operation) return false;
-  DurablePort* const durable = durable_port_for(work, letter);
-  return durable != nullptr ? durable->is_settled(work, letter)
-                            : operations_.is_repeat(*work.shard, letter);
-}
-
 // False: it must not run, and has been answered or will be.
 bool Scheduler::begin(Work& work, Letter& letter) {
-  if (DurablePort* const durable = durable_port_for(work, letter))
-    return durable->begin(work, letter);
-  return !letter.traits.has_operation || operations_.begin(*work.shard, letter);
+  const Calls::Request request = request_of(work, letter);
+  const bool asks_worker = !work.shard->local() && request.caller.address.valid() &&
+                           letter.traits.kind == LetterTraits::Kind::message;
+  if (request.history == nullptr && !request.durable && !asks_worker && !letter.traits.coalesce)
+    return true;
+  letter.call = calls_.begin(request);
+  if (letter.call != nullptr) letter.progress.operation_slot = letter.call->slot;
+  return letter.call != nullptr;
 }
 
 // Whether `take` would end it, so that it is no reason to activate the entity.
@@ -268,14 +287,13 @@ void Scheduler::control(Work& work, Letter& letter) {
     return turns_.refuse(letters.pop(), Errc::config_mismatch,
                          "the entity's worker lacks the lifecycle feature; upgrade the worker");
   }
-  const bool active = work.cell->phase == core::Phase::active;
+  const bool active = work.cell->phase() == core::Phase::active;
   if (letter.traits.kind == LetterTraits::Kind::passivate) {
     if (active)
       return start(work, Turn::Kind::deactivate, std::move(letters), StopReason::requested);
     activations_.timers().cancel_all(shard.key(), work.cell->id());
     Activations::note(shard, *work.cell, RememberPort::Step::passivated);
-    work.details.load_failed = work.details.has_timers = false;
-    const bool had_state = std::exchange(work.details.saved, {}) != nullptr || work.details.dormant;
+    const bool had_state = work.state.drop_saved() || work.state.dormant();
     Activations::drop_dormant(work);
     return turns_.answer_control(shard, letters.pop(), had_state);
   }
@@ -286,6 +304,9 @@ void Scheduler::control(Work& work, Letter& letter) {
 
 void Scheduler::invoke(Work& work, Letter& letter) {
   EntityShard& shard = *work.shard;
+  const std::uint32_t limit = shard.kind.options().max_concurrency;
+  if (limit > 0 && !shard.kind.limit.admit(work, limit)) return table_.review_limit(shard.kind);
+  if (letter.traits.coalesce && !shard.draining()) return invoke_shared(work);
   const bool batches = letter.traits.batch > 1 && &letter == work.mailbox.front() &&
                        !shard.draining() && !shard.untracked;
   Letters letters;
@@ -307,6 +328,16 @@ void Scheduler::invoke(Work& work, Letter& letter) {
   }
   if (!work.mailbox.empty() && !shard.local()) table_.schedule(work);
   start(work, Turn::Kind::invoke, std::move(letters));
+}
+
+void Scheduler::invoke_shared(Work& work) {
+  table_.schedule(work);
+  Letters letters;
+  if (!take(work, most_patient_read(work), letters)) return;
+  const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::invoke, std::move(letters));
+  turn->sharers = share_read(work, *turn->letters.front(), context_.recent());
+  if (work.shard->kind.passivates && !work.shard->untracked) use(*work.shard, *work.cell);
+  work.shard->backend->start(turn);
 }
 
 void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason reason) {
