@@ -8,9 +8,9 @@ import signal
 import threading
 
 import shardbus
-from daemons import PATIENCE
 from shardbus import Rejected, ReplyPort
 
+PATIENCE = 30
 SEEN = collections.defaultdict(list)  # by entity id
 OPEN = collections.defaultdict(threading.Event)
 DETAILS = {"seats": ["A1", b"\xff\0"], 7: None}
@@ -79,7 +79,7 @@ class Desk:
 
     async def open_many(self, to, count):
         target = self.ctx.entity(*to)
-        self.asks = asyncio.gather(*(target.ask_async("keep", None, None) for _ in range(count)),
+        self.asks = asyncio.gather(*(target.ask_async("keep", None, 60) for _ in range(count)),
                                    return_exceptions=True)
 
     def send(self, to, method, payload=None):

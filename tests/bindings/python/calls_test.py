@@ -138,9 +138,9 @@ def test_a_refusal_is_no_failure(world, name, quiet, kind):
 def test_cancelled_asks_never_start(world, name, quiet, kind, client, retry):
     bus = getattr(world, client)
     desk = bus.entity(kind, name)
-    asks = [desk.ask_future("block", timeout=None)]
+    asks = [desk.ask_future("block", timeout=PATIENCE)]
     wait_until(lambda: SEEN[name])
-    asks += [desk.ask_future("add", number, None, retry=retry) for number in range(1000)]
+    asks += [desk.ask_future("add", number, PATIENCE, retry=retry) for number in range(1000)]
     reach_worker(bus, kind, name)
     assert all(ask.cancel() for ask in asks)
     reach_worker(bus, kind, name)
@@ -154,7 +154,7 @@ def test_cancelled_asks_never_start(world, name, quiet, kind, client, retry):
 def test_cancelling_a_task_signals_the_chain_of_handlers(world, name, quiet, kind, relay, method):
     async def cancel():
         task = asyncio.create_task(world.far.entity(kind, name + "relay").ask_async(
-            relay, {"to": [kind, name], "method": method}, None))
+            relay, {"to": [kind, name], "method": method}, PATIENCE))
         await asyncio.to_thread(wait_until, lambda: SEEN[name])
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
@@ -180,9 +180,9 @@ def test_forty_clients_share_a_read(world, name, kind):
         asks = []
         for _ in range(40):
             bus = stack.enter_context(shardbus.connect(world.node.address))
-            asks.append(bus.entity(kind, name).ask_future("build", "map", None))
+            asks.append(bus.entity(kind, name).ask_future("build", "map", PATIENCE))
             reach_worker(bus, kind, name)
-        asks.append(bus.entity(kind, name).ask_future("build", "other", None))
+        asks.append(bus.entity(kind, name).ask_future("build", "other", PATIENCE))
         OPEN[name].set()
         assert [ask.result(PATIENCE) for ask in asks] == ["map"] * 40 + ["other"]
     assert SEEN[name].count("map") <= 2
@@ -232,7 +232,7 @@ def test_long_asks_do_not_hold_up_another(world, name, caller):
     for count in (2500, 5000):  # the client's send queue holds 4,096
         if caller == "client":
             for _ in range(2500):
-                desk.ask_future("keep", timeout=None)
+                desk.ask_future("keep", timeout=PATIENCE)
         else:
             world.ask("plain", "opener", "open_many", {"to": ["plain", name], "count": 2500})
         wait_until(lambda count=count: watched.ask("kept", timeout=PATIENCE) == count)

@@ -57,7 +57,7 @@ def test_a_shard_moves_although_its_hooks_ask_each_other(cluster, hook):
         def stopping(self):
             other = self.ctx.entity("pair", self.ctx.id[::-1])
             with contextlib.suppress(shardbus.ShardbusError):
-                return moved.is_set() or getattr(other, hook)("node", timeout=None)
+                return moved.is_set() or getattr(other, hook)("node", timeout=PATIENCE)
 
     first = cluster.add("a", *FLAGS)
     worker = cluster.worker(first, [Pair])
