@@ -38,7 +38,7 @@ def test_an_entity_serves_again_after_a_hook_that_never_ends(cluster, tmp_path):
     node = cluster.add("a", *FLAGS, "--store", f"sqlite:{tmp_path}/db")
     worker = cluster.worker(node, [OnThread, OnLoop], threads=1)
     cluster.callback(OPEN["hooks"].set)
-    entities = [worker.entity(kind, "e") for kind in ("loop", "thread")]
+    entities = [worker.entity(kind, "e") for kind in ("thread", "loop")]
     for _ in range(2):
         assert [entity.ask("node", timeout=PATIENCE) for entity in entities] == ["a", "a"]
         for entity in entities:

@@ -1,12 +1,16 @@
-"""What the features of calls do with a node that lacks them, or before they reach a node."""
+"""Calls against a scripted node, which lacks their feature or dictates the order of events."""
+
+import threading
 
 import pytest
 import shardbus
 from calls_entities import SEEN, Desk, Limited
 from durable_broker import DurableBroker
-from fake_broker import FakeBroker
-from turn_broker import FAILED, TurnBroker
+from fake_broker import FakeBroker, pack
+from turn_broker import DONE, EXPIRED, FAILED, TurnBroker
 from waiting import wait_until
+
+ABORT = 82
 
 
 def test_max_concurrency_is_never_ignored():
@@ -45,3 +49,15 @@ def test_cancelled_asks_leave_the_send_queue():
         assert asks[1].cancel() and asks[2].cancel()
         wait_until(lambda: bus.link.session.waiting == 1)
         asks[0].cancel()
+
+
+def test_an_aborted_turn_that_waits_in_the_worker_never_starts():
+    probe = shardbus.host("probe")(type("Probe", (Desk,), {"add": lambda self, _: waits.set()}))
+    waits = threading.Event()
+    with TurnBroker() as node, shardbus.Worker(node.address, [probe]):
+        running, queued = node.invoke("wait"), node.invoke("kept")
+        assert waits.wait(30)
+        for turn in (queued, running):
+            node.send_to_all(pack([ABORT, 0, None, turn]))
+        assert (node.outcome(queued), node.replies(queued)) == (EXPIRED, [])
+        assert (node.outcome(running), node.replies(running)) == (DONE, [("error", 45)])
