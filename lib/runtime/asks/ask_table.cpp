@@ -31,6 +31,9 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
   if (reply.payload.size() > wire::kPayloadBytesMax) {
     return answer(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
   }
+  if (reply.error == Errc::rejected && reply.payload.size() > wire::kDetailsBytesMax)
+    return answer(node, slot,
+                  {Errc::handler_failed, "the details of a rejection may have 65536 bytes", {}});
   if (reply.text.size() > wire::kTextBytesMax) {
     const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
     return answer(node, slot, {reply.error, text, reply.payload});
@@ -44,7 +47,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
     wire::encode(early, envelope);
     if (early_replies_.hold(node, std::move(early), context_.now)) return;
   }
-  context_.count(Count::late_answers);
+  context_.drop_reply("the link to its caller is full or gone");
   // Large replies may fill the way back; that there is none must get through all the same.
   std::string error;
   wire::encode(error, wire::Reply{{{}, node, slot},
@@ -57,29 +60,16 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
 // Most are read where they stand.
 void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   Asks::Ask* const ask = asks_.find(slot);
-  if (ask == nullptr) return context_.count(Count::late_answers);
+  if (ask == nullptr) return context_.drop_reply("its ask has ended already");
   AskOrigin& origin = ask->origin;
-  if (origin.session != 0) {  // nothing of this comes back here
-    count_ending(origin, reply);
+  count_ending(origin, reply);
+  if (origin.session != 0) {  // nothing of this comes back here, as a callback may
     sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
     return asks_.drop(slot);
   }
-  if (origin.callback) {  // this may
-    count_ending(origin, reply);
-    ReplyCallback callback = std::move(origin.callback);
-    asks_.drop(slot);
-    return call_back(std::move(callback), reply);
-  }
-  complete(*asks_.close(slot), reply);
-}
-
-void AskTable::complete(Asks::Ask&& ask, const ReplyView& reply) {
-  AskOrigin& origin = ask.origin;
-  count_ending(origin, reply);
-  if (origin.callback) return call_back(std::move(origin.callback), reply);
-  if (origin.session != 0)
-    return sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
-  answer(origin.node, origin.slot, reply);
+  ReplyCallback callback = std::move(origin.callback);
+  asks_.drop(slot);
+  if (callback) call_back(std::move(callback), reply);
 }
 
 void AskTable::call_back(ReplyCallback&& callback, const ReplyView& reply) {
@@ -125,15 +115,16 @@ void AskTable::abandon(Errc code, std::string_view text) {
 }
 
 void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
-  complete(std::move(ask), {code, text, {}});
+  const ReplyView reply{code, text, {}};
+  AskOrigin& origin = ask.origin;
+  count_ending(origin, reply);
+  if (origin.callback) return call_back(std::move(origin.callback), reply);
+  sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
 }
 
 void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
   if (asker != kNoNode) return answer(asker, slot, {code, text, {}});
-  context_.count_dropped_tell(code);
-  context_.listener->log(
-      LogLevel::warn, "delivery.tell_dropped",
-      "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
+  context_.drop_tell(code, text);
 }
 
 void AskTable::refuse(const wire::Message& message, Errc code, std::string_view text) {
@@ -156,23 +147,6 @@ std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time dead
   opened.origin.become(ask);
   opened.origin.admin = admin;
   return slot;
-}
-
-std::uint64_t AskTable::open_relay(AskOrigin origin, NodeKey target, Time deadline) {
-  return asks_.full() ? 0 : asks_.open({std::move(origin), target, deadline});
-}
-
-std::set<std::string> AskTable::fail_relays(NodeKey worker, std::uint32_t type, ShardId shard,
-                                            std::string_view text) {
-  std::set<std::string> entities;
-  const auto of_shard = [&](const Asks::Ask& ask) {
-    return ask.target == worker && ask.origin.type == type && ask.origin.shard == shard;
-  };
-  asks_.close_if(of_shard, [&](Asks::Ask&& ask) {
-    entities.insert(ask.origin.opaque);
-    fail(std::move(ask), Errc::unknown_outcome, text);
-  });
-  return entities;
 }
 
 void AskTable::aim(const std::vector<std::uint64_t>& slots, NodeKey target) {
@@ -218,7 +192,7 @@ void AskTable::relay_early_replies() {
   if (oldest.key == context_.self()) return;
   for (const std::string& early : early_replies_.take_unclaimed(context_.now)) {
     if (!links_.send(oldest.key, wire::own_envelope(early).reply))
-      context_.count(Count::late_answers);
+      context_.drop_reply("the link to its caller is full or gone");
   }
 }
 
@@ -229,7 +203,8 @@ void AskTable::tick() {
     fail(std::move(ask), Errc::expired, why_unsent(""));
   });
   if (early_replies_.size() > 0) relay_early_replies();
-  context_.count(Count::late_answers, early_replies_.expire(context_.now));
+  if (const auto expired = early_replies_.expire(context_.now))
+    context_.drop_reply("its caller's node is unknown", expired);
 }
 
 Time AskTable::next_deadline() const {

@@ -36,7 +36,7 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       asks_(context_, links_, sessions_),
       entities_(context_, asks_, messenger, executor != nullptr),
       local_(context_, entities_, executor),
-      remote_(context_, catalog_, sessions_, asks_, entities_),
+      remote_(context_, catalog_, sessions_, entities_),
       shards_(context_, catalog_, links_),
       held_(context_, shards_, asks_),
       regions_(context_, links_, asks_, shards_, entities_),
@@ -53,11 +53,12 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   context_.wire = &wire;
   context_.listener = &listener;
   links_.set_events(topology_);
+  sessions_.set_crowded([this] { return gauge_.any(); });
   entities_.table.set_backends(local_, remote_);
   regions_.set_sender(router_);
   if (!context_.config.store.custom && !context_.config.remember.custom) return;
   storage_ = std::make_unique<Storage>(Storage::Surroundings{
-      entities_, catalog_, links_, asks_, std::move(messenger),
+      entities_, catalog_, links_, std::move(messenger),
       [this](const Outgoing& message) { return tell(message); },
       [this](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
         ask(message, timeout, std::move(done));
@@ -68,6 +69,7 @@ void DataPlane::end() {
   if (ended_) return;
   if (held()) return context_.rare.hit(Mark::pass_held);
   std::size_t budget = kPassBudget;
+  front_.withdrawals().flush();
   front_.dispatch().resume();
   context_.slice_end = context_.recent() + kSlice;
   if (storage_) storage_->receive();
@@ -84,7 +86,7 @@ void DataPlane::end() {
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
-  while (entities_.replies.release()) {
+  while (entities_.outputs.check_lease()) {
     links_.flush();
     sessions_.flush();
     run(budget);
@@ -101,6 +103,7 @@ void DataPlane::run(std::size_t& budget) {
   for (;;) {
     if (regions_.any_moving()) regions_.finish_moves();
     if (budget == 0 || !has_work()) return;
+    front_.withdrawals().flush();
     asks_.run_deferred(budget);
     entities_.scheduler.run(budget);
     for (const CallCycles::Tell& probe : std::exchange(entities_.cycles.outbox(), {})) {
@@ -249,18 +252,21 @@ bool DataPlane::take_tell(const Outgoing& message) {
   return room;
 }
 
-void DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
-  if (abandoned_) return refuse_late(done);
+std::uint64_t DataPlane::ask(const Outgoing& out, milliseconds timeout, ReplyCallback&& done) {
+  if (abandoned_) {
+    refuse_late(done);
+    return 0;
+  }
   wire::Message message = wire::message_of(out, wire::Kind::ask, flags_of(out),
                                            static_cast<std::uint32_t>(timeout.count()));
-  router_.submit_ask(message, context_.recent() + timeout, std::move(done));
+  return router_.submit_ask(message, context_.recent() + timeout, std::move(done));
 }
 
 void DataPlane::ask_until(const Outgoing& out, Time deadline, ReplyCallback&& done) {
   const auto left = std::chrono::ceil<milliseconds>(deadline - context_.recent());
   if (left.count() >= 0 || abandoned_) {
-    return ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
-               std::move(done));
+    return (void)ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
+                     std::move(done));
   }
   const std::uint64_t slot = asks_.open_for(std::move(done), context_.now, false);
   if (slot != 0) asks_.refuse(context_.self(), slot, Errc::expired, {});
@@ -277,7 +283,7 @@ void DataPlane::refuse_late(ReplyCallback& done) {
 }
 
 void DataPlane::abandon(Errc code, std::string_view text) {
-  entities_.replies.release();
+  entities_.outputs.check_lease();
   abandoned_ = true;
   partition_owner_.abandon();
   if (storage_) storage_->abandon(text);
@@ -345,7 +351,8 @@ void DataPlane::add_entity_counters(DataStatus& status) {
   gauges.add("local_waiting_bytes", local.bytes, local.byte_limit, most.bytes);
   gauges.add("worker_waiting_bytes", remote.bytes, remote.byte_limit, most.bytes);
   gauges.add("timer_bytes", entities_.activations.timers().bytes(), Activations::kTimerBytesMax);
-  status.counters["operations_remembered"] = entities_.operations.size();
+  std::uint64_t& operations = status.counters["operations_remembered"];
+  for (const EntityKind& kind : entities_.table.kinds()) operations += kind.history->size();
 }
 
 DataStatus DataPlane::status() {

@@ -26,26 +26,36 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   for (const MethodOptions& method : kind.behaviour.methods) {
     if (method.name != message.method) continue;
     traits.access = method.access;
+    traits.coalesce = method.coalesce && message.kind == wire::Kind::ask;
+    traits.cancellable = method.cancellable;
     traits.batch = static_cast<std::uint16_t>(method.batch);
     traits.waits = method.waits || method.batch > 0;
     break;
   }
   if (!message.headers.empty()) {
     const wire::Headers headers = wire::parse_headers(message.headers);
-    traits.has_operation = headers.operation.has_value();
+    traits.coalesce &= !headers.outbox;
+    // A retry policy gives every ask an id, and a read may safely run again.
+    traits.has_operation = headers.operation && !traits.coalesce;
     traits.outbox = headers.outbox;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
     traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
+    traits.nested = traits.chained && kind.options().max_concurrency > 0 &&
+                    std::ranges::count(wire::parse_chain(headers.chain), kind.info->name,
+                                       &wire::ChainLink::type) > 0;
   }
-  traits.special = traits.waits || traits.has_operation || traits.traced ||
+  traits.special = traits.waits || traits.coalesce || traits.cancellable ||
+                   kind.options().max_concurrency > 0 || traits.has_operation || traits.traced ||
                    traits.kind != LetterTraits::Kind::message;
   return traits;
 }
 
-EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled)
+EntityTable::EntityTable(DataContext& context, Outputs& outputs, std::weak_ptr<NodeMessenger> node,
+                         bool pooled)
     : context_(context),
       node_(std::move(node)),
+      inlet_(new EntityMessenger::Inlet{std::make_shared<Completions>(node_), outputs}),
       pooled_(pooled),
       local_backlog_{context.config.buffered_messages, context.config.buffered_bytes},
       remote_backlog_(local_backlog_),
@@ -54,7 +64,8 @@ EntityTable::EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node
       half_(part_of(context.buffer_limit(), 2)) {}
 
 EntityKind& EntityTable::kind(const TypeInfo& type) {
-  while (kinds_.size() <= type.index) kinds_.emplace_back();
+  while (kinds_.size() <= type.index)
+    kinds_.emplace_back().history = std::make_shared<MemoryHistory>(context_);
   EntityKind& found = kinds_[type.index];
   found.info = &type;
   if (found.shards.size() < type.shard_count) found.shards.resize(type.shard_count);
@@ -85,12 +96,11 @@ void EntityTable::bind(EntityShard& shard) {
 
 void EntityTable::open_gate(EntityShard& shard) {
   const LocalType& type = *shard.kind.local;
-  shard.gate =
-      std::make_shared<OutputGate>(node_.lock(), shard.strict ? context_.strict_right : nullptr);
-  const std::shared_ptr<Messenger> via =
-      shard.kind.durable != nullptr ? durable_->messenger(shard) : shard.gate;
+  shard.gate = std::make_shared<EntityMessenger>(node_.lock(), shard,
+                                                 shard.strict ? context_.strict_right : nullptr,
+                                                 shard.kind.durable != nullptr ? inlet_ : nullptr);
   shard.environment = std::make_unique<HandlerEnvironment>(
-      HandlerEnvironment{via, {via, type.definition.name, {}, type.node_name}});
+      HandlerEnvironment{shard.gate, {shard.gate, type.definition.name, {}, type.node_name}});
 }
 
 Backlog& EntityTable::backlog_of(const EntityKind& kind) {
@@ -109,14 +119,14 @@ std::vector<EntityShard*> EntityTable::shards() {
 }
 
 void EntityTable::tidy(Work& work) {
-  const Work::Details& details = work.details;
-  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || details.arrived()) return;
+  const EntityState& state = work.state;
+  if (work.ready || !work.mailbox.empty() || !work.turns.empty() || state.arrived()) return;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
-  if (cell.phase != core::Phase::inactive) return release(work);
+  if (cell.phase() != core::Phase::inactive) return release(work);
   // The failure count must outlast the backoff, or the backoff would never grow.
-  const Time forgiven = details.restart_at + shard.kind.options().restart_backoff_max;
-  if (cell.failures > 0 && context_.now < forgiven) return;
+  const Time forgiven = state.restart_at() + shard.kind.options().restart_backoff_max;
+  if (cell.life.has_failed() && context_.now < forgiven) return;
   release(work);
   if (shard.durable != nullptr) durable_->on_removed(shard, cell.id());
   (void)shard.cells.take(cell);
@@ -156,14 +166,16 @@ void EntityTable::recycle(std::unique_ptr<Letter> letter) {
   uncount(*letter);
   letter->kept.end();
   letter->trace.reset();
+  letter->call.reset();
   if (free_letters_.size() < kSpareLettersMax) free_letters_.push_back(std::move(letter));
 }
 
 void EntityTable::note(Work& work, const Letter& letter) {
   work.involved = true;
-  work.details.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
-  work.details.may_have_chained |= letter.traits.chained;
-  work.details.may_have_admitted |= letter.progress.admitted;
+  work.hints.may_have_reentrant |= letter.traits.access == MethodAccess::reentrant;
+  work.hints.may_have_nested |= letter.traits.nested;
+  work.hints.may_have_chained |= letter.traits.chained;
+  work.hints.may_have_admitted |= letter.progress.admitted;
 }
 
 void EntityTable::pause(EntityShard& shard, Pause why) {

@@ -7,18 +7,18 @@ namespace shardbus::runtime {
 
 class Scheduler {
  public:
-  Scheduler(DataContext& context, EntityTable& table, Activations& activations,
-            Operations& operations, Turns& turns, TrafficMeter& traffic)
+  Scheduler(DataContext& context, EntityTable& table, Activations& activations, Calls& calls,
+            Turns& turns, TrafficMeter& traffic)
       : context_(context),
         table_(table),
         activations_(activations),
-        operations_(operations),
+        calls_(calls),
         turns_(turns),
         traffic_(traffic) {}
 
   // Whether a plain message for this entity, which has no turn in progress, needs none either.
   [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
-    return shard.direct && (cell.phase == core::Phase::active || !shard.kind.starts_in_turn) &&
+    return shard.direct && (cell.phase() == core::Phase::active || !shard.kind.starts_in_turn) &&
            (!shard.strict || context_.strict_right->holds());
   }
   // Runs the handler on the borrowed message. The caller sets `in_user_code`.
@@ -48,19 +48,19 @@ class Scheduler {
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);
   bool is_prepared(Work& work, const Letter* letter);
-  bool is_repeat(Work& work, const Letter& letter);
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
   void control(Work& work, Letter& letter);
   void invoke(Work& work, Letter& letter);
+  void invoke_shared(Work& work);
   void start(Work& work, Turn::Kind kind, Letters letters, StopReason reason = {});
   void use(EntityShard& shard, Cell& cell);
 
   DataContext& context_;
   EntityTable& table_;
   Activations& activations_;
-  Operations& operations_;
+  Calls& calls_;
   Turns& turns_;
   TrafficMeter& traffic_;
 };
