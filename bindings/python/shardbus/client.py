@@ -189,6 +189,7 @@ class Caller:
                    operation: Optional[EntityId], reply_type: Any = None,
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
         handle, link = AskHandle(), self._own_link()
+        link.check_threads()
         result = AskFuture(address, functools.partial(link.queue.cancel, handle))
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link

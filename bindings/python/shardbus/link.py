@@ -17,7 +17,7 @@ import zmq
 from . import clock, final_flush
 from .call import Call
 from .dealer import Dealer
-from .error_table import NotAuthorised, Stopped, Unreachable
+from .error_table import ConfigMismatch, NotAuthorised, Stopped, Unreachable
 from .loop_driver import LoopDriver
 from .owners import Owners
 from .poller import Poller
@@ -29,6 +29,12 @@ LOG = logging.getLogger("shardbus")
 
 IDLE_WAIT = 60.0
 LAST_WAIT = 2.0  # seconds to close the sockets after the final flush
+
+
+def green_threads() -> str:
+    """Returns the name of the library that has replaced threads with greenlets, if one has."""
+    library = str(threading.get_ident.__module__).partition(".")[0]
+    return library if library in ("gevent", "eventlet") else ""
 
 
 class Link(threading.Thread):
@@ -44,6 +50,7 @@ class Link(threading.Thread):
         self.queue = SendQueue(self)
         self.timer_bytes = 0  # payloads that timers hold
         self._pid: Optional[int] = None  # of the process that started it
+        self._green = ""
         self._settled = threading.Event()
         self._opened = self._closed = False
         self._calls: collections.deque = collections.deque()  # of functions and accepted Calls
@@ -68,7 +75,7 @@ class Link(threading.Thread):
         # Only now, so that a worker may be created before a fork and started after it.
         self._poller = Poller()
         self._zmq = zmq.Context()  # of our own: a shared one could be terminated by others
-        self._pid = os.getpid()
+        self._pid, self._green = os.getpid(), green_threads()
         final_flush.LINKS.add(self)
         super().start()
 
@@ -122,6 +129,12 @@ class Link(threading.Thread):
         self.invited, driver = None, self._driver
         if driver is not None:
             driver.end()
+
+    def check_threads(self) -> None:
+        """A greenlet that waits for a real thread may never be woken."""
+        if green_threads() != self._green:
+            raise ConfigMismatch(f"{green_threads()} replaced threads after this client had "
+                                 "connected; patch before you connect")
 
     def in_callback(self) -> bool:
         """True if the caller runs within a step, where waiting for the link would never end."""

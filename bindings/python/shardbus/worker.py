@@ -22,10 +22,10 @@ from .context import Context as Context
 from .context import ReplyPort as ReplyPort
 from .credentials import KeyPath, credentials
 from .durability import Durability
-from .error_table import InvalidArgument
+from .error_table import ConfigMismatch, InvalidArgument
 from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
-from .link import Link
+from .link import Link, green_threads
 from .placement import Placement, RebalancePolicy
 from .pool import Pool, leave_pool
 from .scope import SCOPE
@@ -166,6 +166,9 @@ class Worker(Caller):
     def _check_unused(self) -> None:
         if self._executor is not None:
             raise RuntimeError("a worker can only be started once; create a new Worker")
+        if patched := green_threads():
+            raise ConfigMismatch(f"a worker needs real threads, but {patched} has replaced them; "
+                                 "run it in its own process, with `python3 -m shardbus worker`")
 
     def _launch(self, loop: Optional[HandlerLoop]) -> None:
         self._check_unused()

@@ -14,9 +14,12 @@ import pypi
 import pytest
 import shardbus
 from daemons import PATIENCE, Daemon, Process, environment
+from waiting import wait_until
 
 SERVERS = ("gevent==24.11.1", "gunicorn==23.0.0", "uvicorn==0.32.1", "uvloop==0.21.0")
-GUNICORN = "gunicorn process_models_app:wsgi --workers 2 --bind fd://{}"
+GUNICORN = "gunicorn process_models_app:wsgi --workers 2 --bind fd://{} -c hooks.py"
+# Gunicorn loses a SIGTERM that reaches a worker while it starts.
+HOOKS = "def post_worker_init(worker): worker.log.info('worker is up')"
 UVICORN = "uvicorn process_models_app:asgi --lifespan off --fd {}"
 PATCH = "from gevent import monkey; monkey.patch_all()"
 
@@ -58,38 +61,58 @@ class TestWorkerProgram:
         assert r"a\x1b[2J\x0d\xe2\x80\xae" in worker.log() and "\x1b" not in worker.log()
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("prelude", [
-    PATCH, f"import shardbus; {PATCH}", f"import process_models_app; {PATCH}",
-    "import uvloop; uvloop.install()"])
-def test_a_client_and_a_worker_after(node, prelude):
-    program = f"""{prelude}
-import shardbus
-from process_models_app import BUS, Parent
-with shardbus.Worker({node.address!r}, [Parent]), BUS:
-    parent = BUS.entity("parent", {uuid.uuid4().hex!r})
-    assert [parent.ask(method) for method in ("add", "add_async") * 20] == list(range(1, 41))
-"""
+def run(node, program):
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
                           env=settings(node, pypi.install(*SERVERS)), timeout=PATIENCE, check=False)
-    assert done.returncode == 0 and "Traceback" not in done.stderr, done.stderr
+    return done.stdout, done.stderr
+
+
+@pytest.mark.full
+def test_a_worker_on_uvloop(node):
+    assert run(node, f"""
+import shardbus, uvloop
+from process_models_app import BUS, Parent
+uvloop.install()
+with shardbus.Worker({node.address!r}, [Parent]):
+    print(max(BUS.entity("parent", "uv").ask(method) for method in ("add", "add_async") * 20))
+""") == ("40\n", "")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("prelude", [PATCH, f"import shardbus; {PATCH}"])
+def test_gevent_runs_a_client_and_refuses_a_worker(node, prelude):
+    out, errors = run(node, f"""{prelude}
+import gevent.pool, shardbus
+from process_models_app import Parent, add
+print(max(gevent.pool.Pool(8).map(add, [{uuid.uuid4().hex!r}] * 40)))
+shardbus.Worker({node.address!r}, [Parent]).start()
+""")
+    assert out == "40\n" and "a worker needs real threads, but gevent" in errors
+
+
+@pytest.mark.full
+def test_a_client_says_that_gevent_came_too_late(node):
+    program = f"from process_models_app import add; {PATCH}; add('late')"
+    assert "patch before you connect" in run(node, program)[1]
 
 
 @pytest.mark.full
 @pytest.mark.parametrize("command", [
     GUNICORN, f"{GUNICORN} --preload", f"{GUNICORN} -k gevent", f"{GUNICORN} -k gevent --preload",
     f"{UVICORN} --loop asyncio", f"{UVICORN} --loop uvloop"])
-def test_a_web_server(node, command):
+def test_a_web_server(node, command, tmp_path):
     def get(path):
         with contextlib.closing(http.client.HTTPConnection(*address, timeout=PATIENCE)) as client:
             client.request("GET", path)
             return int(client.getresponse().read())
 
+    (tmp_path / "hooks.py").write_text(HOOKS)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         address, descriptor = listener.getsockname(), listener.fileno()
-        with Process(sys.executable, "-m", *command.format(descriptor).split(),
+        with Process(sys.executable, "-m", *command.format(descriptor).split(), cwd=tmp_path,
                      env=settings(node, pypi.install(*SERVERS)), pass_fds=[descriptor]) as server:
             try:
+                wait_until(lambda: "uvicorn" in command or server.log().count("worker is up") == 2)
                 with concurrent.futures.ThreadPoolExecutor(8) as threads:
                     totals = sorted(threads.map(get, [f"/{uuid.uuid4()}"] * 40))
             finally:

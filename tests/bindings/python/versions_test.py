@@ -1,4 +1,4 @@
-"""Runs the tests of values on the oldest and the newest Python, which come from conda-forge."""
+"""Runs the tests of values and handlers on other versions of Python, which come from conda-forge."""
 
 import pathlib
 import shutil
@@ -8,7 +8,7 @@ import pytest
 from pypi import CACHE
 
 TESTS = ("binding", "durable_values", "exact_state", "message_values", "released_data",
-         "values_property")
+         "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls")
 
 
 def interpreter(version):
