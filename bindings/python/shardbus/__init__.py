@@ -12,31 +12,31 @@ except ModuleNotFoundError as missing:
         f"python3-msgpack, for /usr/bin/python3): {missing} for {_sys.executable}",
         name=missing.name) from None
 
-from .cached_entity import CachedEntity
-from .client import (AsyncClient, AsyncEntity, AsyncTypedEntity, Client, Entity, TypedEntity,
-                     connect, connect_async)
-from .control import AsyncControl, Control
+from .hotkeys.cached_entity import CachedEntity
+from .client.client import (AsyncClient, AsyncEntity, AsyncTypedEntity, Client, Entity, TypedEntity,
+                            connect, connect_async)
+from .client.control import AsyncControl, Control
 from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
                             EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)
-from .copies import copy_ids, original_id
-from .copy_survey import CopyPlacement
+from .hotkeys.copies import copy_ids, original_id
+from .hotkeys.copy_survey import CopyPlacement
 from .error_table import *  # noqa: F403  one class per error of the protocol
 from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
-from .events import AsyncEventSubscription, EventSubscription
-from .flights import ReadCacheStats
+from .client.events import AsyncEventSubscription, EventSubscription
+from .hotkeys.flights import ReadCacheStats
 from .hashing import shard_of
 from .marks import batch, cancellable, on_activate, on_deactivate, read_only, reentrant
-from .message_identity import CallingEntity
-from .placement import RebalancePolicy
+from .worker.message_identity import CallingEntity
+from .worker.placement import RebalancePolicy
 from .printable import escape_record as _escape_record
-from .read_cache import ReadCache, SingleFlight
-from .retry import RetryPolicy
-from .split_key import CommutativeKey, PartialWrite, ReplicatedKey
-from .tell_ledger import Undelivered
+from .hotkeys.read_cache import ReadCache, SingleFlight
+from .client.retry import RetryPolicy
+from .hotkeys.split_key import CommutativeKey, PartialWrite, ReplicatedKey
+from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
-from .worker import Context, ReplyPort, Worker, host
+from .worker.worker import Context, ReplyPort, Worker, host
 
 __version__ = "0.3.0"
 

@@ -10,12 +10,12 @@ import sys
 from concurrent.futures import Future
 
 from . import checks, clock, durations, payload_json
-from .client import Client, connect, make_call
-from .credentials import credentials
+from .client.client import Client, connect, make_call
+from .session.credentials import credentials
 from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .printable import printable, printable_json
-from .worker import Worker
+from .worker.worker import Worker
 
 DEFAULT_NODE = "tcp://127.0.0.1:7400"
 

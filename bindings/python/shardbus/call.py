@@ -9,8 +9,8 @@ from .error_table import ConfigMismatch
 from .errors import ShardbusError
 
 if TYPE_CHECKING:
-    from .outbox import Outbox
-    from .tell_ledger import Batch
+    from .session.outbox import Outbox
+    from .session.tell_ledger import Batch
 
 # Called once, with the reply's payload or the error.
 Done = Callable[[Optional[bytes], Optional[ShardbusError]], None]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+_BY_CODE: dict[int, type[ShardbusError]] = {}
+
 
 class ShardbusError(Exception):
     """An error of the protocol, or one that this version does not know.
@@ -17,6 +19,11 @@ class ShardbusError(Exception):
     retry = "no"
     may_have_happened = True
     _from_call = False  # the outcome of an ask or tell, as opposed to an error a handler created
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if cls.__module__ == f"{__package__}.error_table":
+            _BY_CODE[cls.code] = cls
 
     def __init__(self, text: str = "", code: int | None = None):
         super().__init__(text)
@@ -52,12 +59,8 @@ class Refusal(Exception):
 
 def error_from_code(code: int, text: str = "") -> ShardbusError:
     """Makes the exception for a code; an unknown code is kept in a plain ShardbusError."""
-    from .error_table import ALL
-
-    for kind in ALL:
-        if kind.code == code:
-            return kind(text)
-    return ShardbusError(text, code=code)
+    kind = _BY_CODE.get(code)
+    return kind(text) if kind else ShardbusError(text, code=code)
 
 
 class _OutcomeOfCall:

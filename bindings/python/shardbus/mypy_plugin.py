@@ -15,7 +15,7 @@ from mypy.plugin import AttributeContext, Plugin
 from mypy.subtypes import find_member
 
 from . import AsyncTypedEntity, TypedEntity
-from .typed_calls import Calls
+from .client.typed_calls import Calls
 
 _CALLS = f"{Calls.__module__}.Calls"
 _AWAITS = {f"{base.__module__}.{base.__name__}.{name}": awaits

@@ -14,8 +14,8 @@ from typing import Any
 
 import msgpack
 
-from . import exact_values
 from .error_table import DecodeFailed
+from .wire import exact_values
 
 _FORMS = ("$bin", "$str", "$ext", "$float", "$map")
 

@@ -13,8 +13,10 @@ import shardbus
 from daemons import SOURCE, environment
 from fake_broker import ASK, CREDIT, ERROR, NODE, PING, REPLY, TELL, FakeBroker, pack
 from raw_peer import wait_until
-from shardbus import answer_backlog, final_flush, owners, wire, worker
-from shardbus.session import Call, Session, Settings
+from shardbus import wire
+from shardbus.session import answer_backlog, final_flush, owners
+from shardbus.session.session import Call, Session, Settings
+from shardbus.worker import worker
 from turn_broker import ACTIVATE, DONE, EXPIRED, INVOKE, TurnBroker
 
 

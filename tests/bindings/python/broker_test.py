@@ -9,8 +9,9 @@ import shardbus
 import shardbus.__main__
 from daemons import PATIENCE, Daemon, ctl
 from raw_peer import RawPeer, pack, wait_until
-from shardbus import final_flush, wire
-from shardbus.session import Session
+from shardbus import wire
+from shardbus.session import final_flush
+from shardbus.session.session import Session
 
 FORMS = [
     None, True, 0, -2**63, 2**64 - 1, 2.0, -0.0, 1e300, "", "\u00e4\U0001f600\n", [], {},

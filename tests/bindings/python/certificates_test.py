@@ -8,7 +8,7 @@ import pytest
 import shardbus
 from daemons import free_port
 from keyed import make_key
-from shardbus.credentials import credentials
+from shardbus.session.credentials import credentials
 
 NOWHERE = f"tcp://127.0.0.1:{free_port()}"  # nothing is sent: every constructor here fails
 

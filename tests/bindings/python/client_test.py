@@ -307,7 +307,7 @@ def test_a_broken_connection_ends_asks_at_once_and_the_next_address_is_used():
 
 def test_a_refused_address_is_passed_over_at_once(monkeypatch):
     # Only the refusal can end the attempt at the first address.
-    monkeypatch.setattr("shardbus.session.HELLO_PATIENCE", 3600)
+    monkeypatch.setattr("shardbus.session.session.HELLO_PATIENCE", 3600)
     with FakeBroker() as broker:
         with shardbus.connect(["tcp://127.0.0.1:1", broker.address]) as bus:
             assert bus.entity("counter", "c").ask("get") == 0

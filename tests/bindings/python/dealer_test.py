@@ -2,8 +2,9 @@
 
 import pytest
 import zmq
-from shardbus import clock, dealer
-from shardbus.session import Session, Settings
+from shardbus import clock
+from shardbus.session import dealer
+from shardbus.session.session import Session, Settings
 
 
 class Endless:

@@ -12,7 +12,7 @@ import threading
 import pytest
 import shardbus
 from fake_broker import FakeBroker
-from shardbus.ask_limit import AskLimit
+from shardbus.concurrency.ask_limit import AskLimit
 
 USER = contextvars.ContextVar("user", default="nobody")
 NEEDS_3_11 = pytest.mark.skipif(sys.version_info < (3, 11), reason="TaskGroup and timeout")

@@ -10,8 +10,9 @@ import pytest
 import shardbus
 from fake_broker import ASK, GOODBYE, REPLY, TELL, FakeBroker, pack
 from raw_peer import wait_until
-from shardbus import clock, final_flush, owners
-from shardbus.tell_ledger import TellLedger
+from shardbus import clock
+from shardbus.session import final_flush, owners
+from shardbus.session.tell_ledger import TellLedger
 
 ONE = {"amount": 1}
 

@@ -16,7 +16,7 @@ from daemons import SOURCE, environment, free_port
 from fake_broker import FakeBroker
 from keyed import fixture_keys  # noqa: F401
 from raw_peer import wait_until
-from shardbus.rejections import Rejections
+from shardbus.session.rejections import Rejections
 
 LONG = 3600  # a refusal that waited for this timeout would hang its test
 ROUTES = pytest.mark.parametrize("route", ["any", "owners"])

@@ -7,7 +7,7 @@ import contextvars
 import pytest
 import shardbus
 from fake_broker import NODE, TELL, FakeBroker, pack
-from shardbus import loop_driver
+from shardbus.concurrency import loop_driver
 from turn_broker import DONE, INVOKE, TurnBroker
 
 MINE = contextvars.ContextVar("mine", default=None)

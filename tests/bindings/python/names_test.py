@@ -11,7 +11,7 @@ import shardbus
 import zmq
 from fake_broker import HELLO, NODE, TELL, WELCOME, FakeBroker, pack
 from raw_peer import wait_until
-from shardbus import addresses, dialer, resolver, session
+from shardbus.session import addresses, dialer, resolver, session
 
 TABLE, FENCE, FENCE_OK = 31, 32, 33
 

@@ -3,8 +3,9 @@
 import pytest
 from owners_world import World, entity_of
 from shardbus import error_table as errors
-from shardbus import routing, wire
-from shardbus.session import Call
+from shardbus.session import routing
+from shardbus import wire
+from shardbus.session.session import Call
 from shardbus.wire import Kind
 
 

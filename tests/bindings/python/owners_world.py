@@ -1,8 +1,8 @@
 """Nodes in memory around a client that goes to the owners: no socket, and time moved by hand."""
 
 from shardbus import hashing, wire
-from shardbus.owners import Owners
-from shardbus.session import Call, Settings
+from shardbus.session.owners import Owners
+from shardbus.session.session import Call, Settings
 from shardbus.wire import Kind
 
 SHARDS = 4

@@ -5,7 +5,7 @@ import threading
 import weakref
 
 import pytest
-from shardbus.pool import Pool
+from shardbus.concurrency.pool import Pool
 
 
 @pytest.fixture(name="pool")

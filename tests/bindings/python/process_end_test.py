@@ -12,7 +12,7 @@ from fake_broker import ASK, TELL, FakeBroker
 PRELUDE = """
 import asyncio, concurrent.futures, multiprocessing, os, sys
 import shardbus
-from shardbus import final_flush, owners
+from shardbus.session import final_flush, owners
 owners.TABLE_PATIENCE = 0
 ADDRESS, OPTION = sys.argv[1:]
 

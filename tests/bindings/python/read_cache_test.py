@@ -12,8 +12,8 @@ import shardbus
 from daemons import PATIENCE
 from durable_cluster import Cluster
 from raw_peer import wait_until
-from shardbus import shared_read
-from shardbus.reply_store import ReadKey, ReplyStore
+from shardbus.hotkeys import shared_read
+from shardbus.hotkeys.reply_store import ReadKey, ReplyStore
 
 RUNS = collections.Counter()
 HELD = collections.defaultdict(list)  # reply ports by id
@@ -165,7 +165,8 @@ def test_a_failed_write_invalidates_and_an_operation_id_bypasses(page):
 
 def test_the_ttl_counts_from_the_reply_and_nothing_is_refreshed(page, threads, monkeypatch):
     now = [0.0]
-    monkeypatch.setattr("shardbus.flights.clock", type("Clock", (), {"now": lambda: now[0]}))
+    monkeypatch.setattr("shardbus.hotkeys.flights.clock",
+                        type("Clock", (), {"now": lambda: now[0]}))
     cache = shardbus.ReadCache(1)
     first = threads.submit(via(cache, page).ask, "held", timeout=PATIENCE)
     port(page)

@@ -3,7 +3,7 @@
 import pytest
 from shardbus import error_table as errors
 from shardbus import wire
-from shardbus.session import Call, Handler, Session, Settings
+from shardbus.session.session import Call, Handler, Session, Settings
 from shardbus.wire import Kind
 
 NODE = ["node-a", 1700000000000000, 3238988543385071, "", "", ""]

@@ -10,7 +10,8 @@ import pytest
 import shardbus
 from daemons import SOURCE
 from fake_broker import FakeBroker
-from shardbus import addresses, durations, payload_json
+from shardbus.session import addresses
+from shardbus import durations, payload_json
 
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(SOURCE / "bindings/python")}
 HERE = pathlib.Path(__file__).parent
@@ -54,7 +55,7 @@ def test_addresses_and_durations_as_people_type_them():
 
 def test_an_undelivered_tell_is_a_failure():
     with FakeBroker(credit=(0, 0)) as broker:
-        fast = ("import sys, shardbus.__main__ as m; from shardbus import final_flush; "
+        fast = ("import sys, shardbus.__main__ as m; from shardbus.session import final_flush; "
                 "final_flush.PATIENCE = 0; sys.exit(m.main())")
         done = subprocess.run([sys.executable, "-c", fast, "--connect", broker.address, "tell",
                                "counter", "c", "add", "--timeout", "10ms"], env=ENVIRONMENT,

@@ -14,9 +14,9 @@ import shardbus
 from daemons import PATIENCE, SOURCE, Daemon
 from durable_cluster import Cluster
 from raw_peer import wait_until
-from shardbus.admin import Admin
-from shardbus.copies import CopySearch
-from shardbus.copy_plan import Copy, plan
+from shardbus.client.admin import Admin
+from shardbus.hotkeys.copies import CopySearch
+from shardbus.hotkeys.copy_plan import Copy, plan
 
 VECTORS = json.loads((SOURCE / "tests/vectors/copy_ids.json").read_text(encoding="utf-8"))
 REFUSING = {}  # errors by id
@@ -369,7 +369,7 @@ def test_the_example_in_the_readme(capsys):
 
 
 def test_no_pin_is_set_unless_all_fit(cluster, entity, monkeypatch):
-    monkeypatch.setattr("shardbus.spreader.MAX_PINS", 3)
+    monkeypatch.setattr("shardbus.hotkeys.spreader.MAX_PINS", 3)
     with pytest.raises(shardbus.Exhausted, match="need 4 more"):
         shardbus.ReplicatedKey(entity, 4).place()
     assert not pins(cluster)

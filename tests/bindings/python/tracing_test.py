@@ -11,7 +11,9 @@ import pytest
 import shardbus
 from daemons import PATIENCE, SOURCE, environment
 from durable_cluster import Cluster
-from shardbus import client, session, tracing, wire, worker_session
+from shardbus import tracing, wire
+from shardbus.client import client
+from shardbus.session import session, worker_session
 
 sys.path.insert(0, pypi.opentelemetry())
 from opentelemetry import trace  # noqa: E402

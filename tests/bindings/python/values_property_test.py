@@ -14,11 +14,11 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import pytest
-from shardbus.durability import Durability
-from shardbus.state_access import state_access
 from shardbus.values.codec import Declaration, Unstorable
 from shardbus.values.events import EventCodec
 from shardbus.values.packing import unpack
+from shardbus.worker.durability import Durability
+from shardbus.worker.state_access import state_access
 from stored_entity import assigning, declaring, record
 
 PARIS = ZoneInfo("Europe/Paris")

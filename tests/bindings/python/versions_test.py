@@ -1,4 +1,4 @@
-"""Runs the tests of values and handlers on other versions of Python, which come from conda-forge."""
+"""Runs the tests of values and handlers on other versions of Python, from conda-forge."""
 
 import pathlib
 import shutil

@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 import pytest
-from shardbus import hashing, routing, wire
+from shardbus import hashing, wire
+from shardbus.session import routing
 from shardbus.wire import Kind
 
 ROOT = pathlib.Path(os.environ.get("SHARDBUS_SOURCE_DIR", pathlib.Path(__file__).parents[3]))

@@ -9,7 +9,7 @@ import msgpack
 import pytest
 import shardbus
 from shardbus import clock
-from shardbus import worker as worker_module
+from shardbus.worker import worker as worker_module
 from fake_broker import ASK, CREDIT, GOODBYE, TELL, FakeBroker, shard_of
 from waiting import wait_until
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgpack
 
-from .. import exact_values
+from . import exact_values
 from .bodies import TurnRequest, parse
 from .fast_path import _common_envelope, _common_invoke
 from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge

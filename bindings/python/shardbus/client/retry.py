@@ -1,0 +1,139 @@
+"""Repeats an ask under one operation id, so that it takes effect at most once."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+import os
+import random
+
+from .. import behaviour, checks, clock, wire
+from ..call import Call, cannot_deduplicate
+from ..error_table import (
+    Cancelled,
+    InvalidArgument,
+    NoSuchMethod,
+    OperationConflict,
+    Rejected,
+    Stopped,
+    UnknownOutcome,
+)
+from ..errors import ShardbusError
+from ..session.link import Link
+
+
+@dataclasses.dataclass(frozen=True)
+class RetryPolicy:
+    """How to retry asks. Times are in seconds; the ask's `timeout` covers all attempts."""
+
+    max_attempts: int | None = None  # including the first; None: as many as fit the timeout
+    attempt_timeout: float | None = None  # None: all the time that is left
+    backoff: float = 0.01  # doubles after each attempt, with jitter
+    backoff_max: float = 1.0
+
+    def __post_init__(self) -> None:
+        if self.max_attempts is not None:
+            checks.whole("max_attempts", self.max_attempts, 1, behaviour.MAX_COUNT)
+        times = {"backoff": self.backoff, "backoff_max": self.backoff_max}
+        if self.attempt_timeout is not None:
+            times["attempt_timeout"] = self.attempt_timeout
+        for name, seconds in times.items():
+            if not behaviour.milliseconds(name, seconds):
+                raise InvalidArgument(f"{name}={seconds}: use a positive number of seconds")
+
+
+def checked_policy(policy: object) -> RetryPolicy | None:
+    if policy is None or isinstance(policy, RetryPolicy):
+        return policy
+    raise InvalidArgument(f"retry={policy!r}: use a shardbus.RetryPolicy or None")
+
+
+def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload: bytes) -> Call:
+    """After a conflict, sends `payload` once: 0.2.0 may have stored the id with unsorted sets."""
+    def answered(reply: bytes | None, error: ShardbusError | None) -> None:
+        assert call.done is not None
+        if not isinstance(error, OperationConflict):
+            call.done(reply, error)
+            return
+        again = RetriedAsk(link, policy or RetryPolicy(max_attempts=1),
+                           call._replace(payload=payload))
+        link.call_at(clock.now(), again._retry, len(payload))
+
+    return call._replace(done=answered)
+
+
+class RetriedAsk:
+    """The caller submits the first `attempt`; the rest happens on the link's thread."""
+
+    def __init__(self, link: Link, policy: RetryPolicy, call: Call) -> None:
+        assert call.done is not None
+        headers = dict(call.headers or ())
+        headers["op"] = headers.get("op") or os.urandom(16)
+        self._link = link
+        self._policy = policy
+        self._call = call
+        self._headers = headers
+        self._done = call.done
+        self._began = clock.now()
+        self._deadline = math.inf if call.deadline is None else call.deadline
+        self._attempts_left = policy.max_attempts or math.inf
+        self._backoff = min(policy.backoff, policy.backoff_max)
+        self._uncertain: ShardbusError | None = None  # of an attempt that may have taken effect
+
+    def attempt(self) -> Call:
+        limit = self._policy.attempt_timeout
+        deadline = min(self._deadline, clock.now() + limit) if limit else self._deadline
+        return self._call.as_attempt(None if deadline == math.inf else deadline, self._answered,
+                                     self._headers, self._uncertain is not None)
+
+    def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
+        if error is None or isinstance(error, Rejected):  # the entity's answer to every attempt
+            self._done(payload, error)
+            return
+        if error.may_have_happened:
+            self._uncertain = error
+        self._failed(error)
+
+    def _failed(self, error: ShardbusError) -> None:
+        self._attempts_left -= 1
+        due = clock.now() + self._backoff * random.uniform(0.5, 1)
+        self._backoff = min(2 * self._backoff, self._policy.backoff_max)
+        transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
+        if (transient and self._link.session.state != "stopped"
+                and self._attempts_left > 0 and due < self._deadline):
+            self._link.call_at(due, self._retry, len(self._call.payload))
+        else:
+            self._give_up(error)
+
+    def _retry(self) -> None:
+        call = self.attempt()
+        if call.repeats:
+            since = wire.pack({"since_ms": math.ceil((clock.now() - self._began) * 1000),
+                               "type": call.type})
+            call = Call("$node", b"", "deduplicates", since, call.deadline, self._checked,
+                        repeats=True)
+        self._send(call)
+
+    def _checked(self, payload: bytes | None, error: ShardbusError | None) -> None:
+        if payload == wire.pack(True):
+            self._link.call(lambda: self._send(self.attempt()))
+        elif error is None or isinstance(error, NoSuchMethod):
+            self._give_up(cannot_deduplicate("a member of the cluster"))
+        else:
+            self._failed(error)
+
+    def _send(self, call: Call) -> None:
+        if self._call.handle is not None and self._call.handle.cancelled:
+            self._give_up(Cancelled())
+            return
+        try:
+            self._link.session.call(call, clock.now(), accepted=True)
+        except ShardbusError as error:
+            self._give_up(error)
+
+    def _give_up(self, error: ShardbusError) -> None:
+        """The last error must not claim that nothing happened if an earlier attempt may have."""
+        if self._uncertain is not None and not error.may_have_happened:
+            error = UnknownOutcome(f"an attempt may have taken effect ({self._uncertain}), and "
+                                   f"retrying ended with {error}")
+        self._done(None, error)

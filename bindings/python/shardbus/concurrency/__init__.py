@@ -1,0 +1,1 @@
+"""Threads, event loops, and the waits between them. Nothing here touches a socket."""

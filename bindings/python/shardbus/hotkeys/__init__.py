@@ -1,0 +1,1 @@
+"""Read caches and split keys, built on the client."""

@@ -1,0 +1,1 @@
+"""Connections to nodes: sockets, handshakes, credit and routes."""

@@ -1,0 +1,259 @@
+"""What a session sends: the queue that waits for credit, and the frames. Pure."""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Callable
+from typing import Any
+
+from .. import wire
+from ..call import Call, cannot_deduplicate
+from ..error_table import Cancelled, Expired, NotAuthorised, StaleOwner, UnknownOutcome
+from .answer_backlog import AnswerBacklog
+from .open_asks import Ask, OpenAsks
+from .tell_ledger import SentTells, refuse
+
+FLUSH_BYTES = 64 << 10
+
+
+class Free(bytes):
+    """An envelope that waits in the queue like others but costs no credit."""
+
+
+class Outbox:
+    """The session decides when sending is allowed. Methods that send get its WELCOME."""
+
+    def __init__(self, answers: AnswerBacklog, counters: collections.Counter[str],
+                 peer: Callable[[], str]) -> None:
+        self.asks = OpenAsks()
+        self.tells = SentTells()
+        self.epoch = 0  # changes when a session begins or ends
+        self.flushed = 0  # messages that left the queue, ever
+        self.tell_bytes = 0  # payloads of those that wait
+        # Correlations of asks, tells as Call, answers of a worker as bytes.
+        self.waiting: collections.deque[int | Call | bytes] = collections.deque()
+        self.ready: collections.deque[bytes] = collections.deque()  # for the next frames
+        self.may_withdraw = False  # the node has the `calls` feature
+        self._answers = answers
+        self._counters = counters
+        self._peer = peer
+        self._pack = wire.packer()
+        self._granted = self._spent = (0, 0)
+
+    def session_opened(self, credit: tuple[int, int]) -> None:
+        self.epoch += 1
+        self._granted, self._spent = credit, (0, 0)
+        self.ready.clear()
+
+    def session_lost(self, why: str) -> None:
+        """What was sent and has no answer may have happened; calls that were not sent stay."""
+        self.epoch += 1
+        self.tells.lose(self._peer(), why)
+        self.asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
+        self._drop_waiting(bytes)
+        self._answers.clear()
+
+    def grant(self, credit: tuple[int, int]) -> None:
+        self._granted = (max(self._granted[0], credit[0]), max(self._granted[1], credit[1]))
+
+    def add(self, call: Call, now: float, welcome: wire.Welcome | None) -> bool:
+        """With a `welcome`, sends the call if it is next and has credit. False: it was queued."""
+        if self.waiting:
+            welcome = None
+        item = call if call.done is None else self.asks.add(call)
+        if call.handle is not None and isinstance(item, int):
+            call.handle.outbox, call.handle.correlation = self, item
+        if welcome is not None and (self._send_ask(item, call, now, welcome)
+                                    if isinstance(item, int) else self._send_tell(call)):
+            self.flushed += 1
+            return True
+        self.waiting.append(item)
+        if call.done is None:
+            self.tell_bytes += len(call.payload)
+        return False
+
+    def send_asks(self, source: collections.deque[Any], now: float, welcome: wire.Welcome) -> int:
+        """Moves a run of asks from the head of `source` into frames. Returns their payload bytes.
+
+        This equals `add` for each, at a fraction of its cost. It stops before any item that needs
+        a decision: no ask, a repeated or late one, an entity's, or one beyond the limits.
+        """
+        if self.waiting:
+            return 0
+        asks, pack, ready, tells = self.asks, self._pack, self.ready, self.tells.total
+        count, size = self._spent
+        most_count, most_size = self._granted
+        most_payload, payload_bytes = welcome.payload_bytes, 0
+        try:
+            while source and count < most_count and type(call := source[0]) is Call:
+                (name, entity_id, method, payload, deadline, done, headers, _, repeats, origin,
+                 handle, _) = call
+                left = 0 if deadline is None else int((deadline - now) * 1000)
+                if (done is None or repeats or origin or len(payload) > most_payload
+                        or (handle is not None and handle.cancelled)
+                        or (deadline is not None and not 0 < left <= wire.TIME_LEFT_MS)):
+                    break
+                envelope = wire.ask(asks.next_correlation, name, entity_id, method, payload, left,
+                                    headers, wire.FLAG_GREETED, None, pack)
+                if size + len(envelope) > most_size:
+                    break
+                if handle is not None:
+                    handle.outbox, handle.correlation = self, asks.next_correlation
+                asks.register(Ask(source.popleft(), True, tells))
+                ready.append(envelope)
+                count += 1
+                size += len(envelope)
+                payload_bytes += len(payload)
+        except (TypeError, ValueError, OverflowError):
+            pass  # the ask cannot be encoded, and `add` will say so
+        self.flushed += count - self._spent[0]
+        self._spent = (count, size)
+        return payload_bytes
+
+    def add_answer(self, envelope: bytes) -> bool:
+        """Sends it if it is next and has credit. False: it was queued."""
+        if not self.waiting and type(envelope) is bytes and self._spend(envelope):
+            self.flushed += 1
+            return True
+        self.queue_answer(envelope)
+        return False
+
+    def queue_answer(self, envelope: bytes) -> None:
+        self.waiting.append(envelope)
+        self._answers.queued(len(envelope))
+
+    def answer_now(self, envelope: bytes) -> None:
+        """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
+        self.ready.append(envelope)
+        size = len(envelope)
+        self._spent = (self._spent[0] + 1, self._spent[1] + size)
+        if self._spent[1] > self._granted[1]:
+            self._answers.overdraw(size)
+
+    def flush(self, now: float, welcome: wire.Welcome) -> None:
+        """Sends from the queue while the credit lasts."""
+        while self.waiting:
+            item = self.waiting[0]
+            if isinstance(item, int):
+                ask = self.asks.get(item)  # None if it has ended meanwhile
+                if ask is not None and not self._send_ask(item, ask.call, now, welcome):
+                    return
+            elif isinstance(item, Call):
+                if not self._send_tell(item):
+                    return
+                self.tell_bytes -= len(item.payload)
+            else:
+                if isinstance(item, Free):
+                    self.ready.append(item)
+                elif not self._spend(item):
+                    return
+                self._answers.sent(len(item))
+            self.waiting.popleft()
+            self.flushed += 1
+
+    def cancel(self, correlations: list[int]) -> None:
+        """Ends the asks that are unsent. The others stay open until the node answers them."""
+        unsent = set()
+        for correlation in correlations:
+            ask = self.asks.get(correlation)
+            if ask is not None and not ask.sent:
+                unsent.add(correlation)
+                self.asks.fail(correlation, Cancelled())
+            elif ask is not None and self.may_withdraw:
+                self.ready.append(wire.envelope(wire.Kind.WITHDRAW, ask.call.type, ask.call.id,
+                                                correlation=correlation))
+        if unsent:
+            self.flushed += len(unsent)
+            self.waiting = collections.deque(
+                item for item in self.waiting if type(item) is not int or item not in unsent)
+
+    def take_back(self) -> list[Call]:
+        """Returns the calls that were not sent, in order, and forgets them."""
+        items = [self.asks.pop(item) if isinstance(item, int) else item
+                 for item in self.waiting if not isinstance(item, bytes)]
+        self.waiting.clear()
+        self.tell_bytes = 0
+        self._answers.clear()
+        return [item if isinstance(item, Call) else item.call for item in items if item]
+
+    def deny_unsent(self, reason: str) -> None:
+        if self.asks.fail_each(lambda ask: None if ask.sent else NotAuthorised(reason)):
+            self._drop_waiting(int)
+
+    def take_frames(self, most_count: int, most_bytes: int) -> list[bytes]:
+        ready, frames, most = self.ready, [], min(FLUSH_BYTES, most_bytes)
+        if 1 < len(ready) <= most_count and sum(map(len, ready)) <= most:  # saves the loop
+            frames.append(b"".join(ready))
+            ready.clear()
+        while ready:
+            frame = [ready.popleft()]
+            size = len(frame[0])
+            while ready and len(frame) < most_count and size + len(ready[0]) <= most:
+                size += len(ready[0])
+                frame.append(ready.popleft())
+            frames.append(b"".join(frame))
+        return frames
+
+    def _drop_waiting(self, kind: type) -> None:
+        self.waiting = collections.deque(
+            item for item in self.waiting if not isinstance(item, kind))
+
+    def _send_ask(self, correlation: int, call: Call, now: float, welcome: wire.Welcome) -> bool:
+        """Sends the ask, or ends it if it must not be sent. False: it has to wait for credit."""
+        name, entity_id, method, payload, deadline, _, headers, generation, _, origin, _, _ = call
+        if call.handle is not None and call.handle.cancelled:
+            self.asks.fail(correlation, Cancelled())
+            return True
+        if call.repeats and not welcome.lifecycle:
+            self.asks.fail(correlation, cannot_deduplicate(f"node {self._peer()}"))
+            return True
+        if origin and origin.epoch != self.epoch:
+            if origin.durable:
+                self.asks.fail(correlation, _stale(call))
+                return True
+            headers = _without_activation(call)
+        left = 0
+        if deadline is not None:
+            left = min(int((deadline - now) * 1000), wire.TIME_LEFT_MS)
+            if left <= 0:
+                self.asks.fail(correlation, Expired())
+                return True
+        if not self._spend(wire.ask(correlation, name, entity_id, method, payload, left, headers,
+                                    wire.FLAG_GREETED, generation, self._pack)):
+            return False
+        self.asks.mark_sent(correlation, self.tells.total)
+        return True
+
+    def _send_tell(self, call: Call) -> bool:
+        """The same for a tell."""
+        name, entity_id, method, payload, _, _, headers, generation, _, origin, _, batch = call
+        if origin and origin.epoch != self.epoch:
+            if origin.durable:
+                refuse(call, _stale(call), self._counters)
+                return True
+            headers = _without_activation(call)
+        if not self._spend(wire.tell(name, entity_id, method, payload, headers, wire.FLAG_GREETED,
+                                     generation, self._pack)):
+            return False
+        self.tells.add(batch)
+        return True
+
+    def _spend(self, envelope: bytes) -> bool:
+        spent = (self._spent[0] + 1, self._spent[1] + len(envelope))
+        if spent[0] > self._granted[0] or spent[1] > self._granted[1]:
+            self._counters["waits_for_credit"] += 1
+            return False
+        self._spent = spent
+        self.ready.append(envelope)
+        return True
+
+
+def _without_activation(call: Call) -> dict[str, Any] | None:
+    """In a later session, the number may be that of another entity."""
+    return {key: value for key, value in (call.headers or {}).items() if key != "$act"} or None
+
+
+def _stale(call: Call) -> StaleOwner:
+    """Such a message may reveal changes that were never committed."""
+    return StaleOwner(f"a message to {call.type} was not sent, because its durable sender ended "
+                      "with the previous session; send it again from the new object")

@@ -1,0 +1,49 @@
+"""What one turn of a durable entity changed and sent (DURABLE.md)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from .. import wire
+from ..error_table import TooLarge
+from ..replies import Answer, encode_answer
+
+CHANGES_BYTES = 256 << 20
+_ITEM_OVERHEAD = 64
+
+Port = tuple[int, int]
+
+
+class Changes:
+    __slots__ = ("state", "events", "erase", "tells", "reminders", "replies", "effects",
+                 "passivates", "_size")
+
+    def __init__(self) -> None:
+        self.state: bytes | None = None
+        self.events: list[bytes] = []
+        self.erase = False
+        self.tells: list[tuple[Any, ...]] = []
+        self.reminders: list[tuple[Any, ...]] = []
+        self.replies: list[tuple[int, int, int, bytes]] = []  # to the ports of other turns
+        self.effects: list[bytes] = []  # EFFECT envelopes
+        self.passivates = False
+        self._size = _ITEM_OVERHEAD
+
+    def reserve(self, size: int) -> None:
+        """Call before adding an item, so that the handler gets the error."""
+        total = self._size + size + _ITEM_OVERHEAD
+        if total > CHANGES_BYTES:
+            raise TooLarge(f"the state, events and messages of one handler have {total} bytes, "
+                           f"limit {CHANGES_BYTES}; split the entity or the work")
+        self._size = total
+
+    def encode(self, version: int) -> bytes | None:
+        lists = self.events or self.tells or self.reminders or self.replies
+        if self.state is None and not self.erase and not lists:
+            return None
+        return wire.pack((version, self.state, self.events, self.erase, self.tells, self.reminders,
+                          self.replies))
+
+
+def envelope_of(port: Port, answer: Answer) -> bytes:
+    return encode_answer(list(port), answer) if answer[0] else wire.pack((3, 0, port, answer[1]))

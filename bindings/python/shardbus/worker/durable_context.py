@@ -1,0 +1,268 @@
+"""The context of a durable entity. It assigns everything that the entity does to a turn."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+import weakref
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any, cast
+
+from .. import checks, replies, wire
+from ..call import Call, Origin
+from ..client.client import Caller, EntityId
+from ..concurrency.scope import SCOPE, Scope
+from ..error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
+from ..errors import ShardbusError
+from ..replies import Answer
+from ..values import packing
+from .changes import Port, envelope_of
+from .context import TIMER_NAME_BYTES, Context, ReplyPort
+
+if TYPE_CHECKING:
+    from .durable_turn import DurableTurn
+    from .journal import Journal
+    from .worker import Worker
+
+_ROLLED_BACK = "the entity was rolled back before it replied"
+_STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
+_SAVE = 3  # the effect that asks for this method
+SAVE_METHOD = "$save"
+
+
+class DurableContext(Context):
+    _journal: Journal  # exists before the entity does
+
+    def __init__(self, worker: Worker, type_name: str, entity_id: bytes, epoch: int) -> None:
+        super().__init__(worker, type_name, entity_id, epoch)
+        # Never held while the entity's code runs. Reentrant, since a collected port answers.
+        self._lock = threading.RLock()
+        self._emitting = threading.RLock()  # threads must apply events in their stored order
+        self._open: dict[DurableTurn, None] = {}  # started and not reported; only reads overlap
+        self._rolled_back = False
+        self._stopped = False
+        self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
+        self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
+
+    def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
+        return Caller.entity(cast(Caller, _EntityCaller(self)), type_name, entity_id)
+
+    def port(self, address: Sequence[int]) -> ReplyPort:
+        return self._keep(super().port(address))
+
+    @property
+    def revision(self) -> int:
+        return self._journal.revision
+
+    def emit(self, event: Any) -> None:
+        with self._emitting:
+            turn = self._turn_for("emit", writes=True)
+            replayed = self._journal.record(event, turn.changes)
+            try:
+                self._journal.apply(replayed)
+            except BaseException as error:
+                turn.spoil(f"apply failed: {replies.describe(error)}")  # even if it is caught
+                raise
+
+    def erase(self) -> None:
+        with self._emitting:
+            self._turn_for("erase", writes=True).changes.erase = True
+
+    def passivate(self) -> None:
+        with self._lock:
+            turn = self._turn()
+            if turn is None:
+                super().passivate()
+            else:
+                self._request_passivation()
+                turn.changes.passivates = True
+
+    def _reminder(self, what: int, name: str, delay_ms: int = 0, period_ms: int = 0,
+                  method: str = "", payload: bytes = b"") -> None:
+        checks.text("reminder name", name, 0, TIMER_NAME_BYTES)
+        with self._emitting, self._lock:
+            changes = self._turn_for("change a reminder", writes=False).changes
+            changes.reserve(len(name.encode()) + len(method.encode()) + len(payload))
+            changes.reminders.append((what, name.encode(), delay_ms, period_ms, method, payload))
+
+    # --- which turn ---
+
+    def _turn(self) -> DurableTurn | None:
+        """Threads and older tasks do not know the turn, but a handler may be waiting for them."""
+        scope = SCOPE.get()
+        if scope in self._open:
+            return scope
+        if len(self._open) != 1:
+            return None
+        (turn,) = self._open
+        return turn if turn.writes or isinstance(scope, _EntityCaller) else None
+
+    def _turn_for(self, action: str, writes: bool) -> DurableTurn:
+        self._refuse_in_apply(action)
+        with self._lock:
+            turn = self._turn()
+        if turn is None or turn.sealed:
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} outside a handler or "
+                               "hook; send it a message that does")
+        if writes and not turn.writes:
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} in a read-only handler; "
+                               "remove @read_only")
+        return turn
+
+    def _refuse_in_apply(self, action: str) -> None:
+        if self._journal.applier == threading.get_ident():
+            raise RuntimeError(f"{self.type} {self.id!r} cannot {action} in `apply`, which runs "
+                               "again at each recovery; do that in the handler")
+
+    # --- output ---
+
+    def _hold_tell(self, call: Call, caller: object) -> bool:
+        if caller is not self._worker or call.type.startswith("$"):
+            return False
+        self._refuse_in_apply("tell")
+        self._worker._own_link()  # raises in a forked child, whose turn is never committed
+        if len(call.payload) > (limit := self._payload_limit()):
+            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
+        with self._lock:
+            turn = self._turn()
+            if turn is None or self._discarded:
+                return False
+            head = (call.type, call.id, call.method, call.headers)
+            turn.changes.reserve(len(wire.pack(head)) + len(call.payload))
+            turn.changes.tells.append((*head, call.payload))
+            return True
+
+    def _fence(self, call: Call, caller: object) -> Call:
+        """Makes the node hold the call until the state that it may reveal is committed."""
+        if caller is not self._worker:
+            return call
+        self._refuse_in_apply("ask")
+        lost = self._discarded or self.epoch != self._worker._protocol.epoch
+        if lost or (self._rolled_back and SCOPE.get() not in self._open):
+            raise StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the "
+                             "store; stop its background work")
+        self._flush_reports()
+        return call._replace(headers={**(call.headers or {}), "$act": self._activation},
+                             origin=Origin(self.epoch, True))
+
+    def _send_effect(self, envelope: bytes) -> None:
+        with self._lock:
+            turn = self._turn()
+            if turn is not None:
+                turn.changes.reserve(len(envelope))
+                turn.changes.effects.append(envelope)
+            elif not self._rolled_back:
+                super()._send_effect(envelope)
+
+    def _reply(self, address: wire.Correlation, value: object) -> None:
+        if address is not None:
+            payload, limit = packing.pack(value), self._payload_limit()
+            if len(payload) <= limit:
+                self._answer(address, (0, payload))
+            else:
+                self._fail(address, replies.too_large(len(payload), limit))
+
+    def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
+        if address is not None:
+            self._answer(address, replies.answer_of(error))
+
+    def _answer(self, address: Any, answer: Answer) -> None:
+        port = (address[0], address[1])
+        with self._lock:
+            turn = self._turn()
+            if turn is None or port not in turn.answers:
+                turn = next((other for other in self._open if port in other.answers), turn)
+            unsaved = turn is None or (turn.sealed and turn.writes)
+            reveals_state = answer[0] in (0, Rejected.code)
+            if unsaved and reveals_state and not (self._rolled_back or self._discarded):
+                self._answer_after_save(port, answer)
+            elif turn is not None:
+                turn.hold_answer(port, answer)
+            elif self._discarded:
+                self._worker._drop_answers(1)
+            else:
+                if self._rolled_back and reveals_state:
+                    answer = (HandlerFailed.code, _ROLLED_BACK.encode())
+                self._flush_reports()
+                self._worker.answer(envelope_of(port, answer), self.epoch)
+
+    def _answer_after_save(self, port: Port, answer: Answer) -> None:
+        """A reply from outside a handler may reveal changes that are not committed yet."""
+        self._late.append((port, answer))
+        if self._stopped:
+            self._fail_late_answers()
+        elif len(self._late) == 1:
+            self._flush_reports()
+            super()._send_effect(
+                wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
+
+    def _fail_late_answers(self) -> None:
+        while self._late:
+            self._worker.answer(envelope_of(self._late.pop()[0], _STOPPED), self.epoch)
+
+    def _keep(self, port: ReplyPort) -> ReplyPort:
+        with self._lock:
+            if self._kept_ports is None:
+                self._kept_ports = weakref.WeakSet()
+            self._kept_ports.add(port)
+        return port
+
+    def _fail_kept_ports(self) -> None:
+        """Their callers would otherwise wait until the old object is collected."""
+        with self._lock:
+            for port in list(self._kept_ports or ()):
+                port.fail(HandlerFailed(_ROLLED_BACK))
+
+    def _flush_reports(self) -> None:
+        self._worker.link.call(self._worker._protocol.turns.flush)
+
+    def _payload_limit(self) -> int:
+        welcome = self._worker._session.welcome
+        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
+
+
+class _EntityCaller(Scope):
+    """Stands in for the worker, and gives a scope to threads that inherit no context variables."""
+
+    __slots__ = ()
+    context: DurableContext
+
+    def __init__(self, context: DurableContext) -> None:
+        self.context = context
+        self.gate = self.runner = self.sender = self.signal = None
+        self.is_invoke = False
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.context._worker, name)
+
+    def tell(self, *arguments: Any) -> None:
+        with self._scoped():
+            self.context._worker.tell(*arguments)
+
+    def ask_future(self, *arguments: Any, **named: Any) -> Any:
+        with self._scoped():
+            return self.context._worker.ask_future(*arguments, **named)
+
+    async def ask_async(self, *arguments: Any) -> Any:
+        with self._scoped():
+            return await self.context._worker.ask_async(*arguments)
+
+    def _stamped(self, call: Call, waits: bool) -> Call:
+        with self._scoped():
+            return self.context._worker._stamped(call, waits)
+
+    def holds(self, call: Call, caller: object) -> bool:
+        return self.context._hold_tell(call, caller)
+
+    def stamp(self, call: Call, caller: object, waits: bool) -> Call:
+        return self.context._fence(call, caller)
+
+    @contextlib.contextmanager
+    def _scoped(self) -> Iterator[None]:
+        if SCOPE.get() is None:
+            SCOPE.set(self)
+        try:
+            yield
+        finally:
+            if SCOPE.get() is self:
+                SCOPE.set(None)

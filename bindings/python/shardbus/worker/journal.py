@@ -1,0 +1,122 @@
+"""Keeps a durable entity in step with its stored state, events and revision."""
+
+from __future__ import annotations
+
+import threading
+from typing import Any
+
+from ..values.codec import Declaration
+from ..values.events import EventCodec
+from ..values.packing import unpack
+from .binding import EntityClass
+from .changes import Changes
+
+
+class Journal:
+    __slots__ = ("_kind", "_options", "_entity", "revision", "_state_revision", "_stored",
+                 "applier")
+
+    def __init__(self, kind: EntityClass, revision: int, state_revision: int) -> None:
+        self._kind = kind
+        self._options = kind.durability
+        self._entity: Any = None  # once it is recovered
+        self.revision = revision
+        self._state_revision = state_revision
+        self._stored: bytes | None = None  # a state that need not be written again
+        self.applier: int | None = None  # the thread that is in `apply`
+
+    def load(self, entity: Any, version: int, state: bytes) -> Any:
+        """Returns the result of the entity's `load`, which may be awaitable."""
+        codec = self._kind.state.codec(entity)
+        if version != self._options.version:
+            state = codec.pack(self._upgrade(entity, "state", version, state))
+        elif self._options.persistence == "state":
+            self._stored = state
+        return codec.load(entity, state)
+
+    def replay(self, entity: Any, events: list[tuple[int, bytes]]) -> None:
+        self.revision -= len(events)
+        for version, data in events:
+            codec, self._stored = self._events(entity), None
+            self.revision += 1
+            if version == self._options.version:
+                event = codec.restore(unpack(data))
+            else:
+                event = codec.upgraded(self._upgrade(entity, "event", version, data))
+            self._apply(entity, event)
+        self._entity = entity
+
+    def record(self, event: object, changes: Changes) -> Any:
+        """Returns the value for `apply`. If this raises, nothing has changed."""
+        if self._entity is None:
+            raise RuntimeError("cannot emit before the entity is recovered; emit from a handler "
+                               "or an on_activate hook")
+        data, replayed = self._events(self._entity).encode(event)
+        if self._options.persistence == "events":
+            changes.reserve(len(data))
+            changes.events.append(data)
+            self.revision += 1
+        return replayed
+
+    def apply(self, event: object) -> None:
+        self._apply(self._entity, event)
+
+    def needs_state(self) -> bool:
+        return (self._options.persistence == "state"
+                or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
+
+    def save(self, state: object, changes: Changes) -> None:
+        # Equal bytes are checked too: what changed may be just what they leave out.
+        data = self._kind.state.codec(self._entity).encode(self._entity, state)
+        if data == self._stored:
+            return
+        changes.reserve(len(data) - len(changes.state or b""))
+        if self._options.persistence == "state":
+            self.revision += changes.state is None
+            self._stored = data
+        changes.state, self._state_revision = data, self.revision
+
+    def matches_store(self) -> bool:
+        """False if in doubt. A state that is built from events changes only with an event."""
+        if self._options.persistence == "events":
+            return True
+        if self._stored is None or self._kind.is_async("save"):
+            return False
+        state, entity = self._kind.state, self._entity
+        try:
+            return state.codec(entity).encode(entity, state.save(entity)) == self._stored
+        except Exception:  # the handler left it half changed
+            return False
+
+    def release(self) -> None:
+        """The entity refers to its context, so it would otherwise wait for the cycle collector."""
+        self._entity = self._stored = None
+
+    def _apply(self, entity: Any, event: object) -> None:
+        self.applier = threading.get_ident()
+        try:
+            entity.apply(event)
+        finally:
+            self.applier = None
+
+    def _upgrade(self, entity: Any, what: str, version: int, data: bytes) -> Any:
+        current, hook = self._options.version, f"upgrade_{what}"
+        problem = f"the stored {what} has version {version}, but the type has version {current}"
+        if version > current:
+            raise ValueError(f"{problem}; run the newer code")
+        if not hasattr(entity, hook):
+            raise ValueError(f"{problem}; add `def {hook}(self, version, {what})`")
+        old = unpack(data)
+        new = getattr(entity, hook)(version, old)
+        if new is None and old is not None:  # the next save would make the loss permanent
+            raise ValueError(f"{hook} returned None for version {version}; return the new {what}")
+        return new
+
+    def _events(self, entity: Any) -> EventCodec:
+        if self._kind.events is None:
+            if not hasattr(entity, "apply"):
+                raise TypeError(f"{self._kind.cls.__name__} has an event but no apply; add "
+                                "`def apply(self, event)`")
+            declared = Declaration.of(entity.apply, "apply", self._kind.scope)
+            self._kind.events = EventCodec(declared, self._kind.state.strict)
+        return self._kind.events

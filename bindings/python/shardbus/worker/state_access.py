@@ -1,0 +1,143 @@
+"""Where a hosted class keeps its state: in a declared attribute, or behind `save` and `load`."""
+
+from __future__ import annotations
+
+import copy
+import inspect
+import logging
+import types
+import typing
+from typing import Any
+
+from ..error_table import InvalidArgument
+from ..values import hints
+from ..values.codec import Declaration, Unwritable
+from ..values.packing import UNNAMED
+from ..values.records import declared_record
+from ..values.stand_in import Place, empty_places
+from ..values.states import DeclaredStateCodec, SavedStateCodec
+from .durability import Durability, state_owner
+
+LOG = logging.getLogger("shardbus")
+
+_UNSET = object()
+
+
+class SavedState:
+    """For a class with `save` and `load`, or with no state to keep."""
+
+    def __init__(self, cls: type, scope: hints.Names, options: Durability) -> None:
+        self._cls, self._scope, self._options = cls, scope, options
+        self.strict = options.strict_state
+        self._codec: SavedStateCodec | None = None
+        self._empty: set[Place] | None = None  # in a new entity
+
+    def construct(self, context: object) -> Any:
+        entity = self._cls(context)
+        if self._empty is None:
+            self._empty = empty_places(entity) if hasattr(self._cls, "load") else set()
+        return entity
+
+    def may_save(self, entity: Any) -> bool:
+        """Decides without running application code, which the driver's thread must not do."""
+        cls = type(entity)
+        return (hasattr(cls, "save") or hasattr(cls, "__getattr__")
+                or "save" in getattr(entity, "__dict__", ()))
+
+    def save(self, entity: Any) -> Any:
+        return entity.save() if hasattr(entity, "save") else NotImplemented
+
+    def codec(self, entity: Any) -> SavedStateCodec:
+        if self._codec is None:
+            declared = Declaration.of(entity.load, "load", self._scope)
+            self._codec = SavedStateCodec(declared, self.strict, self._options.durable,
+                                          self._empty or set())
+        return self._codec
+
+    def hand_over(self, entity: Any, state: object) -> bytes | None:
+        if not hasattr(entity, "load"):  # the next host may have one
+            return UNNAMED.pack(state)
+        return self.codec(entity).encode(entity, state)
+
+    def take_over(self, entity: Any, data: bytes) -> Any:
+        return self.codec(entity).load(entity, data) if hasattr(entity, "load") else None
+
+
+class DeclaredState:
+    """For a class with `state: SomeType`.
+
+    If the type needs no `save`, the annotation may date from 0.2.0, which ignored it. Such a class
+    assigns `self.state` itself, and is then not `strict` unless it asks to be.
+    """
+
+    def __init__(self, cls: Any, declared: Declaration, strict: bool) -> None:
+        self._cls, self._declared = cls, declared
+        self.strict = strict
+        self._default = _class_default(cls)
+        self._is_provided = False  # an entity has kept the state that it was given
+        self._codec: DeclaredStateCodec | None = None
+
+    def construct(self, context: object) -> Any:
+        cls, initial = self._cls, self._initial()
+        entity = cls.__new__(cls) if cls.__new__ is object.__new__ else cls.__new__(cls, context)
+        if initial is not _UNSET:
+            entity.state = initial
+        if cls.__init__ is not object.__init__:
+            entity.__init__(context)
+        if self.strict and not hasattr(entity, "state"):
+            raise TypeError(f"a new {cls.__name__} has no state; give each of its fields a "
+                            "default, or set self.state in __init__")
+        self._is_provided |= getattr(entity, "state", None) is initial
+        return entity
+
+    def _initial(self) -> Any:
+        if self._default is not _UNSET:
+            return _UNSET if hasattr(self._default, "__get__") else copy.deepcopy(self._default)
+        try:
+            return hints.origin(self._declared.hint)()
+        except (TypeError, ValueError):  # it needs arguments, which the entity may have
+            return _UNSET
+
+    def may_save(self, entity: Any) -> bool:
+        return True
+
+    def save(self, entity: Any) -> Any:
+        return entity.state if self.strict else getattr(entity, "state", NotImplemented)
+
+    def codec(self, entity: Any) -> DeclaredStateCodec:
+        if self._codec is None:
+            self._codec = DeclaredStateCodec(self._declared, self.strict or self._is_provided)
+        return self._codec
+
+    def hand_over(self, entity: Any, state: object) -> bytes | None:
+        try:
+            return self.codec(entity).encode(entity, state)
+        except Unwritable as error:
+            if self.strict or self._is_provided:
+                raise
+            LOG.warning("a %s moves without its state (strict_state=True would refuse the move): "
+                        "%s", self._cls.__name__, error)
+            return None
+
+    def take_over(self, entity: Any, data: bytes) -> Any:
+        self.codec(entity).load(entity, data)
+
+
+def _class_default(cls: type) -> Any:
+    default = inspect.getattr_static(cls, "state", _UNSET)
+    return _UNSET if type(default) is types.MemberDescriptorType else default
+
+
+def state_access(cls: type, scope: hints.Names, options: Durability) -> SavedState | DeclaredState:
+    if owner := state_owner(cls):
+        names = {**hints.names_of(owner, {}), **scope}
+        hint = hints.resolve(hints.own_annotations(owner)["state"], names)
+        strict = options.strict_state or options.needs_save
+        if strict and (hint is Any or hints.origin(hint) is typing.ClassVar):
+            raise InvalidArgument(f"the annotation of {cls.__name__}.state gives no type at run "
+                                  "time; name a class, and import it outside TYPE_CHECKING")
+        if strict or (declared_record(hint) and _class_default(cls) is _UNSET
+                      and not hasattr(cls, "__getattr__")):  # which may supply `save`
+            place = f"the type of {cls.__name__}.state"
+            return DeclaredState(cls, Declaration(hint, names, place), strict)
+    return SavedState(cls, scope, options)

@@ -1,0 +1,290 @@
+"""Running entities for a cluster: classes marked with `@host`, run by a Worker.
+
+Recipe and rules: PROTOCOL.md section 10.3.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+import os
+import signal
+import sys
+import threading
+from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
+
+from .. import behaviour, checks, clock, wire
+from ..concurrency import blocking
+from ..concurrency.ask_limit import AskLimit
+from .binding import EntityClass
+from ..client.client import Caller, listed, new_sender
+from .context import Context as Context
+from .context import ReplyPort as ReplyPort
+from ..session.credentials import KeyPath, credentials
+from .durability import Durability
+from ..error_table import ConfigMismatch, InvalidArgument
+from .event_loop import HandlerLoop, handler_variables
+from .executor import Executor
+from ..session.link import Link, green_threads
+from .placement import Placement, RebalancePolicy
+from ..concurrency.pool import Pool, leave_pool
+from ..concurrency.scope import SCOPE
+from ..session.session import Settings
+from ..values.hints import classes_in
+from .worker_protocol import WorkerProtocol
+from ..session.worker_session import WorkerSession
+
+STOP_PATIENCE = 5.0
+FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
+MAX_THREADS = 4096
+WINDOW = (256, 4 << 20)  # envelopes and bytes that the node may send ahead
+BACKLOG = (32768, 32 << 20)  # unfinished messages and their bytes, with the default window
+MAX_WAITING = 2 * BACKLOG[0]  # send queue: every unfinished message may reply and call at once
+
+_Class = TypeVar("_Class", bound=type)
+
+
+class HostedType(NamedTuple):
+    name: str
+    shard_count: int
+    settings: dict
+    placement: Placement
+    durability: Durability
+    validate: bool
+
+
+def _interrupt(*_: object) -> None:
+    raise KeyboardInterrupt
+
+
+def _leave_worker_in_child() -> None:
+    """A process that a handler forks is no handler, and multiprocessing ends it with SIGTERM."""
+    if signal.getsignal(signal.SIGTERM) is _interrupt:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    SCOPE.set(None)
+    blocking.IN_HANDLER.set(False)
+    leave_pool()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_leave_worker_in_child)
+
+
+def host(name: str, shards: int = 256, *,
+         persistence: Optional[Literal["none", "state", "events"]] = None, remember: bool = False,
+         reads: Literal["checked", "leased"] = "checked", snapshot_every: int = 100,
+         keep_events: Optional[int] = None, version: int = 1,
+         idle_timeout: Optional[float] = None, max_active: Optional[int] = None,
+         eviction: Literal["lru", "segmented_lru"] = "lru",
+         on_failure: Literal["resume", "restart"] = "resume",
+         restart_backoff: float = 0.1, restart_backoff_max: float = 10.0,
+         slow_handler: Optional[float] = 1.0, mailbox_messages: int = 1000,
+         operation_window: int = 250_000,
+         singletons: Iterable[Union[str, bytes]] = (),
+         placement: Literal["least-shards", "rendezvous", "weighted", "ring",
+                            "load-aware"] = "least-shards",
+         allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
+         rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
+         validate: bool = False,
+         max_concurrency: Optional[int] = None) -> Callable[[_Class], _Class]:
+    """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
+
+    The class is made with a Context. Its public methods are the entity's methods. A declared
+    `state: SomeDataclass`, or `save()` and `load(state)`, carry its state through planned moves,
+    and with `persistence` through crashes.
+
+    Times are in seconds. README.md describes the options, under "Type options".
+    """
+
+    if isinstance(name, type):
+        raise InvalidArgument(
+            f"@shardbus.host of {name.__name__} has no type; write @shardbus.host(\"TYPE\")")
+    checks.text("type", name, 1, wire.TYPE_BYTES)
+    checks.whole(f"shards of {name!r}", shards, 1, wire.SHARD_COUNT)
+    settings = behaviour.settings(
+        idle_timeout=idle_timeout, max_active=max_active, eviction=eviction, on_failure=on_failure,
+        restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
+        slow_handler=slow_handler, mailbox_messages=mailbox_messages,
+        operation_window=operation_window, singletons=singletons, max_concurrency=max_concurrency)
+    placed = Placement(placement, allocation_strategy, partitioner, rebalance)
+    durability = Durability("none" if persistence is None else persistence, remember, reads,
+                            snapshot_every, keep_events, version, strict_state)
+    checks.flag("validate", validate)
+    settings.update(durability.encode())
+
+    def mark(cls: _Class) -> _Class:
+        frame = sys._getframe(1)
+        if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
+            cls.__shardbus_scope__ = classes_in(frame.f_locals)
+        durability.check_class(cls)
+        cls.__shardbus_type__ = HostedType(name, shards, settings, placed, durability, validate)
+        return cls
+
+    return mark
+
+
+class Worker(Caller):
+    """Runs the given classes for one node at a time, at first for a random one of `addresses`.
+
+    An entity handles one message at a time. `async def` handlers share one event loop; the others
+    run on `threads` threads and may block.
+
+    `client_key` and `server_key` are as for a Client. `start` raises NotAuthorised if the key is
+    refused or may not host a type. If that happens later, the worker logs it and keeps trying.
+    """
+
+    def __init__(self, addresses: Union[str, Sequence[str]], classes: Iterable[type], *,
+                 threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW,
+                 client_key: KeyPath = None, server_key: KeyPath = None):
+        hosted = checks.hosted(classes).values()
+        self._classes = {
+            mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability,
+                                   mark.validate)
+            for cls, mark in hosted}
+        types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
+        behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}
+        options = {mark.name: behaviour.describe(behaviours.get(mark.name, {}))
+                   + mark.placement.needs_lifecycle() for _, mark in hosted}
+        needs = ", ".join(f"{key} ({', '.join(used)})" for key, used in options.items() if used)
+        stored = ", ".join(f"{key} ({option})" for key, used in options.items()
+                           for option in used if option in ("persistence", "remember"))
+        limited = ", ".join(f"{key} (max_concurrency)" for key, used in options.items()
+                            if "max_concurrency" in used)
+        sender = new_sender()
+        # Workers with the same list would otherwise all go to its first node.
+        settings = Settings("worker", sender, name, cluster, types, window,
+                            addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
+                            behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored,
+                            credentials=credentials(client_key, server_key), needs_calls=limited)
+        self._session = WorkerSession(settings)
+        Caller.__init__(self, Link(self._session))
+        self._backlog = BACKLOG if tuple(window) == WINDOW else window
+        self._pool = Pool(checks.whole("threads", threads, 1, MAX_THREADS), "shardbus-entity")
+        self._executor: Optional[Executor] = None
+        self._serving_on: Optional[HandlerLoop] = None
+
+    def _check_unused(self) -> None:
+        if self._executor is not None:
+            raise RuntimeError("a worker can only be started once; create a new Worker")
+        if patched := green_threads():
+            raise ConfigMismatch(f"a worker needs real threads, but {patched} has replaced them; "
+                                 "run it in its own process, with `python3 -m shardbus worker`")
+
+    def _launch(self, loop: Optional[HandlerLoop]) -> None:
+        self._check_unused()
+        handler_loop = loop or HandlerLoop(None)
+        self._executor = Executor(self._pool, handler_loop, self.link)
+        self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
+        self._protocol = self._session.handler = WorkerProtocol(
+            self, self._classes, self._executor, handler_variables(), self._backlog)
+        self.link.start()
+
+    def _ask_capacity(self) -> int:
+        welcome = self._session.welcome
+        if self._session.has_calls:  # such a node renews credit however many asks are open
+            return sys.maxsize
+        return welcome.credit[0] // 2 if welcome else 0
+
+    # --- from any thread ---
+
+    def start(self, timeout: float = 5.0) -> Worker:
+        """Starts in the background; returns once the node has said welcome."""
+        self._launch(self._serving_on)
+        try:
+            self.link.wait_welcome(timeout)
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def stop(self, timeout: float = STOP_PATIENCE) -> None:
+        """Finishes one window of messages, hands the entities back to the node and ends.
+
+        In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
+        An entity whose handler is not done then loses its state. Large states that are on their way
+        to the node extend the time, and so do tells that wait for credit from a live node.
+        """
+        if self.link.runs():
+            parted = blocking.Event()
+            self.link.call(lambda: self._protocol.leave(parted))
+            if not parted.wait(timeout * FINISH_SHARE):
+                self.link.call(self._protocol.return_unstarted)
+                self.link.call(self._pool.rescue)
+                if not self._wait_for_states(parted, timeout * (1 - FINISH_SHARE)):
+                    self.link.call(self._protocol.abandon)
+            self.link.stop()
+        if self._executor is not None:
+            self._executor.close()
+
+    def _wait_for_states(self, parted: blocking.Event, patience: float) -> bool:
+        parts = self._protocol.turns.parts
+        while True:
+            before = parts.progress
+            if parted.wait(patience):
+                return True
+            if parts.progress == before:
+                return False
+
+    def run(self, timeout: float = 5.0) -> None:
+        """Runs until Ctrl-C or SIGTERM. Only the main thread hears of these."""
+        hears = threading.current_thread() is threading.main_thread()
+        before = signal.signal(signal.SIGTERM, _interrupt) if hears else None
+        try:
+            self.start(timeout)
+            while not self.link.wait_over(1.0):
+                pass
+        except KeyboardInterrupt:
+            pass
+        finally:
+            self.stop()
+            if hears:
+                signal.signal(signal.SIGTERM, before)
+
+    async def serve(self, timeout: float = 5.0) -> None:
+        """`run` for asyncio, with `async def` handlers on the caller's loop; cancel it to stop."""
+        self._check_unused()
+        self._serving_on = HandlerLoop(asyncio.get_running_loop())
+        # Not the loop's default executor, which stuck handlers may have filled.
+        control = Pool(1, "shardbus-control")
+        try:
+            await asyncio.wrap_future(
+                control.submit(contextvars.copy_context().run, self.start, timeout))
+            await asyncio.Event().wait()
+        finally:
+            self.link.stop_waiting()
+            stopped = control.submit(self.stop)
+            closed = control.submit(self._serving_on.close)  # also if `start` never ran
+            control.stop()
+            await asyncio.shield(asyncio.wrap_future(closed))
+            stopped.result()
+
+    def __enter__(self) -> Worker:
+        return self.start()
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def answer(self, envelope: bytes, epoch: int) -> None:
+        """Sends a reply or error of the session `epoch`."""
+        self._session.answers.posted(len(envelope))
+        self.link.call(functools.partial(Worker._send_answer, self, envelope, epoch))
+
+    def _send_answer(self, envelope: bytes, epoch: int) -> None:
+        if epoch == self._protocol.epoch:
+            self._session.answer(envelope, clock.now())
+        else:
+            self._protocol.answers_dropped(1)
+        self._session.answers.arrived(len(envelope))
+
+    def _drop_answers(self, count: int) -> None:
+        self.link.call(lambda: self._protocol.answers_dropped(count))
+
+    def _send_effect(self, envelope: bytes, epoch: int) -> None:
+        self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))
+
+    def command(self, envelope: bytes, epoch: int) -> None:
+        if epoch == self._protocol.epoch:
+            # Behind the answers of the messages that were handled before.
+            self.link.call(lambda: epoch == self._protocol.epoch
+                           and self.link.session.answer_free(envelope, clock.now()))

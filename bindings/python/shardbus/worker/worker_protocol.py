@@ -1,0 +1,193 @@
+"""What a worker's session does with and without the `lifecycle` feature: credit and leaving.
+
+Everything here runs on the link's thread.
+"""
+
+from __future__ import annotations
+
+import contextvars
+import logging
+import math
+import threading
+from typing import TYPE_CHECKING
+
+from .. import clock, wire
+from ..session.session import Handler, Session
+from .activation import Activation
+from .binding import EntityClass
+from .context import Context
+from .durable_activation import DurableActivation
+from .durable_context import DurableContext
+from .executor import Executor
+from .shard_delivery import ShardDelivery
+from .turn_delivery import TurnDelivery
+
+if TYPE_CHECKING:
+    from .worker import Worker
+
+LOG = logging.getLogger("shardbus")
+DROP_LOG_SECONDS = 10.0
+
+
+class Credit:
+    """Lets the node send one window ahead, while unfinished messages stay within `backlog`.
+
+    The node has one queue per worker. Reading past a busy entity's messages is the only way to
+    reach those of the others.
+    """
+
+    def __init__(self, session: Session, backlog: tuple[int, int]) -> None:
+        self._session = session
+        self._window = session.settings.credit
+        self._step = [max(1, part // 4) for part in self._window]
+        self._due = (self._window[0] + self._step[0], self._window[1] + self._step[1])
+        self._by_window = list(self._window)
+        self._by_backlog = list(backlog)
+
+    def received(self, count: int, size: int) -> None:
+        self._by_window[0] += count
+        self._by_window[1] += size
+        self._renew()
+
+    def finished(self, size: int) -> None:
+        limit, window = self._by_backlog, self._by_window
+        was_limiting = limit[0] < window[0] or limit[1] < window[1]
+        limit[0] += 1
+        limit[1] += size
+        if was_limiting:
+            self._renew()
+
+    def _renew(self) -> None:
+        count = min(self._by_window[0], self._by_backlog[0])
+        total = min(self._by_window[1], self._by_backlog[1])
+        if count >= self._due[0] or total >= self._due[1]:
+            self._due = (count + self._step[0], total + self._step[1])
+            self._session.grant(count, total)
+
+
+class WorkerProtocol(Handler):
+    def __init__(self, worker: Worker, classes: dict[str, EntityClass], executor: Executor,
+                 variables: contextvars.Context, backlog: tuple[int, int]) -> None:
+        self.worker = worker
+        self.session = worker._session
+        self.classes = classes
+        self._variables = variables
+        self._backlog = backlog
+        self.credit = Credit(self.session, backlog)
+        self.epoch = 0  # changes with the session; output of an older epoch is discarded
+        self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
+        self._left: threading.Event | None = None  # exists once the worker is leaving
+        self._node_has_all = False
+        self._arrived = 0
+        self._log_drops_at = 0.0
+        # A session uses one of them, but handlers of an earlier session may still be running.
+        self.shards = ShardDelivery(self, executor)
+        self.turns = TurnDelivery(self, executor)
+        self._modes: tuple[ShardDelivery | TurnDelivery, ...] = (self.shards, self.turns)
+
+    # --- from the session ---
+
+    def session_opened(self) -> None:
+        LOG.info("serving %s at %s", ", ".join(self.classes), self.session.peer)
+        self.epoch = self.session.outbox.epoch
+        self.credit = Credit(self.session, self._backlog)
+
+    def session_lost(self) -> None:
+        self.epoch = self.session.outbox.epoch
+        for mode in self._modes:
+            mode.session_lost()
+        self.given_back()
+
+    def lease_renewed(self) -> None:
+        for mode in self._modes:
+            mode.resume()
+
+    def answers_drained(self) -> None:
+        self.worker.link.call(self.lease_renewed)
+
+    def given_back(self) -> None:
+        if self._left is not None:
+            self._node_has_all = True
+            self.idle()
+
+    def invoked(self, invokes: wire.Invokes) -> None:
+        first = self._arrived + 1
+        self._arrived += len(invokes)
+        self.credit.received(len(invokes), sum([size for _, size in invokes]))
+        self.turns.put(invokes, first)
+
+    def received(self, envelope: wire.Envelope) -> None:
+        value, size = envelope.value, envelope.size
+        if envelope.kind in wire.COUNTED:
+            self.credit.received(1, size)
+            if isinstance(value, wire.Reply):
+                self.credit.finished(size)
+                return
+            self._arrived += 1
+        if isinstance(value, wire.TurnRequest):
+            self.turns.put([(value, size)], self._arrived)
+        elif isinstance(value, wire.Cancel):
+            self.turns.cancel(value)
+        elif isinstance(value, wire.Part):
+            self.turns.parts.add(value)
+        elif envelope.kind is wire.Kind.ABORT:
+            self.turns.abort(value)
+        elif envelope.kind is wire.Kind.PART_ACK:
+            self.turns.parts.acknowledged(value)
+        else:
+            self.shards.received(value, size, self._arrived)
+
+    # --- from both modes ---
+
+    @property
+    def leaving(self) -> bool:
+        return self._left is not None
+
+    def new_activation(self, type_name: str, entity_id: bytes) -> Activation:
+        kind = self.classes[type_name]
+        if kind.durable:
+            durable = DurableContext(self.worker, type_name, entity_id, self.epoch)
+            return DurableActivation(kind, durable, self._variables)
+        context = Context(self.worker, type_name, entity_id, self.epoch)
+        return Activation(kind, context, self._variables)
+
+    def answers_dropped(self, count: int) -> None:
+        """The node never sees these, so only the worker can count them."""
+        self.session.counters["replies_dropped"] += count
+        if count and clock.now() >= self._log_drops_at:
+            self._log_drops_at = clock.now() + DROP_LOG_SECONDS
+            LOG.warning("a reply was dropped because its entity was discarded or its session "
+                        "ended (%d so far)", self.session.counters["replies_dropped"])
+
+    def idle(self) -> None:
+        if self._left and self._node_has_all and not any(mode.busy for mode in self._modes):
+            self._left.set()
+
+    # --- from the worker, as it stops ---
+
+    def leave(self, left: threading.Event) -> None:
+        """Returns all shards to the node, and sets `left` when nothing remains.
+
+        There may be no other host, so the oldest window of messages is still handled here. The
+        whole backlog could outlast the node's handoff_timeout, which would lose the state.
+        """
+        self._left = left
+        window = self.session.settings.credit[0]
+        oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
+        room = window - len(oldest)
+        self.finish_up_to = self._arrived + room if room >= 0 else oldest[window - 1]
+        if not self.session.give_back():
+            self._node_has_all = True
+        self.idle()
+
+    def return_unstarted(self) -> None:
+        self.finish_up_to = 0
+        for mode in self._modes:
+            mode.return_unstarted()
+
+    def abandon(self) -> None:
+        names = [str(busy) for mode in self._modes for busy in mode.busy_activations()]
+        LOG.warning("the worker stops before it has given everything back; handlers run in: %s",
+                    ", ".join(names) or "none")
+        for mode in self._modes:
+            mode.drop_all()
