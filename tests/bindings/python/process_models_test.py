@@ -58,7 +58,8 @@ class TestWorkerProgram:
                               capture_output=True, text=True, check=False)
         assert r"a\x1b[2J\x0d\xe2\x80\xae\x0aERROR forged" in done.stderr
         worker.wait_for_log("  ERROR forged")
-        assert r"a\x1b[2J\x0d\xe2\x80\xae" in worker.log() and "\x1b" not in worker.log()
+        log = "".join(worker.lines())
+        assert r"a\x1b[2J\x0d\xe2\x80\xae" in log and "\x1b" not in log
 
 
 def run(node, program):
@@ -91,6 +92,18 @@ shardbus.Worker({node.address!r}, [Parent]).start()
 
 
 @pytest.mark.full
+def test_the_greenlet_of_a_client_ends_in_a_forked_child(node):
+    assert run(node, f"""{PATCH}
+import os
+from process_models_app import add
+child = os.fork()
+assert [add(f"forked {{child}}") for _ in range(200)][-1] == 200
+if child:
+    print(os.waitpid(child, 0)[1])
+""") == ("0\n", "")
+
+
+@pytest.mark.full
 def test_a_client_says_that_gevent_came_too_late(node):
     program = f"from process_models_app import add; {PATCH}; add('late')"
     assert "patch before you connect" in run(node, program)[1]
@@ -112,7 +125,7 @@ def test_a_web_server(node, command, tmp_path):
         with Process(sys.executable, "-m", *command.format(descriptor).split(), cwd=tmp_path,
                      env=settings(node, pypi.install(*SERVERS)), pass_fds=[descriptor]) as server:
             try:
-                wait_until(lambda: "uvicorn" in command or server.log().count("worker is up") == 2)
+                wait_until(lambda: "uvicorn" in command or str(server.lines()).count("is up") == 2)
                 with concurrent.futures.ThreadPoolExecutor(8) as threads:
                     totals = sorted(threads.map(get, [f"/{uuid.uuid4()}"] * 40))
             finally:

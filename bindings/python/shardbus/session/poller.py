@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import selectors
 import socket
+import threading
 from typing import Any
 
 import zmq
@@ -25,6 +27,7 @@ class Poller:
 
     def __init__(self) -> None:
         self.used: set[Any] = set()
+        self._pid = os.getpid()
         self._selector = selectors.DefaultSelector()
         self._wake_in, self._wake_out = socket.socketpair()
         self._wake_in.setblocking(False)
@@ -48,7 +51,12 @@ class Poller:
 
     def poll(self, seconds: float) -> set[Any]:
         """Returns the sockets that have input."""
-        for key, _ in self._selector.select(seconds):
+        events = self._selector.select(seconds)
+        if self._pid != os.getpid():
+            # Unlike a thread, a greenlet survives a fork. It must leave the sockets to the parent.
+            self._selector.close()
+            threading.Event().wait()
+        for key, _ in events:
             if key.data is not None:
                 self.used.add(key.data)
             else:
