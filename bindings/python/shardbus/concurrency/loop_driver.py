@@ -32,6 +32,7 @@ class LoopDriver:
         # A copy, because the link may close its own before a blocked loop has let go of it.
         self._descriptor = os.dup(descriptor)
         self._close = weakref.finalize(self, os.close, self._descriptor)
+        self._close.atexit = False  # type: ignore[misc, unused-ignore]
         self.loop = loop
         self._step = step  # returns whether another one is due
         self._stepping = threading.Lock()

@@ -19,7 +19,7 @@ from . import final_flush
 from ..call import Call
 from .dealer import Dealer
 from ..error_table import ConfigMismatch, NotAuthorised, Stopped, Unreachable
-from ..concurrency.loop_driver import LoopDriver
+from ..concurrency.loop_driver import WATCH_SECONDS, LoopDriver
 from .owners import Owners
 from .poller import Poller
 from .resolver import Resolver
@@ -66,6 +66,7 @@ class Link(threading.Thread):
         self._resolver = Resolver(self.call)
         self.invited: Optional[asyncio.AbstractEventLoop] = None  # set by a loop that uses the link
         self.futures: set = set()  # of open asks; their callbacks must not run on an event loop
+        self._invited_at = -math.inf
         self._driver: Optional[LoopDriver] = None
         self._stepping: Optional[int] = None  # the thread that is in a step
         self._dealers: dict = {}  # by session
@@ -265,6 +266,9 @@ class Link(threading.Thread):
 
     def _lend(self) -> bool:
         loop, self.invited = self.invited, None
+        before, self._invited_at = self._invited_at, clock.now()
+        if self._invited_at - before > WATCH_SECONDS:  # a lone message is not worth the handover
+            return False
         if loop is None or self._poller.descriptor is None or self._needs_thread():
             return False
         try:
