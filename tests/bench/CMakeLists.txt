@@ -47,6 +47,7 @@ if(TARGET shardbus_tools)
   shardbus_command_test(bench floor COMMAND shardbus-floor --asks 2000 --batched --follow FULL)
   shardbus_python_test(bench floor_options SCRIPT floor_test.py FULL
                        NEEDS shardbusd shardbusctl shardbus-floor)
+  shardbus_python_test(bench wallet SCRIPT wallet/wallet_test.py FULL NEEDS shardbusd shardbusctl)
   shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
 endif()
 

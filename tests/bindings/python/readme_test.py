@@ -42,7 +42,7 @@ def test_host():
 
 def test_rejections():
     names = {}
-    exec(BLOCKS[4], names)
+    exec(BLOCKS[5], names)
     show = names["Show"](None)
     show.buy("A1")
     with pytest.raises(shardbus.Rejected, match="seat_taken"):
