@@ -22,6 +22,9 @@ CASES = [
     ("any", 1024, 20480),
     ("any", 64, 12800),
     ("local", 1024, 20480),
+    ("durable", 1024, 10240),
+    ("worker", 1024, 10240),
+    ("durable-worker", 1024, 10240),
 ]
 GROWTH_MAX = 0.03
 REMEMBERED = [CASES[0], CASES[5]]
@@ -54,7 +57,7 @@ def compare(counted, recorded):
     for name, now in counted.items():
         before = recorded.get(name)
         change = f"{100 * (now - before) / before:+.1f}%" if before else "new"
-        print(f"{name:12} {now:6} instructions per ask  {change}", flush=True)
+        print(f"{name:19} {now:6} instructions per ask  {change}", flush=True)
         if before is None or now > before * (1 + GROWTH_MAX):
             grown.append(f"{name}: {now}, and {before} are on record")
     return grown
@@ -66,7 +69,7 @@ def remembering_is_cheap(program, counted):
         name = f"{path} {window}"
         now = count(program, path, window, asks, "--remember")
         costs.append(now / counted[name] - 1)
-        print(f"{name:12} {now:6} with remembering      {costs[-1]:+.1%} "
+        print(f"{name:19} {now:6} with remembering      {costs[-1]:+.1%} "
               f"(at most {REMEMBER_COST_MAX:+.0%})", flush=True)
     return max(costs) <= REMEMBER_COST_MAX
 

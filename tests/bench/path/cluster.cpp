@@ -6,6 +6,7 @@
 
 #include "base/hash.hpp"
 #include "shardbus/remember_store.hpp"
+#include "store/memory_store.hpp"
 
 namespace shardbus::bench {
 namespace {
@@ -20,6 +21,10 @@ constexpr int kPassesMax = 1000;
   std::exit(1);
 }
 
+[[noreturn, gnu::cold, gnu::noinline]] void wrong_answer(const ReplyView& reply) {
+  give_up("a wrong answer: " + Status(reply.error, std::string(reply.text)).message());
+}
+
 client::PlaneSettings settings(bool smart) {
   client::PlaneSettings made;
   made.cluster = "bench";
@@ -28,15 +33,26 @@ client::PlaneSettings settings(bool smart) {
   return made;
 }
 
+void require_stored(store::MemoryDatabase& database, const std::string& id) {
+  if (database.load({{kType, id}}).front().revision < 2) give_up("the states were not stored");
+}
+
 }  // namespace
 
-Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload, bool remember)
+Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload, Hosting hosting)
     : client_(settings(smart), *this), payload_(payload, 'x') {
   std::shared_ptr<RememberStore> remembered;
-  if (remember) remembered = open_remember_store({.url = "memory"}, "bench").value();
+  if (hosting.remember) remembered = open_remember_store({.url = "memory"}, "bench").value();
+  const auto database = std::make_shared<store::MemoryDatabase>(
+      [this] { return now_.time_since_epoch() / milliseconds(1); });
+  const auto states = hosting.durable ? std::make_shared<store::MemoryStore>(database) : nullptr;
   for (std::size_t i = 0; i < kNodes; ++i) {
-    nodes_.push_back(std::make_unique<Node>(i, *this, remembered));
-    nodes_.back()->start(now_);
+    Node& node = *nodes_.emplace_back(std::make_unique<Node>(i, *this, remembered, states));
+    if (hosting.worker) {
+      node.start_with_worker(now_);
+    } else {
+      node.start(now_, hosting.durable ? Node::make_counting_echo : Node::make_echo);
+    }
   }
   for (const auto& node : nodes_) node->connect(now_);
   client_.begin(now_);
@@ -52,7 +68,8 @@ Cluster::Cluster(bool smart, std::size_t entities, std::size_t payload, bool rem
     if (owner_of(shard_of(ids_.back(), kShards).value) == 0) home_ids_.push_back(ids_.back());
   }
   ask_by_client(2 * entities, 64);  // starts all of them
-  if (!remember) return;
+  if (hosting.durable) require_stored(*database, ids_.front());
+  if (!hosting.remember) return;
   for (int i = 0; remembered->load(kType, 0, 1).value().size() != entities; ++i) {
     if (i == kPassesMax) give_up("the entities were not remembered");
     settle();
@@ -94,7 +111,7 @@ ReplyCallback Cluster::then(AskOne next) {
   --to_send_;
   ++open_;
   return [this, next](const ReplyView& reply) {
-    if (!reply.ok() || reply.payload != payload_) give_up("a wrong answer");
+    if (!reply.ok() || reply.payload != payload_) wrong_answer(reply);
     --open_;
     if (to_send_ > 0) (this->*next)();
   };

@@ -14,11 +14,17 @@
 
 namespace shardbus::bench {
 
+struct Hosting {
+  bool remember = false;
+  bool durable = false;  // every ask commits a state to a store in memory
+  bool worker = false;   // each node has a worker that runs its entities
+};
+
 class Cluster final : public Network, private client::ClientPort {
  public:
   // A smart client sends to owners, another one all to the first node. All is settled when it
   // returns: sessions, links, table, entities. `payload`: bytes of each ask and answer.
-  Cluster(bool smart, std::size_t entities, std::size_t payload = 40, bool remember = false);
+  Cluster(bool smart, std::size_t entities, std::size_t payload = 40, Hosting hosting = {});
 
   // Asks the entities in turn, `window` at a time, until `asks` have come back: through the client,
   // or from the first node's own process to entities that it owns.

@@ -38,7 +38,10 @@ double cpu_ns() {
 }
 
 int run(const Options& options) {
-  Cluster cluster(options.path != "any", options.entities, 40, options.remember);
+  const Hosting hosting{.remember = options.remember,
+                        .durable = options.path.starts_with("durable"),
+                        .worker = options.path.ends_with("worker")};
+  Cluster cluster(options.path != "any", options.entities, 40, hosting);
   measured(cluster, options.path, 2 * options.window, options.window);
   const double before = cpu_ns();
   measured(cluster, options.path, options.asks, options.window);
@@ -56,8 +59,9 @@ int main(int count, char** words) {
   CLI::App app{"Asks through the planes of three nodes and a client, joined in memory."};
   app.add_option("--path", options.path,
                  "smart: client to owner; any: through the first node; "
-                 "local: inside one node")
-      ->check(CLI::IsMember({"smart", "any", "local"}))
+                 "local: inside one node; durable, worker, durable-worker: as smart, "
+                 "with a store, a worker or both")
+      ->check(CLI::IsMember({"smart", "any", "local", "durable", "worker", "durable-worker"}))
       ->capture_default_str();
   app.add_option("--asks", options.asks, "How many.")->capture_default_str();
   app.add_option("--window", options.window, "How many at a time.")->capture_default_str();

@@ -3,10 +3,13 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/model/features.hpp"
+
 namespace shardbus::bench {
 namespace {
 
 constexpr std::uint32_t kClient = 100;  // connection number of the client; peers have their index
+constexpr std::uint32_t kWorker = 101;
 constexpr Generation kGeneration{Term{1}, NodeKey{9}, 1};
 
 class Echo final : public Entity {
@@ -14,6 +17,21 @@ class Echo final : public Entity {
   void handle(Delivery& delivery) override {
     (void)delivery.port.answer({Errc::ok, {}, delivery.payload});
   }
+};
+
+class CountingEcho final : public Entity {
+ public:
+  void handle(Delivery& delivery) override {
+    ++calls_;
+    (void)delivery.port.answer({Errc::ok, {}, delivery.payload});
+  }
+  bool save(std::string& state) override {
+    state = std::to_string(calls_);
+    return true;
+  }
+
+ private:
+  std::uint64_t calls_ = 0;
 };
 
 // What handlers answer goes straight back into the plane, as in a node whose pass it is.
@@ -66,12 +84,21 @@ AllocationTable table_of_all() {
   return {{Term{1}, NodeKey{9}, 1}, {rows}};
 }
 
-Node::Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered)
-    : index_(index), network_(network), messenger_(std::make_shared<PlaneMessenger>(plane_)) {
+Node::Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered,
+           std::shared_ptr<Store> store)
+    : index_(index),
+      network_(network),
+      worker_(store != nullptr),
+      messenger_(std::make_shared<PlaneMessenger>(plane_)) {
   runtime::DataConfig config;
   config.self = info_of(index);
   config.cluster = "bench";
   config.remember.custom = std::move(remembered);
+  if (store != nullptr) {
+    config.clock = [this] { return now_; };
+    config.traits.features = features_of({}, {});
+  }
+  config.store.custom = std::move(store);
   runtime::WirePort& wire = *this;
   runtime::DataListener& listener = *this;
   plane_ = std::make_unique<runtime::DataPlane>(config, wire, listener, messenger_, nullptr);
@@ -81,14 +108,31 @@ std::unique_ptr<Entity> Node::make_echo(const Context& /*context*/) {
   return std::make_unique<Echo>();
 }
 
+std::unique_ptr<Entity> Node::make_counting_echo(const Context& /*context*/) {
+  return std::make_unique<CountingEcho>();
+}
+
 void Node::start(Time now, Create create) {
-  plane_->begin(now);
+  plane_->begin(now_ = now);
   EntityType type;
   type.name = kType;
   type.options.shard_count = kShards;
   type.options.remember = plane_->config().remember.custom != nullptr;
+  if (plane_->config().store.custom != nullptr) type.options.persistence = Persistence::state;
   type.create = std::move(create);
   (void)plane_->host(std::move(type));
+  take_shards();
+  plane_->end();
+}
+
+void Node::start_with_worker(Time now) {
+  plane_->begin(now_ = now);
+  plane_->front().on_frame(kWorker, false, worker_.hello({kType, kShards}, kWorker + index_));
+  take_shards();
+  plane_->end();
+}
+
+void Node::take_shards() {
   const NodeKey self = info_of(index_).key;
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
     if (owner_of(shard) != index_) continue;
@@ -98,7 +142,6 @@ void Node::start(Time now, Create create) {
   for (std::size_t other = 0; other < kNodes; ++other) {
     if (other != index_) plane_->connect(info_of(other));
   }
-  plane_->end();
 }
 
 void Node::connect(Time now) {
@@ -110,7 +153,11 @@ void Node::connect(Time now) {
 }
 
 void Node::pass(Time now) {
-  plane_->begin(now);
+  plane_->begin(now_ = now);
+  to_worker_.drain([&](std::string_view frame) {
+    plane_->look(now);
+    plane_->front().on_frame(kWorker, false, worker_.answer(frame));
+  });
   from_client.drain([&](std::string_view frame) {
     plane_->look(now);
     plane_->front().on_frame(kClient, false, frame);
@@ -134,11 +181,11 @@ bool Node::idle() const {
       if (!queue.empty()) return false;
     }
   }
-  return from_client.empty();
+  return from_client.empty() && to_worker_.empty();
 }
 
-bool Node::send_front(std::uint32_t, bool, std::string_view frame) {
-  network_.to_client(index_, frame);
+bool Node::send_front(std::uint32_t connection, bool, std::string_view frame) {
+  connection == kWorker ? to_worker_.push(frame) : network_.to_client(index_, frame);
   return true;
 }
 bool Node::send_peer(std::uint32_t connection, std::string_view frame) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "path/worker.hpp"
 #include "runtime/data/data_plane.hpp"
 
 namespace shardbus::bench {
@@ -51,14 +52,18 @@ class Frames {
 
 class Node final : private runtime::WirePort, private runtime::DataListener {
  public:
-  // With a store, the type is remembered.
-  Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered = nullptr);
+  // With the first store, the type is remembered. With the second, it is durable.
+  Node(std::size_t index, Network& network, std::shared_ptr<RememberStore> remembered = nullptr,
+       std::shared_ptr<Store> store = nullptr);
 
   using Create = std::function<std::unique_ptr<Entity>(const Context&)>;
   static std::unique_ptr<Entity> make_echo(const Context& context);
+  // An echo whose state changes with every call.
+  static std::unique_ptr<Entity> make_counting_echo(const Context& context);
 
   // Hosts the type and takes over its shards of the table.
   void start(Time now, Create create = make_echo);
+  void start_with_worker(Time now);
   void connect(Time now);
   // Reads all that has come, in one pass.
   void pass(Time now);
@@ -70,6 +75,8 @@ class Node final : private runtime::WirePort, private runtime::DataListener {
   std::array<Frames, kNodes> answers;     // on our own links
 
  private:
+  void take_shards();
+
   bool send_front(std::uint32_t connection, bool delimited, std::string_view frame) override;
   bool send_peer(std::uint32_t connection, std::string_view frame) override;
   bool send_link(NodeKey node, std::string_view frame) override;
@@ -87,6 +94,9 @@ class Node final : private runtime::WirePort, private runtime::DataListener {
 
   std::size_t index_;
   Network& network_;
+  Time now_{};
+  EchoWorker worker_;
+  Frames to_worker_;
   std::shared_ptr<runtime::NodeMessenger> messenger_;
   std::unique_ptr<runtime::DataPlane> plane_;
 };
