@@ -1,6 +1,7 @@
 // The durable entity of the bank. It does what a BankRequest says, and reports it to the books.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "base/random.hpp"
@@ -21,6 +22,61 @@ struct Branch {
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];
   }
+};
+
+inline constexpr milliseconds kAuditTimeout{500};
+
+// The handlers of one activation. They are the same on a node and in a worker.
+class Account {
+ public:
+  // What a handler asks of its host.
+  class Effects {
+   public:
+    virtual ~Effects() = default;
+    [[nodiscard]] virtual std::uint64_t revision() const = 0;
+    virtual void emit(PostingValue event) = 0;  // calls `apply`
+    virtual void passivate() = 0;
+    virtual void tell(std::size_t account, std::string_view method, PostingValue value) = 0;
+    virtual void set_reminder(const BankRequest& request, PostingValue value) = 0;
+    virtual void cancel_reminder(const std::string& name) = 0;
+  };
+  struct Answer {
+    Errc code = Errc::ok;  // handler_failed: the handler throws
+    std::string text{};
+    std::string payload{};
+  };
+  // The host sleeps, asks `peer` to audit `before`, and then answers with `finish`.
+  struct Wait {
+    std::size_t request = 0;
+    PostingValue before;
+    std::optional<milliseconds> sleep{};
+    std::optional<std::size_t> peer{};
+  };
+
+  Account(Branch& branch, std::string_view id);
+  ~Account();
+  Account(const Account&) = delete;
+  Account& operator=(const Account&) = delete;
+
+  Answer handle(Effects& effects, std::string_view method, std::string_view payload);
+  // The two halves of a method whose name starts with `slow_`.
+  Wait begin(Effects& effects, std::string_view payload);
+  Answer finish(std::size_t request);
+
+  [[nodiscard]] PostingValue state() const { return state_; }
+  void load(std::string_view state);
+  void apply(std::string_view event);
+
+ private:
+  void post(Effects& effects, Posting posting);
+  void change(Effects& effects, std::size_t number);
+  void ring(Effects& effects, std::size_t setting);
+  [[nodiscard]] Answer reply() const { return {.payload = std::string(pack(state_.first))}; }
+
+  Branch& branch_;
+  Books& books_;
+  std::size_t account_;
+  PostingValue state_;
 };
 
 std::string_view method_of(const BankRequest& request);

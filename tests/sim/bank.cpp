@@ -1,5 +1,7 @@
 #include "sim/bank.hpp"
 
+#include "sim/durable_worker.hpp"
+#include "sim/local_account.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::sim {
@@ -11,14 +13,25 @@ Bank::Bank(World& world)
       branch_{Books(accounts_, world.ledger(), world.clock(), lossless_), world.ledger(),
               Random(world.random().next())} {
   branch_.activations.resize(accounts_);
+  std::vector<EntityType> local;
   for (const HostedType& type : world.config().types) {
     branch_.types.push_back(draw_account_type(type, branch_));
+    if (type.attached) continue;
+    local.emplace_back(branch_.types.back()).create = [this](const Context& context) {
+      return make_local_account(branch_, context);
+    };
   }
-  world.replace_workload(branch_.types);
+  world.replace_workload(std::move(local));
   world.database().observe([this](const store::Fence& fence, const store::EntityWrite& write) {
     if (!fence.type.starts_with('$')) branch_.books.landed(write);
   });
   call_later();
+}
+
+void Bank::add_worker() {
+  const WorldConfig& config = world_.config();
+  world_.add_worker(
+      std::make_unique<DurableWorker>(world_.next_worker(), branch_, config.types, config.breaks));
 }
 
 void Bank::call_later() {

@@ -15,6 +15,8 @@ class Bank {
  public:
   explicit Bank(World& world);
 
+  // It hosts the types that are attached.
+  void add_worker();
   // No new requests; retries go on.
   void quiet() { branch_.quiet = true; }
   // What has not drained yet; empty if nothing.

@@ -23,6 +23,7 @@ struct Breaks {
   bool reply_before_commit = false;
   bool reply_mixed_up = false;
   bool reply_repeated = false;
+  bool stale_output = false;
   bool state_lost = false;
   bool tell_lost = false;
   bool timer_lost = false;

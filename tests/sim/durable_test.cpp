@@ -20,11 +20,29 @@ TEST(DurableSeeds, Hold) {
   const RunReport report = run_seeds(durable_seeds(50), {});
   ASSERT_FALSE(report.broken_seed) << "--durable --seed " << *report.broken_seed << report.broken;
   // An invariant holds trivially if nothing exercises it.
-  for (const char* what :
-       {"transfers", "batches", "credits", "dead_letters", "reminders", "checked_reads",
-        "leased_reads", "operations_retried", "failed_handlers", "asks_between_accounts",
-        "passivations", "states_loaded", "events_replayed", "leases_refused", "stale_commits",
-        "late_commits", "unacknowledged_commits", "store_errors"}) {
+  for (const char* what : {"transfers",
+                           "batches",
+                           "credits",
+                           "dead_letters",
+                           "reminders",
+                           "checked_reads",
+                           "leased_reads",
+                           "operations_retried",
+                           "failed_handlers",
+                           "asks_between_accounts",
+                           "passivations",
+                           "states_loaded",
+                           "events_replayed",
+                           "leases_refused",
+                           "stale_commits",
+                           "late_commits",
+                           "unacknowledged_commits",
+                           "store_errors",
+                           "worker_turns",
+                           "worker_asks",
+                           "worker_tells",
+                           "worker_discards",
+                           "workers_lost"}) {
     EXPECT_TRUE(report.activity.contains(what)) << what;
   }
 }
@@ -45,6 +63,22 @@ TEST(DurableSeeds, CatchARemovedEpochCheck) {
 TEST(DurableSeeds, CatchAReplyBeforeItsCommit) {
   EXPECT_THAT(run_seeds(durable_seeds(20, "reply-before-commit"), {}).broken,
               testing::HasSubstr("released a reply before its commit"));
+}
+
+std::string broken_in_workers(std::string break_name) {
+  RunOptions options = durable_seeds(200, std::move(break_name));
+  options.scenario.workers = true;
+  return run_seeds(options, {}).broken;
+}
+
+TEST(DurableWorkers, CatchAReplyBeforeItsCommit) {
+  EXPECT_THAT(broken_in_workers("reply-before-commit"),
+              testing::HasSubstr("released a reply before its commit"));
+}
+
+TEST(DurableWorkers, CatchTheOutputOfADiscardedActivation) {
+  EXPECT_THAT(broken_in_workers("stale-output"),
+              testing::HasSubstr("released a message before its commit"));
 }
 
 // On virtual time. One move after the other would take 128 commits of at least 30 ms on average.

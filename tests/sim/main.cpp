@@ -71,6 +71,8 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.machines != 0) command += " --nodes " + std::to_string(options.machines);
   if (options.entities != 0) command += " --entities " + std::to_string(options.entities);
   if (options.durable) command += " --durable";
+  if (options.workers) command += " --workers";
+  if (options.plain) command += " --plain";
   if (options.splits) command += " --splits";
   if (options.calm) command += " --calm";
   if (!options.break_name.empty()) command += " --break " + options.break_name;
@@ -277,6 +279,8 @@ void add_options(CLI::App& app, Options& options) {
       ->check(CLI::IsMember(downing))
       ->capture_default_str();
   app.add_flag("--durable", run.scenario.durable, "a bank of durable entities, with store faults");
+  app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
+  app.add_flag("--plain", run.scenario.plain, "no workers, and no optional features of calls");
   app.add_flag("--splits", run.scenario.splits,
                "also split, merge and isolate, with crashes at each step");
   app.add_flag("--calm", run.scenario.calm, "a network that does nothing but what faults do to it");

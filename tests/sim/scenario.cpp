@@ -27,6 +27,7 @@ constexpr std::uint64_t kPeersSalt = 0x9ee25;
 constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
 constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
+constexpr std::uint64_t kBankWorkersSalt = 0xba2c3027;
 constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
 constexpr std::uint64_t kFloodSalt = 0xf100d;
 constexpr std::uint64_t kLookupSalt = 0x100c0b;
@@ -84,8 +85,9 @@ class Scenario {
     config.seed = options_.seed;
     config.long_queues = options_.splits;
     config.breaks = breaks_named(options_.break_name);
-    config.durable =
-        options_.durable || config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
+    options_.workers = options_.workers || config.breaks.stale_output;
+    config.durable = options_.durable || options_.workers || config.breaks.epoch_unchecked ||
+                     config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
     const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));
@@ -106,6 +108,7 @@ class Scenario {
     if (options_.entities != 0) config.workload.entities = options_.entities;
     if (config.durable) {
       draw_durability(config);
+      if (!options_.plain) draw_bank_workers();
     } else if (!options_.plain) {
       draw_lifecycle(config);
       draw_peers(config);
@@ -153,6 +156,16 @@ class Scenario {
     data.store.timeout = 200ms * (1 << random.below(5));
   }
 
+  void draw_bank_workers() {
+    Random random(options_.seed ^ kBankWorkersSalt);
+    if (!random.chance(0.5) && !options_.workers) return;
+    workers_ = static_cast<int>(random.between(1, 4));
+    types_.back().attached = true;
+    if (!random.chance(0.4) && !options_.workers) return;
+    types_.front().attached = true;
+    types_.front().placement.strict = false;
+  }
+
   void draw_lifecycle(WorldConfig& config) {
     Random random(options_.seed ^ kLifecycleSalt);
     if (random.chance(0.6)) config.workload.features = draw_features(random);
@@ -193,7 +206,8 @@ class Scenario {
   void add_peers() {
     if (clients_ + workers_ == 0) return;
     for (int i = 0; i < clients_; ++i) world_.add_client(i != 1);
-    for (int i = 0; i < workers_; ++i) world_.add_worker(types_.back(), i >= old_workers_);
+    for (int i = 0; i < workers_; ++i)
+      bank_ ? bank_->add_worker() : world_.add_worker(types_.back(), i >= old_workers_);
     add_peer_faults(options_.seed ^ kPeerFaultsSalt, mix_, world_.machines(), safety_phase(),
                     plan_);
   }

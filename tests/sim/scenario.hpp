@@ -21,8 +21,9 @@ struct ScenarioOptions {
   std::set<int> without;       // indices of planned faults that are left out
   std::uint32_t entities = 0;  // 0: 4 to 30, from the seed
   bool calm = false;           // a network that loses and delays nothing but by faults
-  bool plain = false;          // only nodes with plain handlers: no clients or workers
+  bool plain = false;          // only plain handlers: no workers, and clients only if durable
   bool durable = false;        // the bank instead of the counters
+  bool workers = false;        // the bank, with all of its accounts in workers
   bool splits = false;         // shards are split and merged, too
   std::string break_name;      // empty, or one of breaks.hpp
   // Of static_quorum the size is a majority of the machines where it is 0.

@@ -56,11 +56,7 @@ void TurnWorker::queue(const wire::Envelope& envelope, const wire::TurnHead& hea
   if (envelope.kind != wire::Kind::invoke) return;
   turn.invoke = session_.decoded<wire::Invoke>(turn.envelope);
   session_.consumed();
-  turn.deadline = {};
-  for (const wire::Call& call : turn.invoke.calls) {
-    const Time end = session_.context().events.now() + milliseconds(call.time_left_ms);
-    turn.deadline = std::max(turn.deadline, call.time_left_ms == 0 ? kNever : end);
-  }
+  turn.deadline = session_.deadline_of(turn.invoke);
 }
 
 void TurnWorker::start_handlers() {

@@ -14,12 +14,22 @@ WorkerCalls::WorkerCalls(WorkerSession& session) : session_(session) {
 
 void WorkerCalls::await(const wire::Invoke& turn, std::uint32_t callee,
                         std::function<void()> done) {
+  session_.context().workload.await(&from(turn), callee, std::move(done));
+}
+
+Caller& WorkerCalls::from(std::uint64_t activation) {
+  tell_headers_ = pack(std::map<std::string, std::uint64_t>{{"$act", activation}});
+  ask_headers_ = tell_headers_;
+  return *this;
+}
+
+Caller& WorkerCalls::from(const wire::Invoke& turn) {
   const wire::TurnHead& head = turn.head;
   wire::CallChain chain = wire::parse_chain(wire::parse_headers(turn.calls.at(0).headers).chain);
   chain.push_back({std::string(head.type), std::string(head.id), head.turn});
-  tell_headers_ = pack(std::map<std::string, std::uint64_t>{{"$act", head.activation}});
+  from(head.activation);
   ask_headers_ = wire::with_chain(tell_headers_, chain);
-  session_.context().workload.await(this, callee, std::move(done));
+  return *this;
 }
 
 Status WorkerCalls::tell(const Outgoing& message) {

@@ -15,6 +15,9 @@ class WorkerCalls final : private Caller {
 
   // Asks `callee` on behalf of a running turn. `done` is dropped if the session ends.
   void await(const wire::Invoke& turn, std::uint32_t callee, std::function<void()> done);
+  // Both name the sender of the next messages: a turn, or an activation outside its turns.
+  Caller& from(const wire::Invoke& turn);
+  Caller& from(std::uint64_t activation);
   void on_reply(const wire::Reply& reply);
   void on_session_end();
 

@@ -67,6 +67,15 @@ std::unique_ptr<Counter> WorkerSession::make_counter(std::string_view id) {
       });
 }
 
+Time WorkerSession::deadline_of(const wire::Invoke& invoke) const {
+  Time deadline{};
+  for (const wire::Call& call : invoke.calls) {
+    if (call.time_left_ms == 0) return kNever;
+    deadline = std::max(deadline, context_.events.now() + milliseconds(call.time_left_ms));
+  }
+  return deadline;
+}
+
 void WorkerSession::consumed() {
   const wire::Credit& window = hello_.credit;
   if (++consumed_ % (window.envelopes / 4) != 0) return;

@@ -47,6 +47,8 @@ class WorkerSession final : private FrontWires::Peer {
 
   [[nodiscard]] const PeerContext& context() const { return context_; }
   [[nodiscard]] std::unique_ptr<Counter> make_counter(std::string_view id);
+  // When the last call of an invoke that arrives now expires.
+  [[nodiscard]] Time deadline_of(const wire::Invoke& invoke) const;
   // Names the session as a caller in the ledger.
   [[nodiscard]] NodeKey key() const { return NodeKey{socket_}; }
   [[nodiscard]] NodeKey node() const { return welcome_.node.key; }

@@ -22,7 +22,7 @@ namespace shardbus::sim {
 struct WorldConfig {
   std::uint64_t seed = 1;
   int machines = 3;
-  std::vector<HostedType> types;  // at most one is `attached`: workers host it
+  std::vector<HostedType> types;  // every worker hosts all that are `attached`
   bool overlap_allowed = false;
   bool lossless = false;        // nothing will be done to it that may lose a message
   bool resets_only = false;     // nothing but planned moves and connection resets
@@ -44,6 +44,11 @@ class World : private WireEvents {
 
   void add_client(bool smart);
   void add_worker(const HostedType& type, bool lifecycle);
+  // For a worker of another kind, which is made from `next_worker`.
+  void add_worker(std::unique_ptr<WorkerSession::Host> made) {
+    workers_.push_back(std::move(made));
+  }
+  PeerContext next_worker() { return peer_context("worker" + std::to_string(workers_.size())); }
   // Nodes host these instead of the counters, and only `call_from` sends.
   void replace_workload(std::vector<EntityType> types);
   // In a pass of one node or client, unless that cannot send now.
@@ -206,7 +211,7 @@ class World : private WireEvents {
   Checker checker_;
   Ledger ledger_;
   Workload workload_;
-  std::vector<EntityType> entity_types_;  // empty: the counters of the workload
+  std::optional<std::vector<EntityType>> entity_types_;  // none: the counters of the workload
   Database database_;
   std::vector<std::shared_ptr<SimMessenger>> messengers_;  // of all incarnations
   std::vector<Node> nodes_;

@@ -69,7 +69,7 @@ void World::call_from(std::uint64_t pick, const std::function<void(Caller&)>& wh
 }
 
 void World::add_worker(const HostedType& type, bool lifecycle) {
-  PeerContext context = peer_context("worker" + std::to_string(workers_.size()));
+  PeerContext context = next_worker();
   if (lifecycle) return workers_.push_back(std::make_unique<TurnWorker>(context, type));
   workers_.push_back(std::make_unique<ShardWorker>(std::move(context), type));
 }

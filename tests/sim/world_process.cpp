@@ -116,8 +116,8 @@ void World::replace_workload(std::vector<EntityType> types) {
 }
 
 void World::host_entities(Node& node) {
-  if (entity_types_.empty()) return host_counters(workload_, *node.process);
-  for (const EntityType& type : entity_types_) {
+  if (!entity_types_) return host_counters(workload_, *node.process);
+  for (const EntityType& type : *entity_types_) {
     if (node.data().host(type) != Errc::ok) fail("a node refused to host " + type.name);
   }
 }

@@ -1,0 +1,221 @@
+#include "sim/durable_worker.hpp"
+
+#include "wire/headers.hpp"
+
+namespace shardbus::sim {
+namespace {
+
+wire::Hello durable_hello(const Branch& branch, const std::vector<HostedType>& types) {
+  wire::Hello hello;
+  hello.lifecycle = hello.durable = true;
+  for (std::size_t i = 0; i < types.size(); ++i) {
+    if (!types[i].attached) continue;
+    hello.types.push_back(types[i]);
+    hello.behaviours[types[i].name] = behaviour_of(branch.types[i]);
+  }
+  return hello;
+}
+
+bool is_read_only(const EntityType& type, std::string_view name) {
+  const auto method = std::ranges::find(type.methods, name, &MethodOptions::name);
+  return method != type.methods.end() && method->access == MethodAccess::read_only;
+}
+
+bool survives_interruption(const wire::Invoke& invoke) {
+  return invoke.concurrent && !wire::parse_headers(invoke.calls.at(0).headers).chain.empty();
+}
+
+}  // namespace
+
+DurableWorker::DurableWorker(const PeerContext& context, Branch& branch,
+                             const std::vector<HostedType>& types, const Breaks& breaks)
+    : branch_(branch),
+      breaks_(breaks),
+      session_(context, durable_hello(branch, types), *this),
+      calls_(session_) {}
+
+template <class Order>
+DurableWorker::Turn& DurableWorker::queue(const wire::Envelope& envelope) {
+  const wire::TurnHead head = session_.decoded<Order>(envelope).head;
+  std::list<Turn>& turns = activations_[head.activation].turns;
+  if (envelope.kind == wire::Kind::deactivate && !turns.empty())
+    branch_.ledger.fail(std::string(head.id) + " is deactivated during a turn");
+  Turn& turn = turns.emplace_back();
+  turn.raw = envelope.raw;
+  turn.envelope = wire::own_envelope(turn.raw);
+  turn.invoke.head = session_.decoded<Order>(turn.envelope).head;
+  return turn;
+}
+
+void DurableWorker::on_envelope(const wire::Envelope& envelope) {
+  switch (envelope.kind) {
+    case wire::Kind::invoke:
+      return on_invoke(envelope);
+    case wire::Kind::activate:
+      queue<wire::Activate>(envelope);
+      return;
+    case wire::Kind::deactivate:
+      queue<wire::Deactivate>(envelope);
+      return;
+    case wire::Kind::cancel:
+      return on_cancel(session_.decoded<wire::Cancel>(envelope));
+    case wire::Kind::reply:
+    case wire::Kind::error:
+      return calls_.on_reply(envelope.reply);
+    case wire::Kind::credit:
+      return;  // the workload stays far below the node's window
+    default:
+      return branch_.ledger.fail("a durable worker received an envelope of kind " +
+                                 std::to_string(static_cast<int>(envelope.kind)));
+  }
+}
+
+void DurableWorker::on_invoke(const wire::Envelope& envelope) {
+  Turn& turn = queue<wire::Invoke>(envelope);
+  turn.invoke = session_.decoded<wire::Invoke>(turn.envelope);
+  turn.deadline = session_.deadline_of(turn.invoke);
+  session_.consumed();
+}
+
+void DurableWorker::on_cancel(const wire::Cancel& cancel) {
+  const auto found = activations_.find(cancel.activation);
+  if (found == activations_.end()) return;
+  Activation& activation = found->second;
+  activation.interrupted = true;
+  if (!cancel.discard) return;
+  activation.ended = true;
+  branch_.ledger.count("worker_discards");
+  if (breaks_.stale_output && activation.object) publish(0, activation.object->account().state());
+}
+
+void DurableWorker::start_handlers() {
+  if (!session_.leased()) return;
+  for (auto& [number, activation] : activations_) {
+    for (auto next = activation.turns.begin(); next != activation.turns.end();) {
+      Turn& turn = *next++;
+      if (turn.started) continue;
+      if (!turn.invoke.concurrent && &turn != &activation.turns.front()) break;
+      start(activation, turn);
+    }
+  }
+  std::erase_if(activations_,
+                [](const auto& entry) { return entry.second.ended && entry.second.turns.empty(); });
+}
+
+void DurableWorker::start(Activation& activation, Turn& turn) {
+  turn.started = true;
+  if (activation.ended) return report(activation, turn, TurnOutcome::skipped);
+  if (turn.envelope.kind == wire::Kind::deactivate) {
+    activation.ended = true;
+    return report(activation, turn, TurnOutcome::done);
+  }
+  if (activation.interrupted && !survives_interruption(turn.invoke))
+    return report(activation, turn, TurnOutcome::skipped);
+  if (turn.deadline <= session_.context().events.now())
+    return report(activation, turn, TurnOutcome::expired);
+  if (turn.envelope.kind == wire::Kind::invoke) return invoke(activation, turn);
+  const auto order = session_.decoded<wire::Activate>(turn.envelope);
+  activation.object =
+      std::make_unique<WorkerAccount>(branch_, order.head.id, order.state.value_or(""));
+  session_.after(handler_length(), [this, &activation, &turn] { finish(activation, turn); });
+}
+
+void DurableWorker::invoke(Activation& activation, Turn& turn) {
+  if (activation.object == nullptr)
+    return branch_.ledger.fail(std::string(turn.invoke.head.id) + " is invoked without activate");
+  branch_.ledger.count("worker_turns");
+  WorkerAccount& object = *activation.object;
+  const std::vector<wire::Call>& calls = turn.invoke.calls;
+  if (calls.at(0).method.starts_with("slow_")) {
+    const Account::Wait wait = object.account().begin(object, calls[0].payload);
+    turn.answers = {object.account().finish(wait.request)};
+    return session_.after(wait.sleep.value_or(milliseconds(0)),
+                          [this, &activation, &turn, wait] { audit(activation, turn, wait); });
+  }
+  for (const wire::Call& call : calls)
+    turn.answers.push_back(object.account().handle(object, call.method, call.payload));
+  session_.after(handler_length(), [this, &activation, &turn] { finish(activation, turn); });
+}
+
+void DurableWorker::audit(Activation& activation, Turn& turn, const Account::Wait& wait) {
+  if (!wait.peer || activation.ended) return finish(activation, turn);
+  const std::size_t peer = *wait.peer;
+  const std::uint64_t floor = branch_.books.revision(peer);
+  const std::string payload(pack(wait.before));
+  const auto audited = [this, &activation, &turn, peer, floor](const ReplyView& reply) {
+    if (reply.ok()) {
+      branch_.books.was_read(peer, floor, unpack<std::size_t>(reply.payload).value());
+      branch_.ledger.count("worker_asks");
+    }
+    finish(activation, turn);
+  };
+  calls_.from(turn.invoke)
+      .ask({branch_.type_of(peer).name, Books::id_of(peer), "audit", payload}, kAuditTimeout,
+           audited);
+}
+
+void DurableWorker::finish(Activation& activation, Turn& turn) {
+  session_.after({}, [this] { start_handlers(); });  // after the rest of the current frame
+  if (activation.ended) return report(activation, turn, TurnOutcome::done);
+  for (std::size_t i = 0; i < turn.answers.size(); ++i) {
+    const auto& [code, text, payload] = turn.answers[i];
+    const wire::Correlation& to = turn.invoke.calls[i].correlation;
+    if (!to.none()) session_.send(wire::Reply{to, static_cast<std::uint16_t>(code), text, payload});
+  }
+  const bool succeeded = turn.answers.empty() || turn.answers[0].code == Errc::ok;
+  succeeded ? succeed(activation, turn) : fail(activation, turn);
+}
+
+void DurableWorker::succeed(Activation& activation, Turn& turn) {
+  WorkerAccount& object = *activation.object;
+  const std::uint64_t number = turn.invoke.head.activation;
+  if (object.wants_to_passivate() && !std::exchange(activation.interrupted, true))
+    session_.send(wire::EffectRequest{number, {Effect::Kind::passivate}});
+  const std::optional<std::string> changes = object.take_changes();
+  report(activation, turn, TurnOutcome::done, changes);
+  if (!changes || !branch_.random.chance(0.15)) return;
+  session_.after(handler_length(), [this, number, state = object.account().state()] {
+    const auto found = activations_.find(number);
+    if (found != activations_.end() && !found->second.ended) publish(number, state);
+  });
+}
+
+void DurableWorker::fail(Activation& activation, Turn& turn) {
+  const EntityType& type = branch_.type_of(Books::account_of(turn.invoke.head.id));
+  const bool restarts = type.options.lifecycle.on_failure == OnFailure::restart;
+  if (restarts || !is_read_only(type, turn.invoke.calls[0].method)) activation.interrupted = true;
+  report(activation, turn, TurnOutcome::failed, turn.answers[0].text);
+}
+
+void DurableWorker::report(Activation& activation, Turn& turn, TurnOutcome outcome,
+                           std::optional<std::string_view> data) {
+  const std::uint64_t number = turn.invoke.head.turn;
+  if (const auto& trace = session_.context().trace) {
+    trace("reports turn " + std::to_string(number) + " of " + std::string(turn.invoke.head.id) +
+          " with outcome " + std::to_string(static_cast<int>(outcome)));
+  }
+  session_.send(wire::Completed{{{number, outcome, data}}});
+  activation.turns.remove_if([number](const Turn& one) { return one.invoke.head.turn == number; });
+}
+
+// A tell from outside a turn, as a background task sends it. It bypasses the outbox.
+void DurableWorker::publish(std::uint64_t activation, PostingValue state) {
+  const std::size_t peer = branch_.random.below(branch_.activations.size());
+  const std::string payload(pack(state));
+  branch_.ledger.count("worker_tells");
+  (void)calls_.from(activation)
+      .tell({branch_.type_of(peer).name, Books::id_of(peer), "audit", payload});
+}
+
+Duration DurableWorker::handler_length() {
+  return std::chrono::microseconds(
+      branch_.random.below(branch_.random.chance(0.95) ? 500 : 40'000));
+}
+
+void DurableWorker::on_session_end() {
+  if (!activations_.empty()) branch_.ledger.count("workers_lost");
+  calls_.on_session_end();
+  activations_.clear();
+}
+
+}  // namespace shardbus::sim

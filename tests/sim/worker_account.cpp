@@ -1,0 +1,96 @@
+#include "sim/worker_account.hpp"
+
+#include "wire/cursor.hpp"
+#include "wire/writer.hpp"
+
+namespace shardbus::sim {
+namespace {
+
+std::string packed_changes(const Changes& changes) {
+  std::string out;
+  wire::Writer to(out);
+  to.array(7);
+  to.uint(1);  // the version
+  changes.state ? to.bin(**changes.state) : to.nil();
+  to.array(changes.events.size());
+  for (const std::string& event : changes.events) to.bin(event);
+  to.boolean(false);  // erase
+  to.array(changes.tells.size());
+  for (const store::OutboxMessage& tell : changes.tells) {
+    to.array(5);
+    to.str(tell.type);
+    to.bin(tell.id);
+    to.str(tell.method);
+    to.nil();
+    to.bin(tell.payload);
+  }
+  to.array(changes.reminders.size());
+  for (const auto& [kind, timer] : changes.reminders) {
+    to.array(6);
+    to.uint(static_cast<std::uint64_t>(kind));
+    to.str(timer.name);
+    to.uint(static_cast<std::uint64_t>(timer.delay / milliseconds(1)));
+    to.uint(static_cast<std::uint64_t>(timer.period / milliseconds(1)));
+    to.str(timer.method);
+    to.bin(timer.payload);
+  }
+  to.array(0);  // replies
+  return out;
+}
+
+}  // namespace
+
+WorkerAccount::WorkerAccount(Branch& branch, std::string_view id, std::string_view stored)
+    : branch_(branch),
+      options_(branch.type_of(Books::account_of(id)).options),
+      account_(branch, id) {
+  wire::Cursor in(stored);
+  in.array();
+  revision_ = in.uint();
+  state_revision_ = in.uint();
+  in.skip();  // the version
+  if (!in.take_nil()) account_.load(in.bytes(kChangeBytesMax));
+  for (std::uint32_t left = in.array(); left > 0; --left) {
+    in.array();
+    in.skip();
+    account_.apply(in.bytes(kChangeBytesMax));
+  }
+  if (!in.ok()) branch.ledger.fail(std::string(id) + " is activated with malformed data");
+  reported_ = account_.state();
+}
+
+std::optional<std::string> WorkerAccount::take_changes() {
+  if (!changed()) return std::nullopt;  // every tell and reminder comes with a posting
+  reported_ = account_.state();
+  const bool by_state = options_.persistence == Persistence::state;
+  if (by_state) ++revision_;
+  const std::uint64_t every = by_state ? 1 : options_.durability.snapshot_every;
+  if (every != 0 && revision_ - state_revision_ >= every) {
+    state_revision_ = revision_;
+    changes_.state = std::make_shared<const std::string>(pack(reported_));
+  }
+  return packed_changes(std::exchange(changes_, {}));
+}
+
+void WorkerAccount::emit(PostingValue event) {
+  account_.apply(changes_.events.emplace_back(pack(event)));
+  ++revision_;
+}
+
+void WorkerAccount::tell(std::size_t account, std::string_view method, PostingValue value) {
+  changes_.tells.push_back(
+      owned_message({branch_.type_of(account).name, Books::id_of(account), method, pack(value)}));
+}
+
+void WorkerAccount::set_reminder(const BankRequest& request, PostingValue value) {
+  const Duration period = request.periodic ? request.delay : milliseconds(0);
+  changes_.reminders.push_back(
+      {Effect::Kind::set_timer,
+       {request.reminder, request.delay, period, "ring", std::string(pack(value))}});
+}
+
+void WorkerAccount::cancel_reminder(const std::string& name) {
+  changes_.reminders.push_back({Effect::Kind::cancel_timer, {name}});
+}
+
+}  // namespace shardbus::sim
