@@ -45,6 +45,9 @@ int number_of(const void* context) {
 
 ZmqContext::ZmqContext() {
   try {
+    // The first context starts libpgm and the last one ends it, without a lock. This one has no
+    // threads and never ends, so that nodes and clients can start and stop concurrently.
+    [[maybe_unused]] static const auto* const volatile kFirst = new zmq::context_t();
     context_.emplace(/*io_threads_=*/2, /*max_sockets_=*/8192);
     number_ = number_of(context_->handle());
     context_->set(zmq::ctxopt::thread_name_prefix, number_);

@@ -5,6 +5,11 @@
 
 #include "transport/threads.hpp"
 
+// Weak, because libpq may be built without OpenSSL.
+// NOLINTNEXTLINE(readability-identifier-naming): OpenSSL's name
+extern "C" [[gnu::weak, gnu::visibility("default")]] int OPENSSL_init_crypto(std::uint64_t options,
+                                                                             const void* settings);
+
 namespace shardbus::store::postgresql {
 namespace {
 
@@ -66,6 +71,10 @@ struct Dialer::Shared {
 };
 
 Dialer::Dialer(const DriverOptions& options) : shared_(std::make_shared<Shared>()) {
+  // An attempt that hangs outlives the store, so OpenSSL must not free its state as the process
+  // exits.
+  constexpr std::uint64_t kNoExitHandler = 0x80000;  // OPENSSL_INIT_NO_ATEXIT
+  if (OPENSSL_init_crypto != nullptr) OPENSSL_init_crypto(kNoExitHandler, nullptr);
   shared_->options = options;
 }
 
