@@ -4,6 +4,6 @@
 shardbus_test(golden control OWN_MAIN BUSY LIBS shardbus_sim
               SOURCES control_golden_test.cpp control_player.cpp coordinator_player.cpp
                       region_player.cpp right_players.cpp view_players.cpp ../support/golden.cpp
-                      ../support/handoff_world.cpp)
+                      turn_players.cpp ../support/handoff_world.cpp)
 target_compile_definitions(golden_control PRIVATE
                            SHARDBUS_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}")

@@ -17,5 +17,7 @@ int main(int argc, char** argv) {
   register_folder(root + "/coordinator", make_coordinator_player, rewrite);
   register_folder(root + "/control", make_control_player, rewrite);
   register_folder(root + "/region", make_region_player, rewrite);
+  register_folder(root + "/entity", make_entity_player, rewrite);
+  register_folder(root + "/output", make_output_player, rewrite);
   return RUN_ALL_TESTS();
 }

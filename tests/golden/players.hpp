@@ -14,5 +14,7 @@ std::unique_ptr<Player> make_election_player();
 std::unique_ptr<Player> make_coordinator_player();
 std::unique_ptr<Player> make_control_player();
 std::unique_ptr<Player> make_region_player();
+std::unique_ptr<Player> make_entity_player();
+std::unique_ptr<Player> make_output_player();
 
 }  // namespace shardbus::golden

@@ -127,7 +127,7 @@ class HostsRoomTest : public HostsTest {
     pass(node, [&] {
       node.host("echo");
       node.own("echo");
-      from_callback ? node.plane->ask({"echo", "two", "m", {}}, 1000ms, tell) : tell({});
+      from_callback ? (void)node.plane->ask({"echo", "two", "m", {}}, 1000ms, tell) : tell({});
     });
     EXPECT_EQ(node.plane->status().counters["tells_dropped"], 0U) << "who told them heard of it";
     return taken;
