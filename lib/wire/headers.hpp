@@ -40,6 +40,10 @@ using CallChain = std::vector<ChainLink>;
 Headers parse_headers(std::string_view raw) noexcept;
 CallChain parse_chain(std::string_view raw);
 std::optional<ChainLink> parse_from(std::string_view raw);
+// Whether they name at most the sending entity, which changes nothing about the delivery.
+inline bool are_plain(std::string_view raw) {
+  return raw.empty() || raw.starts_with("\x81\xa5$from");
+}
 // Whether `raw` is exactly one map within the size limit.
 bool is_header_map(std::string_view raw) noexcept;
 

@@ -71,6 +71,7 @@ class LocalTurn final : public Turn,
   static constexpr std::uint32_t kWithdrawn = 1U << 31;
 
   Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) override;
+  [[nodiscard]] bool abandoned() const override { return (blocking_ & kWithdrawn) != 0; }
   void step(std::coroutine_handle<> task);
   bool construct();
   void capture();

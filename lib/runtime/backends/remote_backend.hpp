@@ -32,6 +32,7 @@ class RemoteBackend final : public Backend {
     by_turn_.abandon(turn);
   }
   void abort(const std::shared_ptr<Turn>& turn) override { by_turn_.abort(*turn); }
+  bool may_be_queued(const Turn& turn) override { return by_turn_.follows_invoke(turn); }
   void forget(Cell& cell) override;
   void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;
@@ -47,8 +48,9 @@ class RemoteBackend final : public Backend {
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent);
-  [[nodiscard]] TurnProtocol::Sender sender_of(const wire::Message& message) const {
-    return by_turn_.sender_of(message);
+  [[nodiscard]] TurnProtocol::Sender sender_of(std::uint64_t session,
+                                               const wire::Message& message) const {
+    return by_turn_.sender_of(session, message);
   }
   void tick() { by_shard_.tick(); }
   [[nodiscard]] Time next_deadline() const { return by_shard_.next_deadline(); }

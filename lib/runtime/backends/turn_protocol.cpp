@@ -81,7 +81,13 @@ void TurnProtocol::cancel(const Cell& cell, bool discard) {
   if (found == numbers_.end()) return;
   std::string envelope;
   wire::encode(envelope, wire::Cancel{found->second, discard});
-  sessions_.send_state(activations_.at(found->second).session, envelope);
+  const Activation& activation = activations_.at(found->second);
+  sessions_.send_state(activation.session, envelope);
+  if (!discard || activation.shard->kind.durable == nullptr) return;
+  // A message from outside its turns may be crossing the cancel.
+  constexpr std::size_t kDiscardedMax = std::size_t{1} << 18;
+  if (discarded_.size() == kDiscardedMax) discarded_.erase(discarded_.begin());
+  discarded_.insert(found->second);
 }
 
 void TurnProtocol::forget(const Cell& cell) {
@@ -99,6 +105,15 @@ void TurnProtocol::abort(const Turn& turn) {
   sessions_.send_raw(session->number, envelope);
 }
 
+bool TurnProtocol::follows_invoke(const Turn& turn) const {
+  const std::uint64_t session = sent_.at(turn.number).session;
+  return std::ranges::any_of(sent_, [&](const auto& other) {
+    const Sent& sent = other.second;
+    return other.first < turn.number && sent.session == session && sent.turn != nullptr &&
+           sent.turn->kind == Turn::Kind::invoke;
+  });
+}
+
 void TurnProtocol::abandon(const Turn& turn) {
   Sent& sent = sent_.at(turn.number);
   if (turn.kind == Turn::Kind::activate && parts_.withdraw(sent.session, turn.number)) {
@@ -113,10 +128,13 @@ void TurnProtocol::unfence(std::uint64_t activation) {
   if (--fenced_[activation] == 0) fenced_.erase(activation);
 }
 
-TurnProtocol::Sender TurnProtocol::sender_of(const wire::Message& message) const {
+TurnProtocol::Sender TurnProtocol::sender_of(std::uint64_t session,
+                                             const wire::Message& message) const {
   const std::uint64_t number = wire::parse_headers(message.headers).activation;
   const auto found = activations_.find(number);
-  if (found == activations_.end()) return {.discarded = fenced_.contains(number)};
+  if (found == activations_.end())
+    return {.discarded = fenced_.contains(number) || discarded_.contains(number)};
+  if (found->second.session != session) return {};
   return {found->second.shard, found->second.cell};
 }
 
@@ -184,6 +202,8 @@ std::string TurnProtocol::read_changes(Sent& sent, std::string_view data, Change
 std::string TurnProtocol::check_outbox(const Sent& sent, const Changes& changes) {
   const access::Rights* const rights = sessions_.find(sent.session)->rights.get();
   for (const store::OutboxMessage& tell : changes.tells) {
+    if (rights != nullptr && !wire::parse_headers(tell.headers).from.empty())
+      return "the changes were discarded: only a node may set the header `$from`";
     if (rights == nullptr || rights->may_send(tell.type, tell.method)) continue;
     const std::string why = rights->name + " " + access::why_denied(tell.type, tell.method);
     context_.count(Count::denied);

@@ -26,6 +26,7 @@ class TurnProtocol {
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
   void abort(const Turn& turn);
+  [[nodiscard]] bool follows_invoke(const Turn& turn) const;
   void abandon(const Turn& turn);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
 
@@ -37,9 +38,9 @@ class TurnProtocol {
   struct Sender {
     EntityShard* shard = nullptr;
     Cell* cell = nullptr;
-    bool discarded = false;  // while its handler ran
+    bool discarded = false;  // while its handler ran, or with changes that were not committed
   };
-  [[nodiscard]] Sender sender_of(const wire::Message& message) const;
+  [[nodiscard]] Sender sender_of(std::uint64_t session, const wire::Message& message) const;
   void on_worker_gone(std::uint64_t session);
 
  private:
@@ -73,6 +74,7 @@ class TurnProtocol {
   std::unordered_map<std::uint64_t, Activation> activations_;
   std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
+  std::set<std::uint64_t> discarded_;                      // the latest durable activations
   std::uint64_t last_activation_ = 0;
   std::string envelope_;  // reused for invokes
 };

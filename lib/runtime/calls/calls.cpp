@@ -56,6 +56,10 @@ void Calls::repeat(const Request& request, std::string_view operation, CallHisto
     std::erase_if(waiting, [this](const Caller& one) { return one.deadline <= context_.now; });
     if (waiting.size() < kRepeatsMax) return waiting.push_back(request.caller);
     first.reply = {Errc::unknown_outcome, "the operation is still running; retry later"};
+  } else if (first.reply.code == Errc::cancelled) {
+    first.reply = {
+        Errc::handler_failed,
+        "the first attempt was cancelled while it ran; use a new operation id to run it again"};
   } else if (request.from_outbox && error_info(first.reply.code).retry != Retry::no) {
     // This answer never changes, so the sender's later messages must not wait for another.
     first.reply = {Errc::handler_failed, "the handler started, but its outcome is unknown"};
@@ -141,13 +145,15 @@ void Calls::forget_operation(Call& call) {
 }
 
 void Calls::answer(Call& call, const ReplyView& reply) {
-  const auto send = [&](const Caller& caller) {
+  const auto send = [&](const Caller& caller, const ReplyView& answer) {
     // The caller's node reports that itself, and would count this one as a late reply.
     const bool timed_out = reply.error == Errc::timeout && caller.deadline <= context_.now;
-    if (caller.address.valid() && !timed_out) asks_.answer(caller.address, reply);
+    if (caller.address.valid() && !timed_out) asks_.answer(caller.address, answer);
   };
-  send(std::exchange(call.caller, {}));
-  for (const Caller& one : std::exchange(call.repeats, {})) send(one);
+  send(std::exchange(call.caller, {}), reply);
+  const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};
+  for (const Caller& one : std::exchange(call.repeats, {}))
+    send(one, reply.error == Errc::cancelled ? interrupted : reply);
 }
 
 wire::Correlation Calls::assign(const Call* call, NodeKey worker) {

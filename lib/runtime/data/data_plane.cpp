@@ -53,7 +53,6 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   context_.wire = &wire;
   context_.listener = &listener;
   links_.set_events(topology_);
-  sessions_.set_crowded([this] { return gauge_.any(); });
   entities_.table.set_backends(local_, remote_);
   regions_.set_sender(router_);
   if (!context_.config.store.custom && !context_.config.remember.custom) return;

@@ -10,6 +10,7 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
+constexpr std::uint32_t kLongAsksMax = 65536;
 constexpr QueueSize kImplicitDeferredMax{4096, std::size_t{16} << 20};
 
 core::ReplyWindow::Class class_of(const wire::Message& ask) {
@@ -62,7 +63,7 @@ void FrontDispatch::on_fence(FrontSession& session, wire::Fence fence, std::stri
 void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   if (!session.takes_reports) context_.slice_end = kNever;  // as for an implicit session
   message.flags |= wire::kFlagFromEntity;
-  const TurnProtocol::Sender sender = remote_.sender_of(message);
+  const TurnProtocol::Sender sender = remote_.sender_of(session.number, message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
   if (sender.shard == nullptr) return dispatch(session, message);
   const std::string headers = wire::with_from(message.headers, sender.shard->kind.info->name,
@@ -94,6 +95,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   std::string envelope;
   wire::encode(envelope, message);
   gated_bytes_ += envelope.size();
+  if (message.kind == wire::Kind::ask) session.uncommitted.emplace(message.correlation.opaque);
   auto send = [this, number = session.number, envelope = std::move(envelope)](bool committed) {
     gated_bytes_ -= envelope.size();
     FrontSession* const worker = sessions_.find(number);
@@ -103,6 +105,9 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
       held.correlation = {};
       return committed ? keep_tell(held, 0) : asks_.refuse(held, Errc::not_ready, kNotCommitted);
     }
+    if (held.kind == wire::Kind::ask &&
+        worker->uncommitted.extract(std::string(held.correlation.opaque)).empty())
+      return refuse(*worker, held, Errc::cancelled, {});
     committed ? dispatch(*worker, held) : refuse(*worker, held, Errc::not_ready, kNotCommitted);
   };
   remote_.outputs().after_commit(sender.output, std::move(send));
@@ -156,6 +161,10 @@ void FrontDispatch::dispatch_ask(FrontSession& session, wire::Message& message,
   if (left.count() <= 0) {
     context_.count(Count::expired_unstarted);
     return sessions_.send_error(session, message.correlation, Errc::timeout, {});
+  }
+  if (session.excused >= kLongAsksMax && session.excused / 16 >= context_.config.client_credit) {
+    return refuse(session, message, Errc::overloaded,
+                  "this session has too many long asks open; cancel some, or raise client_credit");
   }
   const Time deadline = context_.now + std::min(left, kLongestAsk);
   message.time_left_ms =

@@ -5,9 +5,10 @@
 
 namespace shardbus::runtime {
 
-bool Withdrawals::note(const FrontSession& session, const wire::Envelope& withdraw) {
+bool Withdrawals::note(FrontSession& session, const wire::Envelope& withdraw) {
   wire::Withdraw ask;
   if (wire::decode(withdraw, ask) != Errc::ok) return false;
+  session.uncommitted.erase(std::string(ask.correlation.opaque));
   of_sessions_[session.number].emplace(ask.correlation.opaque, Target{ask.type, ask.id});
   if (++noted_ == wire::kCancelledSlotsMax) flush_all();
   return true;

@@ -14,7 +14,7 @@ class Withdrawals {
       : context_(context), sessions_(sessions), asks_(asks), router_(router) {}
 
   // False: it is malformed.
-  bool note(const FrontSession& session, const wire::Envelope& withdraw);
+  bool note(FrontSession& session, const wire::Envelope& withdraw);
   // For an ask of this process.
   void cancel(std::uint64_t slot, std::string_view type, std::string_view id);
   [[nodiscard]] bool any() const { return noted_ > 0; }

@@ -80,6 +80,7 @@ void DurableRuntime::abandon(std::string_view why) {
   const Raised queue_only(context_.in_user_code);
   abandoned_ = true;
   entities_.outputs.close();
+  for (DurableShard& shard : table_.shards()) shard.releasing = true;  // nothing more is written
   link_.completions()->close();
   add_databases();
   for (Committer& committer : committers_) committer.abandon(why);

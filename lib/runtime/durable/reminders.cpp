@@ -118,6 +118,10 @@ void Reminders::fire_due(Record& record, std::int64_t now_ms) {
       context_.count(Count::reminders_fired);
       outbox_.add(record, {0, record.shard.type(), record.id, reminder.method,
                            wire::with_reminder({}, reminder.name), reminder.payload});
+    } else if (reminder.period_ms <= 0) {  // a hook set it while its last tick was on the way
+      constexpr std::int64_t kRetryMs = 100;
+      reminder.due_ms = now_ms + kRetryMs;
+      put(record, reminder);
     }
     if (reminder.period_ms <= 0) continue;
     reminder.due_ms += ((now_ms - reminder.due_ms) / reminder.period_ms + 1) * reminder.period_ms;

@@ -22,7 +22,7 @@ constexpr std::string_view kBacklogFull =
   traffic_.count(shard, message);
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
-  if (!shard.direct || shard.strict || !message.headers.empty() ||
+  if (!shard.direct || shard.strict || !wire::are_plain(message.headers) ||
       !shard.kind.behaviour.methods.empty() || message.method.starts_with('$')) {
     return deliver_any(shard, sender, message, deadline);
   }

@@ -19,17 +19,29 @@ std::vector<Letter*> same_reads(const Work& work, const Letter& letter) {
   return same;
 }
 
-}  // namespace
-
 bool awaits_same_read(const Work& work, const Letter& letter) {
   return std::ranges::any_of(work.turns, [&](const std::shared_ptr<Turn>& turn) {
     return !turn->letters.empty() && is_same_read(letter, *turn->letters.front());
   });
 }
 
-Letter& most_patient_read(const Work& work) {
-  return *std::ranges::max(same_reads(work, *work.mailbox.front()), {},
-                           [](const Letter* one) { return one->kept.deadline(); });
+}  // namespace
+
+Letter* first_unshared(const Work& work) {
+  std::size_t left = 1024;
+  Letter* const first = work.mailbox.find([&](const Letter& letter) {
+    return --left == 0 || !letter.traits.coalesce || !awaits_same_read(work, letter);
+  });
+  if (first == nullptr || first == work.mailbox.front()) return first;
+  return left > 0 && first->traits.access == MethodAccess::read_only ? first : nullptr;
+}
+
+Letter& most_patient_read(const Work& work, Letter& letter) {
+  Letter* patient = &letter;
+  for (Letter* const one : same_reads(work, letter)) {
+    if (one->kept.deadline() > patient->kept.deadline()) patient = one;
+  }
+  return *patient;
 }
 
 Letters share_read(Work& work, const Letter& leader, Time now) {

@@ -8,10 +8,11 @@
 
 namespace shardbus::runtime {
 
-// Whether the ask should wait for a running read, so that others can gather behind it.
-bool awaits_same_read(const Work& work, const Letter& letter);
-// Among the asks equal to the first in the mailbox, the one that waits longest.
-Letter& most_patient_read(const Work& work);
+// The first queued message that need not wait for an equal read to end. Only a read overtakes
+// those.
+Letter* first_unshared(const Work& work);
+// Among the asks equal to `letter`, the one that waits longest.
+Letter& most_patient_read(const Work& work, Letter& letter);
 // Takes the equal asks that no write precedes, and has the call of `leader` answer them.
 Letters share_read(Work& work, const Letter& leader, Time now);
 

@@ -29,9 +29,15 @@ Outgoing EntityMessenger::labelled(Outgoing message, std::string& headers, bool 
   return message;
 }
 
+bool EntityMessenger::may_send() const {
+  const HandlerEnvironment* const running = handler();
+  return is_open() &&
+         (running == nullptr || running->caller == nullptr || !running->caller->abandoned());
+}
+
 Status EntityMessenger::check_room() const {
   constexpr std::size_t kWaitingBytesMax = std::size_t{64} << 20;
-  if (!is_open()) return {Errc::not_ready, inlet_ ? kNotCommitted : kFenced};
+  if (!may_send()) return {Errc::not_ready, inlet_ ? kNotCommitted : kFenced};
   return !inlet_ || inlet_->bytes < kWaitingBytesMax ? Status()
                                                      : Status(Errc::overloaded, kCommitBacklog);
 }
@@ -54,7 +60,8 @@ void EntityMessenger::after_commit(std::size_t bytes, Send send) {
 
 Status EntityMessenger::tell(const Outgoing& message) {
   std::string headers;
-  if (!inlet_) return is_open() ? node_->tell(labelled(message, headers)) : check_room();
+  if (!inlet_)
+    return may_send() ? node_->tell(labelled(message, headers)) : Status(Errc::not_ready, kFenced);
   if (Status valid = node_->validate(message); !valid) return valid;
   if (message.type.starts_with('$')) return {Errc::no_such_type, std::string(message.type)};
   store::OutboxMessage owned = owned_message(labelled(message, headers, true));
@@ -98,7 +105,7 @@ Result<std::string> EntityMessenger::ask_and_wait(const Outgoing& message, milli
       return Status(Errc::expired, kNotCommitted);
     if (!committed.get()) return Status(Errc::not_ready, kNotCommitted);
   }
-  if (!is_open()) return check_room();
+  if (!may_send()) return Status(Errc::not_ready, kFenced);
   if (DurableTurn* const running = turn()) running->asked = true;
   std::string headers;
   const Outgoing sent = labelled(message, headers);

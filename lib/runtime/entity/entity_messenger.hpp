@@ -51,6 +51,7 @@ class EntityMessenger final : public Messenger,
   [[nodiscard]] DurableTurn* turn() const;
   [[nodiscard]] Outgoing labelled(Outgoing message, std::string& headers,
                                   bool stored = false) const;
+  [[nodiscard]] bool may_send() const;
   [[nodiscard]] Status check_room() const;
   Status answer_checked(const ReplyAddress& to, const ReplyView& reply);
   Status send_reply(const ReplyAddress& to, const ReplyView& reply);

@@ -1,7 +1,5 @@
 #include "runtime/entity/handler_limit.hpp"
 
-#include <set>
-
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
@@ -28,30 +26,45 @@ void HandlerLimit::forget(Work& work) {
 Work* HandlerLimit::next(std::uint32_t limit) {
   const auto& queue = nested_.empty() ? waiting_ : nested_;
   const bool full = limit > 0 && running_.size() >= limit;
-  if (queue.empty() || (full && (nested_.empty() || !all_wait_for_a_place()))) return nullptr;
+  if (queue.empty() || (full && (nested_.empty() || !all_wait_for_their_type()))) return nullptr;
   Work* const work = queue.begin()->second;
   forget(*work);
   granted_ = work;
   return work;
 }
 
-// A call to an entity on another node is not seen here, so two nodes can wait for each other until
-// their asks expire.
-bool HandlerLimit::all_wait_for_a_place() const {
-  std::set<std::uint64_t> blocked;
-  for (const auto* const works : {&nested_, &running_}) {
-    for (const auto& [key, work] : *works) {
-      if (!work->hints.may_have_nested) continue;
+void HandlerLimit::drop_answered(std::vector<std::uint64_t>& slots) const {
+  while (!slots.empty() && asks_->slots().find(slots.back()) == nullptr) slots.pop_back();
+}
+
+void HandlerLimit::on_asked(std::string_view headers, std::uint64_t slot, AskTable& asks) {
+  asks_ = &asks;
+  for (const wire::ChainLink& link : wire::parse_chain(wire::parse_headers(headers).chain)) {
+    const auto turn = running_.find(link.turn);
+    if (turn == running_.end()) continue;
+    drop_answered(turn->second);
+    turn->second.push_back(slot);
+  }
+}
+
+bool HandlerLimit::all_wait_for_their_type() {
+  // A call that came back by way of another node has no slot here, but its chain names the turn.
+  const auto is_in_a_chain = [this](std::uint64_t turn) {
+    std::size_t left = 4 * running_.size();
+    for (const auto& [ticket, work] : nested_) {
       for (const Letter& letter : work->mailbox) {
         if (!letter.traits.nested) continue;
-        for (const auto& link :
-             wire::parse_chain(wire::parse_headers(letter.message().headers).chain))
-          blocked.insert(link.turn);
+        const auto chain = wire::parse_chain(wire::parse_headers(letter.message().headers).chain);
+        if (std::ranges::count(chain, turn, &wire::ChainLink::turn) > 0) return true;
+        if (--left == 0) return false;
       }
     }
-  }
-  return std::ranges::all_of(running_,
-                             [&](const auto& one) { return blocked.contains(one.first); });
+    return false;
+  };
+  return std::all_of(running_.rbegin(), running_.rend(), [&](auto& one) {
+    drop_answered(one.second);
+    return !one.second.empty() || is_in_a_chain(one.first);
+  });
 }
 
 }  // namespace shardbus::runtime

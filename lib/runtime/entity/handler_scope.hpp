@@ -20,6 +20,8 @@ class WaitingCaller {
   // Returns `headers` with the call chain, and shortens `timeout` to the handler's deadline.
   // Errors: expired.
   virtual Result<std::string> prepare_ask(std::string_view headers, milliseconds& timeout) = 0;
+  // Whether another activation may have taken its place.
+  [[nodiscard]] virtual bool abandoned() const = 0;
 };
 
 // One activation of an entity of a known shard.

@@ -182,9 +182,11 @@ Letter* Scheduler::pick(Work& work) {
   const bool draining = work.shard->draining();
   if (draining && !work.hints.may_have_admitted) return nullptr;
   const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
-  Letter* const first = work.mailbox.find(eligible);
+  Letter* first = work.mailbox.find(eligible);
   if (first == nullptr) return nullptr;
-  if (!state.must_stop() && (work.turns.empty() || may_follow(work, *first))) return first;
+  if (first->traits.coalesce && !draining) first = first_unshared(work);
+  if (first != nullptr && !state.must_stop() && (work.turns.empty() || may_follow(work, *first)))
+    return first;
   if (work.turns.empty() || !work.hints.may_have_reentrant ||
       state.host() == EntityState::Host::interrupted)
     return nullptr;
@@ -202,7 +204,6 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
-  if (traits.coalesce && awaits_same_read(work, letter)) return false;
   if (work.state.admits(traits.access)) return true;
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
   if (shard.kind.overlaps || shard.kind.options().max_concurrency > 0 ||
@@ -306,7 +307,7 @@ void Scheduler::invoke(Work& work, Letter& letter) {
   EntityShard& shard = *work.shard;
   const std::uint32_t limit = shard.kind.options().max_concurrency;
   if (limit > 0 && !shard.kind.limit.admit(work, limit)) return table_.review_limit(shard.kind);
-  if (letter.traits.coalesce && !shard.draining()) return invoke_shared(work);
+  if (letter.traits.coalesce && !shard.draining()) return invoke_shared(work, letter);
   const bool batches = letter.traits.batch > 1 && &letter == work.mailbox.front() &&
                        !shard.draining() && !shard.untracked;
   Letters letters;
@@ -330,10 +331,10 @@ void Scheduler::invoke(Work& work, Letter& letter) {
   start(work, Turn::Kind::invoke, std::move(letters));
 }
 
-void Scheduler::invoke_shared(Work& work) {
+void Scheduler::invoke_shared(Work& work, Letter& letter) {
   table_.schedule(work);
   Letters letters;
-  if (!take(work, most_patient_read(work), letters)) return;
+  if (!take(work, most_patient_read(work, letter), letters)) return;
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::invoke, std::move(letters));
   turn->sharers = share_read(work, *turn->letters.front(), context_.recent());
   if (work.shard->kind.passivates && !work.shard->untracked) use(*work.shard, *work.cell);

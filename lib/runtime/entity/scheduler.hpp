@@ -53,7 +53,7 @@ class Scheduler {
   bool take(Work& work, Letter& letter, Letters& into);
   void control(Work& work, Letter& letter);
   void invoke(Work& work, Letter& letter);
-  void invoke_shared(Work& work);
+  void invoke_shared(Work& work, Letter& letter);
   void start(Work& work, Turn::Kind kind, Letters letters, StopReason reason = {});
   void use(EntityShard& shard, Cell& cell);
 

@@ -137,6 +137,8 @@ class Backend {
   // Whether a message may be sent behind the entity's turns in progress.
   virtual bool may_pipeline(const Work& /*work*/, std::size_t /*bytes*/) { return false; }
   virtual void resume(const std::shared_ptr<Turn>& /*turn*/, std::coroutine_handle<> /*task*/) {}
+  // Whether older handlers may be keeping it from a thread, unseen by this node.
+  virtual bool may_be_queued(const Turn& /*turn*/) { return false; }
   // Another handler is waiting for this entity.
   virtual void expedite(Cell& /*cell*/) {}
   // Saves a state without a turn, where that is safe. False: it is not.

@@ -27,7 +27,7 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::invoke) {
     turn->access = turn->letters.front()->traits.access;
     start_clock(*turn);
-    if (shard.kind.options().max_concurrency > 0) shard.kind.limit.on_opened(turn->number, work);
+    if (shard.kind.options().max_concurrency > 0) shard.kind.limit.on_opened(turn->number);
   }
   if (kind == Turn::Kind::activate) {
     turn->resumes = work.state.dormant();

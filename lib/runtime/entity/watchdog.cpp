@@ -47,10 +47,12 @@ void Watchdog::check_turns(Work& work) {
   }
 }
 
-// A hook that holds up no message, or is saving a state, gets more time.
+// A hook that holds up no message, is saving a state or may not have started gets more time.
 void Watchdog::bound_stop(Work& work) {
   const Turn& turn = *work.turns.front();
-  const bool urgent = !work.mailbox.empty() && turn.reason != StopReason::moved;
+  if (context_.now - turn.since < context_.config.handoff_timeout) return;
+  const bool urgent = !work.mailbox.empty() && !work.shard->backend->may_be_queued(turn) &&
+                      turn.reason != StopReason::moved;
   const Duration limit =
       context_.config.handoff_timeout * (urgent ? 1 : DrainDeadlines::kStatePatience);
   if (context_.now - turn.since >= limit) moves_.force(work, turn.reason);

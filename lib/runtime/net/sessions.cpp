@@ -167,14 +167,12 @@ void Sessions::flush() {
 // Asks that hardly move are waiting for something other than this node, and must not block the
 // session's other calls. True: grant what is free now.
 bool Sessions::excuse_long_asks(FrontSession& session) {
-  constexpr Duration kStarved = milliseconds(250);
-  constexpr std::size_t kWindowsMax = 16;
+  const Duration patience = milliseconds(session.excused == 0 ? 250 : 100);
   session.starved = std::min(session.starved, context_.now);
-  if (context_.now - session.starved < kStarved) return false;
+  if (context_.now - session.starved < patience) return false;
   const std::size_t window = session.own_window(context_.config).messages;
   const bool stalled = session.in_flight - session.excused >= window - window / 32;
-  if (stalled && session.in_flight < kWindowsMax * window && !crowded_())
-    session.excused = session.in_flight;
+  if (stalled) session.excused = session.in_flight;
   return session.in_flight - session.excused < window;
 }
 
@@ -184,7 +182,9 @@ bool Sessions::excuse_long_asks(FrontSession& session) {
 // later.
 bool Sessions::renew_credit(FrontSession& session) {
   if (session.implicit || closed_) return true;
-  session.excused = std::min(session.excused, session.in_flight);
+  // A worker's credit also carries the calls that its open asks are waiting for.
+  const bool at_once = session.calls && session.role == wire::Role::worker;
+  if (at_once || session.excused > session.in_flight) session.excused = session.in_flight;
   if (!session.credit.due(session.in_flight - session.excused)) {
     if (!session.credit.used_up() || !session.calls) return true;
     if (!excuse_long_asks(session)) return false;

@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -82,6 +83,8 @@ struct FrontSession {
   };
   std::list<Deferred> deferred;  // an ask without room for its reply, and all that came after it
   std::size_t deferred_bytes = 0;
+  std::multiset<std::string, std::less<>>
+      uncommitted;                       // correlations of asks that wait for a commit
   Time resumed{};                        // since when the first has waited without any reply coming
   core::ReplyWindow::Class awaited = 0;  // of those replies
   Time heard{};
@@ -140,8 +143,6 @@ class Sessions {
 
   // Whether this pass leaves messages in the socket.
   void set_backlog(bool backlog) { backlog_ = backlog; }
-  // `crowded` tells whether any queue is under pressure.
-  void set_crowded(std::function<bool()> crowded) { crowded_ = std::move(crowded); }
   // The node is about to stop, so tells that would have to wait should go elsewhere.
   void begin_goodbye() { leaving_ = true; }
   // The node can pass nothing on any more. What waits for credit stays with its sender, which sends
@@ -163,7 +164,6 @@ class Sessions {
   std::map<std::uint64_t, FrontSession*> by_sender_;
   FrontSession* last_ = nullptr;
   std::vector<std::uint64_t> dirty_;
-  std::function<bool()> crowded_;
   bool backlog_ = false;
   bool leaving_ = false;
   bool closed_ = false;

@@ -399,4 +399,12 @@ void Regions::sweep_regions() {
   }
 }
 
+void Regions::note_ask(const Type& type, const wire::Message& message, std::uint64_t slot) {
+  if ((message.flags & wire::kFlagFromEntity) == 0 || !type.info->hosted()) return;
+  EntityKind& kind = entities_.table.kind(*type.info);
+  if (kind.options().max_concurrency == 0) return;
+  kind.limit.on_asked(message.headers, slot, asks_);
+  entities_.table.review_limit(kind);
+}
+
 }  // namespace shardbus::runtime

@@ -69,6 +69,8 @@ class Regions {
   bool keep_singletons_alive();
   // Tells the stores which shards this node owns. Returns how many it looked at.
   std::uint32_t claim_stored_shards();
+  // See HandlerLimit::on_asked.
+  void note_ask(const Type& type, const wire::Message& message, std::uint64_t slot);
   void sweep_regions();
 
  private:

@@ -65,6 +65,7 @@ void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline
     if (!id) return asks_.refuse(context_.self(), slot, Errc::invalid_argument, core::kNoShard);
     Shard& shard = type->shards[id->value];
     shards_.note_client(shard, client);
+    if (!message.headers.empty()) regions_.note_ask(*type, message, slot);
     outcome = route(*type, shard, message, slot, deadline);
   } else {
     outcome = held_.wait_for_type(message, slot, deadline, client);

@@ -112,6 +112,19 @@ TEST_P(Durable, AReceiverCanHaveAnOutboxMessageDeliveredAgain) {
   EXPECT_EQ(get("b"), 1);
 }
 
+TEST_P(Durable, StopsDuringACommitWhileAnOperationsPortIsKept) {
+  auto kept = start(sum("{a}neighbour").with_operation("poll"), "later");
+  sum().ask<int>("add", 1).value();
+  control_.hold();
+  for (const int count : {2, 3}) {  // one commit in flight, and one open
+    start(sum(), "add", 1);
+    ASSERT_TRUE(eventually([&] { return additions == count; }));
+    plain();
+  }
+  node_->stop();
+  EXPECT_EQ(kept.get().error().code(), Errc::unknown_outcome);
+}
+
 struct Quantity {
   int qty = 7;
   MSGPACK_DEFINE_MAP(qty)
