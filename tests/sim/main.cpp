@@ -161,6 +161,11 @@ int run(Options options) {
     options.run.scenario.trace = [](const std::string& line) { std::cout << line << '\n'; };
   }
   if (options.twice) options.run.twice_every = 1;
+  if (options.run.keep_going) {
+    options.run.on_broken = [](std::uint64_t seed, const std::string& what) {
+      std::cerr << "found: seed " << seed << " broke: " << first_line(what) << '\n';
+    };
+  }
   const RunReport report = shardbus::sim::run_seeds(options.run, progress);
   if (options.json) {
     report_json(options, report, watch.ms());

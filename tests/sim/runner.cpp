@@ -76,6 +76,7 @@ class Runner {
       result.plan.clear();
       const std::lock_guard lock(mutex_);
       broken_ = broken_ || result.broken.has_value();
+      if (result.broken && options_.on_broken) options_.on_broken(scenario.seed, *result.broken);
       ++runs_;
       events_ += result.events;
       lines_[*index] = {true, twice, differs, std::move(result)};

@@ -19,6 +19,8 @@ struct RunOptions {
   int jobs = 1;
   std::uint64_t twice_every = 20;  // seeds that this divides run twice; 0: none
   bool keep_going = false;         // a broken seed does not end the run
+  // Hears of each broken seed as it is found, from one thread at a time.
+  std::function<void(std::uint64_t seed, const std::string& what)> on_broken{};
 };
 
 struct RunReport {
