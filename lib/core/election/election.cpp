@@ -20,7 +20,10 @@ std::vector<Output> Election::step(Time now, const Input& input) {
                         },
                         [&](const DigestSeen& digest) { digest_seen(now, digest, out); },
                         [&](const DigestSent& sent) { sent_.add(sent.number, now, config_.lease); },
-                        [&](const TermSeen& seen) { max_term_ = std::max(max_term_, seen.term); },
+                        [&](const TermSeen& seen) {
+                          max_term_ = std::max(max_term_, seen.term);
+                          if (seen.by_another) rival_term_ = std::max(rival_term_, seen.term);
+                        },
                         [&](const GiveUp&) {
                           if (claiming()) resign(now, out);
                         },
@@ -167,10 +170,11 @@ int Election::rank() const {
 
 // Whether a member cannot repeat this term, because it repeated a higher one or gave its repeat of
 // this one to somebody else: then only a new term can win it. The same holds if somebody else has
-// made a member set in this term, because one of ours could sort before it.
+// made a member set or a table in this term, because one of ours could sort before it.
 bool Election::contested() const {
   const Stamp& stamp = view_.set.stamp;
-  return max_term_ > vote_.term || (stamp.term == vote_.term && stamp.claimant != config_.self) ||
+  return max_term_ > vote_.term || rival_term_ == vote_.term ||
+         (stamp.term == vote_.term && stamp.claimant != config_.self) ||
          std::any_of(peers_.begin(), peers_.end(), [this](const auto& peer) {
            return peer.second.vote.term == vote_.term && peer.second.vote.claimant != config_.self;
          });

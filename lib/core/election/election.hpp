@@ -49,6 +49,7 @@ struct DigestSent {
 // Somebody has decided in this term: a coordinator of an older one has to claim a newer.
 struct TermSeen {
   Term term;
+  bool by_another = false;  // then a coordinator of the same term has to, as well
 };
 struct GiveUp {};  // resign: paused too long, or leaving
 struct Tick {};
@@ -136,6 +137,7 @@ class Election {
   Time promise_until_{};
   Term resigned_;
   Term max_term_;
+  Term rival_term_;  // the highest in which another node has made a table
   Authority authority_ = Authority::none;
   Term authority_term_;
   SentDigests sent_;

@@ -67,9 +67,11 @@ void Leadership::feed() {
                       roster_.leaving(), liveness_.presumed()});
 }
 
-// Who decides in an older term would go back behind this table.
-void Leadership::see_table_of(Term term) {
-  if (term > vote().term) step(election::TermSeen{term});
+// Who decides in an older term would go back behind this table. So could a claimant of the same
+// term, which both sides of a split brain can reach.
+void Leadership::see_table(const TableVersion& version) {
+  if (version.term > vote().term || election_.claiming())
+    step(election::TermSeen{version.term, version.claimant != context_.self});
 }
 
 }  // namespace shardbus::control

@@ -23,7 +23,7 @@ class Leadership {
   void digest_sent(std::uint64_t number);
   void give_up_all();
   void feed();
-  void see_table_of(Term term);
+  void see_table(const TableVersion& version);
 
   [[nodiscard]] const election::Election& election() const { return election_; }
   [[nodiscard]] const Vote& vote() const { return election_.vote(); }

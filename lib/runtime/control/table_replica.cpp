@@ -48,7 +48,7 @@ void TableReplica::on_delta(NodeKey from, const TableDelta& delta) {
   } else if (delta.to <= table_.version) {
     ++context_.ignored.old_table;
   } else if (delta.from == table_.version) {
-    leadership_.see_table_of(delta.to.term);
+    leadership_.see_table(delta.to);
     note_delta(delta);
     shardbus::apply(table_, delta);
     table_hash_ = table_hash(table_);
@@ -62,7 +62,7 @@ void TableReplica::adopt(NodeKey from, const AllocationTable& table) {
   if (!takes_part(roster_.set(), from)) {
     ++context_.ignored.unknown_sender;
   } else if (table.version > table_.version || mends) {
-    leadership_.see_table_of(table.version.term);
+    leadership_.see_table(table.version);
     note_table(table);
     table_ = table;
     table_hash_ = table_hash(table_);
