@@ -77,7 +77,6 @@ inline MemberSet member_set(const Command& command) {
   set.previous = nodes(command.value("previous"));
   set.counted = set.previous.empty();
   set.evidence = command.value("evidence") == "1";
-  std::uint64_t age = 0;
   for (const std::string& part : split(command.value("members"), ',')) {
     const auto fields = split(part, ':');
     Member member;
@@ -85,7 +84,7 @@ inline MemberSet member_set(const Command& command) {
     member.node.name = "node" + fields[0];
     member.node.incarnation = 1;
     member.state = fields.size() > 1 ? kStates.at(fields[1]) : MemberState::up;
-    member.age = ++age;
+    member.age = member.node.key.value;  // the same in every version
     set.members.push_back(member);
   }
   return set;

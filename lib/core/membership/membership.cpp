@@ -13,6 +13,7 @@ std::vector<Output> Membership::step(Time now, const Input& input) {
   if (const auto* set = std::get_if<Seen>(&input)) seen(*set, out);
   if (const auto* turn = std::get_if<Decide>(&input)) decide(*turn, out);
   was_member_ = was_member_ || in_set();
+  if (!out.empty()) note_committed();
   return out;
 }
 
@@ -37,6 +38,9 @@ void Membership::seen(const Seen& input, std::vector<Output>& out) {
     if (!takes_part(set_, input.from)) repeated_.erase(input.from);
     out.emplace_back(Missing{input.set.stamp});
     return;
+  } else if (was_member_ && takes_part(input.set, config_.self) && forks(input.set)) {
+    out.emplace_back(Forked{input.set.stamp});
+    return;
   } else {
     rare_.hit_if(input.set.stamp.number == set_.stamp.number, Mark::two_versions_of_number);
     set_ = input.set;
@@ -46,6 +50,28 @@ void Membership::seen(const Seen& input, std::vector<Output>& out) {
   if (set_.stamp == before && set_.counted == counted_before) return;
   std::erase_if(repeated_, [this](const auto& entry) { return !takes_part(set_, entry.first); });
   note_removal(out);
+}
+
+// A version may be replaced before its flag has spread, but it counted if it admitted a member of
+// the previous list.
+void Membership::note_committed() {
+  if (set_.counted) committed_ = std::max(committed_, set_.stamp.number);
+  for (const Member& member : set_.members) {
+    if (contains(set_.previous, member.node.key)) committed_ = std::max(committed_, member.age);
+  }
+}
+
+// Every successor of a committed version agrees with it on who was admitted until then, and when.
+bool Membership::forks(const MemberSet& newer) const {
+  const auto contradicts = [this](const Member& theirs) {
+    const NodeKey key = theirs.node.key;
+    const Member* const mine = find_member(set_, key);
+    if (mine == nullptr) return theirs.age <= committed_ && !takes_part(set_, key);
+    // Another node may be admitted a second time, if it never heard of the first.
+    const std::uint64_t age = key == config_.self ? std::min(mine->age, theirs.age) : theirs.age;
+    return mine->age != theirs.age && age <= committed_;
+  };
+  return newer.stamp.number <= committed_ || std::ranges::any_of(newer.members, contradicts);
 }
 
 // The flags travel: whoever knows that a version counted tells the others.
@@ -213,6 +239,9 @@ std::string to_text(const Output& output) {
   }
   if (const auto* missing = std::get_if<Missing>(&output)) {
     return "missing " + shardbus::to_text(missing->stamp);
+  }
+  if (const auto* forked = std::get_if<Forked>(&output)) {
+    return "forked " + shardbus::to_text(forked->stamp);
   }
   return "self_removed " + shardbus::to_text(std::get<SelfRemoved>(output).stamp);
 }

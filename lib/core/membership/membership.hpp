@@ -66,7 +66,12 @@ struct SelfRemoved {
 struct Missing {
   Stamp stamp;
 };  // somebody has this newer version; its list has to be asked for
-using Output = std::variant<Adopted, Counted, Proposed, SelfRemoved, Missing>;
+// This newer version names the node, but comes from another side of a split brain. It is not
+// adopted: its coordinator knows nothing of the shards and the deaths of this side.
+struct Forked {
+  Stamp stamp;
+};
+using Output = std::variant<Adopted, Counted, Proposed, SelfRemoved, Missing, Forked>;
 
 std::string to_text(const Output& output);
 
@@ -91,6 +96,8 @@ class Membership {
   void seen(const Seen& input, std::vector<Output>& out);
   void merge_equal(const MemberSet& other, std::vector<Output>& out);
   void decide(const Decide& input, std::vector<Output>& out);
+  void note_committed();
+  [[nodiscard]] bool forks(const MemberSet& newer) const;
   void note_removal(std::vector<Output>& out);
   bool try_count(const Wishes& wishes, std::vector<Output>& out);
   bool change(const Wishes& wishes, std::vector<Output>& out);
@@ -106,6 +113,7 @@ class Membership {
   std::map<NodeKey, Stamp> repeated_;  // by other members
   Time now_{};
   Time proposed_at_{};
+  std::uint64_t committed_ = 0;  // the highest version number that is known to have counted
   bool was_member_ = false;
   bool removed_ = false;
   std::uint64_t ignored_old_ = 0;

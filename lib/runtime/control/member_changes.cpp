@@ -46,6 +46,11 @@ void MemberChanges::carry_out(const std::vector<membership::Output>& outputs) {
     context_.stale.look_again();
     context_.stale.types = true;
     outbox_.event(Severity::info, "membership.change", to_text(output));
+    if (std::holds_alternative<membership::Forked>(output)) {
+      const std::string why = "split brain: another side has a newer member set";
+      overlaps_.report(why);
+      return outbox_.down_self(why);
+    }
     if (!std::holds_alternative<membership::SelfRemoved>(output)) continue;
     if (roster_.self_leaving()) {
       outbox_.leave_done();

@@ -317,11 +317,15 @@ TEST_F(AloneTest, WhileStrictTypesWaitItNamesWhomEvidenceRemoved) {
   digest.cluster = "orders";
   digest.cluster_id = plane_.cluster_id();
   digest.from = info("bb", 1, "b");
+  digest.number = plane_.members().stamp.number;
+  std::map<NodeKey, std::uint64_t> ages{{self_.key, 1}};
   const auto tell = [&](std::vector<NodeInfo> nodes, bool evidence) {
     ++digest.number;
     digest.set = {Stamp{Term{9}, digest.from.key, digest.number}, {}, {}, true, evidence};
-    for (NodeInfo& node : nodes)
-      digest.set.members.push_back({std::move(node), MemberState::up, 1});
+    for (NodeInfo& node : nodes) {
+      const std::uint64_t age = ages.try_emplace(node.key, digest.number).first->second;
+      digest.set.members.push_back({std::move(node), MemberState::up, age});
+    }
     plane_.on_digest(now_, digest);
     std::vector<std::string> warnings;
     for (const ControlOutput& output : settle()) {
@@ -437,6 +441,33 @@ TEST_F(PairTest, WhoLeaveTogetherBothLeaveInOrder) {
   run(1s);
   EXPECT_TRUE(first_.left);
   EXPECT_TRUE(second_.left);
+}
+
+// Both sides of a split brain can reach one term, and a member may bring the other side's table.
+TEST_F(PairTest, ACoordinatorClaimsAboveAnotherTableOfItsTerm) {
+  run(5ms);
+  second_.plane.on_seed(now_, first_.info, "orders", first_.plane.cluster_id());
+  run(500ms);
+  AllocationTable rival;
+  rival.version = {first_.plane.vote().term, NodeKey{first_.info.key.value + 1}, 1};
+  first_.plane.on_message(now_, second_.info.key, TablePart{rival});
+  run(500ms);
+  EXPECT_GT(first_.plane.table().version.term, rival.version.term);
+}
+
+TEST_F(PairTest, AMemberStartsAnewRatherThanChangeSides) {
+  run(5ms);
+  second_.plane.on_seed(now_, first_.info, "orders", first_.plane.cluster_id());
+  run(500ms);
+  Digest rival;
+  rival.cluster = "orders";
+  rival.cluster_id = first_.plane.cluster_id();
+  rival.from = info("ccc", 1, "c");
+  rival.set.stamp = {Term{9}, rival.from.key, 20};
+  rival.set.members = {{rival.from, MemberState::up, 10}, {second_.info, MemberState::joining, 20}};
+  second_.plane.on_digest(now_, rival);
+  EXPECT_THAT(second_.plane.take_outputs(),
+              testing::Contains(testing::VariantWith<DownSelf>(testing::_)));
 }
 
 // The workers of such types have to go elsewhere before the node can.

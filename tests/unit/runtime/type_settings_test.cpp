@@ -109,13 +109,17 @@ TEST_F(TypeSettingsTest, AHostWithOthersGetsNothingAndIsNamedOnce) {
 }
 
 TEST_F(TypeSettingsTest, AYoungerMemberThatDiffersSaysSoInItsStatus) {
+  ControlConfig joins = config(a_);
+  joins.bootstrap = false;
+  plane_ = ControlPlane(now_, joins);
+  settle();
   Digest digest;
   digest.cluster = "orders";
-  digest.cluster_id = plane_.cluster_id();
+  digest.cluster_id = 7;
   digest.from = b_;
   digest.number = ++number_;
-  digest.set = plane_.members();
-  digest.set.stamp = Stamp{Term{9}, b_.key, 1};
+  digest.set.counted = true;
+  digest.set.stamp = Stamp{Term{9}, b_.key, 3};
   digest.set.members = {{b_, MemberState::up, 1}, {a_, MemberState::up, 2}};
   digest.hosts = {HostedType{"cart", 4, {"ring"}}};
   plane_.on_digest(now_, digest);

@@ -28,8 +28,9 @@ class ListenerTest : public testing::Test {
     digest.set.counted = counted;
     for (const NodeInfo& node : members) {
       const bool last = joins && &node == &members.back();
-      digest.set.members.push_back(Member{node, last ? MemberState::joining : MemberState::up,
-                                          digest.set.members.size() + 1});
+      const std::uint64_t age = node.key == joiner_.key ? 5 : digest.set.members.size() + 1;
+      digest.set.members.push_back(
+          Member{node, last ? MemberState::joining : MemberState::up, age});
     }
     for (const NodeInfo& node : previous) insert(digest.set.previous, node.key);
     digest.dead = dead_;
