@@ -312,6 +312,7 @@ void DataPlane::count_on(const DataPlane& former) {
     context_.counts[i] += former.context_.counts[i];
   }
   shards_.count_on(former.shards_);
+  entities_.faults.count_on(former.entities_.faults);
 }
 
 Marks DataPlane::marks() const {

@@ -72,6 +72,11 @@ class DataPlane {
   bool take_tell(const Outgoing& message);
   // True while any queue is under pressure, so that a tell may be refused.
   [[nodiscard]] bool full() const { return gauge_.any(); }
+  // Whether the queues on this tell's way have room. Needs no pass.
+  [[nodiscard]] bool has_room(const Outgoing& tell) {
+    return gauge_.read(tell.type, tell.id, PressureGauge::Source::here) <
+           (tell.from_entity ? Pressure::overflow : Pressure::full);
+  }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
   void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);
   void answer(const ReplyAddress& to, const ReplyView& reply) { asks_.answer(to, reply); }
@@ -148,6 +153,14 @@ class DataPlane {
   }
   // So that faulty entities do not hold back their shards until this node stops.
   void leave_by(Time deadline) { entities_.deadlines.leave_by(deadline); }
+  // See owed_messages. The count includes the tells that have found no owner.
+  [[nodiscard]] bool owes(Time began) const {
+    return owes_messages(entities_.table, began, context_.now);
+  }
+  [[nodiscard]] std::uint64_t owed(Time began) const {
+    return owed_messages(entities_.table, began, context_.now) + held_.tells();
+  }
+  [[nodiscard]] bool drains() const { return entities_.moves.any_draining(); }
   // That deadline has passed: logs the entities that are still here.
   void name_stranded();
   [[nodiscard]] const MoveFaults& move_faults() const { return entities_.faults; }

@@ -5,6 +5,34 @@
 #include "runtime/shared/user_code.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+std::uint64_t count_owed(Work& work, Time began, Time now, std::uint64_t limit) {
+  std::uint64_t count = 0;
+  const auto reaches_limit = [&](const Letter& letter) {
+    if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
+    if (letter.kept.asker() == kNoNode || (letter.queued <= began && !letter.expired(now))) ++count;
+    return count >= limit;
+  };
+  (void)work.mailbox.find(reaches_limit);
+  for (const std::shared_ptr<Turn>& turn : work.turns) (void)turn->letters.find(reaches_limit);
+  return count;
+}
+
+}  // namespace
+
+std::uint64_t owed_messages(const EntityTable& table, Time began, Time now) {
+  std::uint64_t count = 0;
+  for (const std::unique_ptr<Work>& work : table.works())
+    count += count_owed(*work, began, now, UINT64_MAX);
+  return count;
+}
+
+bool owes_messages(const EntityTable& table, Time began, Time now) {
+  return std::ranges::any_of(table.works(), [&](const std::unique_ptr<Work>& work) {
+    return count_owed(*work, began, now, 1) > 0 && work->shard->pause != Pause::no_host;
+  });
+}
 
 std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only) {
   constexpr std::size_t kSample = 4;

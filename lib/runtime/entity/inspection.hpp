@@ -20,6 +20,11 @@ struct ShardLoad {
 std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only);
 // Of the types that this node hosts or has hosted.
 std::vector<TypeStats> stats_by_type(EntityTable& table);
+// The queued and running messages that a leave has to finish: all tells, and the asks from before
+// it `began` whose callers still wait. Timers, reminders and outbox messages are not among them.
+std::uint64_t owed_messages(const EntityTable& table, Time began, Time now);
+// Whether any of them has a host.
+bool owes_messages(const EntityTable& table, Time began, Time now);
 struct EntityActivity {
   bool active = false;
   std::uint64_t queued = 0;   // messages

@@ -30,6 +30,13 @@ class MoveFaults {
   // The node stops with the shard's entities still here.
   void strand(const EntityShard& shard);
   void note_loss(const EntityShard& shard, std::string_view what) { add(shard, false, what); }
+  // Counts the tells among letters that end with their shard. An asker hears of that itself.
+  void lose_tells(Letters& letters) {
+    for (const Letter& letter : letters)
+      lost_tells_ += letter.kept.asker() == kNoNode && letter.progress.tick == 0 ? 1 : 0;
+  }
+  void count_on(const MoveFaults& former) { lost_tells_ += former.lost_tells_; }
+  [[nodiscard]] std::uint64_t lost_tells() const { return lost_tells_; }
 
   // Oldest first.
   [[nodiscard]] const std::deque<MoveFault>& recent() const { return recent_; }
@@ -43,6 +50,7 @@ class MoveFaults {
   DataContext& context_;
   std::deque<MoveFault> recent_;
   std::uint64_t serial_ = 0;
+  std::uint64_t lost_tells_ = 0;
 };
 
 }  // namespace shardbus::runtime

@@ -263,6 +263,7 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why) {
   work.cell->failures = old->failures;
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
+  for (const std::shared_ptr<Turn>& turn : work.turns) parts_.faults.lose_tells(turn->letters);
   parts_.turns.abandon(work, old, why);
 }
 
@@ -297,6 +298,7 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
   const bool hosted = shard.kind.info->hosted();
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
+    parts_.faults.lose_tells(cell->work->mailbox);
     for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
       parts_.turns.refuse(letters.pop(), hosted ? Errc::stale_owner : Errc::no_such_type,
                           hosted ? why : "nobody here hosts it any more");

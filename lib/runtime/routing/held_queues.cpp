@@ -136,6 +136,17 @@ void HeldQueues::expire_held() {
   end(over);
 }
 
+std::size_t HeldQueues::tells() const {
+  std::size_t count = 0;
+  for (const Type& type : shards_.types()) {
+    for (const Shard& shard : type.shards) {
+      for (const HeldMessage& held : shard.held)
+        count += wire::own_envelope(held.envelope).kind == wire::Kind::tell ? 1 : 0;
+    }
+  }
+  return count;
+}
+
 // Nobody waits for these: what becomes of them is counted and written down.
 void HeldQueues::drop_held_tells(Errc code) {
   std::vector<HeldMessage> over;

@@ -33,6 +33,7 @@ class HeldQueues {
   void drop_held_tells(Errc code);
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
+  [[nodiscard]] std::size_t tells() const;  // to known types
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
