@@ -8,6 +8,7 @@
 #include "shardbus/control.hpp"
 #include "shardbus/entity.hpp"
 #include "shardbus/export.hpp"
+#include "shardbus/function.hpp"
 #include "shardbus/options.hpp"
 
 namespace shardbus {
@@ -69,13 +70,17 @@ class SHARDBUS_EXPORT Node {
   // Real addresses, after port 0 was resolved.
   [[nodiscard]] std::string listen_address() const;
   [[nodiscard]] std::string name() const;
-  // Hands all shards to other nodes, leaves the cluster, and stops. From when it has left, calls
-  // end in `stopped`, and what was asked here before gets up to two seconds for its answers. Where
-  // no other node hosts a type, what waits for the handlers of a pool half a second later is
-  // refused. Errors: timeout (stopped all the same; either shards did not get away and are re-homed
-  // by the others, or the entities that the text names were stuck or could not be saved or loaded),
+  // Hands all shards to other nodes, leaves the cluster, and stops. Accepted messages that no other
+  // node can take are handled first. Once it has left or is the last member, calls from outside its
+  // handlers end in `stopped`; its asks to other nodes get two more seconds for their answers.
+  // Errors: timeout (stopped all the same; the text counts the unhandled messages, names the
+  // entities that lost state, and says if shards did not get away), stopped (`stop` cut it short),
   // would_deadlock.
   Status leave(milliseconds deadline);
+  // The same without waiting, so handlers and callbacks may call it too. A new thread calls `done`
+  // once, when the node has stopped. `done` may destroy the node; elsewhere, the destructor waits
+  // for `done`. Throws std::system_error if the process can have no more threads.
+  void leave_async(milliseconds deadline, UniqueFunction<void(Status)> done);
   // Stops within a second without handing over. Asks end as in Client::stop. Idempotent. Inside a
   // callback or handler it throws std::logic_error, and the destructor aborts with a message.
   void stop();

@@ -112,6 +112,9 @@ struct NodeOptions {
   TracingOptions tracing{};
   NodeSecurity security{};
   NodeLimits limits{};
+  // Whether a thread that calls the node may run handlers and callbacks itself, which saves a
+  // thread switch. Turn it off if you call from an event loop.
+  bool run_on_caller = true;
 };
 
 struct ClientOptions {

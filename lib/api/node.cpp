@@ -1,5 +1,9 @@
 #include "shardbus/node.hpp"
 
+#include <mutex>
+#include <thread>
+#include <vector>
+
 #include "api/inside.hpp"
 #include "runtime/node/node_core.hpp"
 
@@ -11,12 +15,19 @@ class Node::Impl {
   ~Impl() {
     if (!core->stopped() && runtime::NodeCore::inside_callback()) die_inside_callback("a Node");
     core->stop();
+    std::unique_lock lock(mutex);
+    std::vector<std::thread> threads = std::move(leaves);
+    lock.unlock();
+    for (std::thread& thread : threads)
+      thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
   std::shared_ptr<runtime::NodeCore> core;
   std::shared_ptr<Messenger> messenger;
+  std::mutex mutex;
+  std::vector<std::thread> leaves;  // guarded by mutex
 };
 
 Result<Node> Node::start(NodeOptions options) {
@@ -62,6 +73,11 @@ std::string Node::name() const {
 }
 Status Node::leave(milliseconds deadline) {
   return impl_->core->leave(deadline);
+}
+void Node::leave_async(milliseconds deadline, UniqueFunction<void(Status)> done) {
+  Impl& impl = *impl_;  // `done` may destroy this object, but ~Impl waits for the lock
+  const std::lock_guard lock(impl.mutex);
+  impl.leaves.push_back(impl.core->leave_async(deadline, std::move(done)));
 }
 void Node::stop() {
   impl_->core->stop();

@@ -68,7 +68,7 @@ std::optional<Reactor::Pass> Reactor::try_pass() {
 std::optional<Reactor::Pass> Reactor::enter() {
   std::optional<Pass> pass(std::in_place, *this);
   if (current_pass == this) return pass;
-  if (!poller_wants_lock_.load(std::memory_order_relaxed)) {
+  if (callers_enter_ && !poller_wants_lock_.load(std::memory_order_relaxed)) {
     std::unique_lock lock(mutex_, std::try_to_lock);
     if (lock.owns_lock() && running_) {
       pass->lock_ = std::move(lock);
@@ -119,6 +119,18 @@ bool Reactor::leave_message(const Outgoing& message, milliseconds timeout, Reply
   if (!done && full_.load() && full_for(message).load()) return false;
   heed(inbox_.leave(message, timeout, std::move(done)));
   return true;
+}
+
+bool Reactor::leave_if_room(const Outgoing& tell, UniqueFunction<bool()> has_room) {
+  std::unique_lock lock(mutex_, std::defer_lock);
+  for (const Time end = now() + kMoment; !lock.try_lock(); std::this_thread::yield()) {
+    if (now() >= end) return false;
+  }
+  if (!has_room()) return false;
+  full_for(tell) = false;
+  lock.unlock();
+  ReplyCallback nobody;
+  return leave_message(tell, {}, nobody);
 }
 
 // Something was left; `first`: where there was nothing.

@@ -62,6 +62,8 @@ class Reactor final : public DescriptorSet {
   Reactor(const Reactor&) = delete;
   Reactor& operator=(const Reactor&) = delete;
 
+  // Before `start`: until `stop`, only the reactor's own thread runs passes.
+  void keep_callers_out() { callers_enter_ = false; }
   void start();
   // Ends the poller. Work may still be run, on the threads that bring it. Not from within a pass.
   void stop();
@@ -120,6 +122,9 @@ class Reactor final : public DescriptorSet {
   // False: the inbox is full, or what tells would wait in behind it; `done` is as it was, and the
   // message is to be refused.
   bool leave_message(const Outgoing& message, milliseconds timeout, ReplyCallback& done);
+  // For a tell that `leave_message` refused, where callers are kept out. What was full may have
+  // room again: `has_room` is asked under the lock, if that can be had within a moment.
+  bool leave_if_room(const Outgoing& tell, UniqueFunction<bool()> has_room);
   [[nodiscard]] std::size_t inbox_depth() const { return inbox_.depth(); }
   // Runs `work` within a pass and waits for it. Not from within a pass.
   void run_and_wait(Work work);
@@ -175,6 +180,7 @@ class Reactor final : public DescriptorSet {
   // only for so many turns after somebody wanted to. Guarded by mutex_.
   bool lends_ = false;
   std::uint64_t turns_alone_ = kTurnsAlone;
+  bool callers_enter_ = true;
   bool running_ = false;  // guarded by mutex_
   Inbox inbox_;
   std::atomic<bool> full_{false};  // see PassHooks::take

@@ -127,6 +127,10 @@ void ControlPlane::leave(Time now) {
   if (parts_->enter(now)) parts_->departure.begin();
 }
 
+void ControlPlane::set_working(Time now, bool working) {
+  if (parts_->enter(now)) parts_->departure.set_working(working);
+}
+
 void ControlPlane::down(Time now, const std::string& name, const std::string& actor) {
   if (parts_->enter(now)) parts_->deaths.down_by_name(name, actor);
 }

@@ -49,6 +49,8 @@ class ControlPlane {
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                std::uint64_t cluster_id);
   void leave(Time now);
+  // While it is `working`, a leaving node keeps the shards that no other node can take.
+  void set_working(Time now, bool working);
   // An operator's word that a member is dead.
   void down(Time now, const std::string& name, const std::string& actor = {});
   // An operator's order, for the coordinator alone; `not_ready` where this node does not decide.

@@ -8,6 +8,7 @@ namespace shardbus::control {
 namespace {
 
 constexpr Duration kFirstTable = std::chrono::seconds(2);  // that a node waits for before it leaves
+constexpr Duration kWorkReport = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -29,6 +30,26 @@ Departure::Departure(ControlContext& context, Outbox& outbox, const Directory& d
 void Departure::request(Time now) {
   if (leave_by_ == kNever) leave_by_ = now + kFirstTable;
   context_.stale.look_again();
+}
+
+// The first report waits too, so that a trickle of short messages does not prolong the leave.
+void Departure::set_working(bool working) {
+  progress_at_ = working ? std::min(progress_at_, context_.now + kWorkReport) : kNever;
+}
+
+// One shard speaks for its type. All types stay, because a handler may call any of them.
+std::vector<RegionAnswer> Departure::take_progress() {
+  std::vector<RegionAnswer> answers;
+  if (context_.now < progress_at_) return answers;
+  progress_at_ = context_.now + kWorkReport;
+  for (const TypeTable& type : replica_.table().types) {
+    const auto own = std::ranges::find(type.entries, context_.self, &TableEntry::owner);
+    if (own == type.entries.end()) continue;
+    const ShardId shard{static_cast<std::uint32_t>(own - type.entries.begin())};
+    answers.push_back(
+        {RegionAnswerKind::progress, {type.name, shard}, own->generation, context_.self});
+  }
+  return answers;
 }
 
 // A table that the others have and this node has not yet is waited for: what was sent from here has
@@ -63,6 +84,7 @@ void Departure::give_up_when_orphaned() {
 // Those that left before it learn from it alone that the version without them counts, so the last
 // one goes when it has said so.
 void Departure::leave_as_last() {
+  if (progress_at_ != kNever) return;  // its strict types need the lease of a member
   const MemberSet& set = roster_.set();
   const bool alone = roster_.in_set() && set.members.size() == 1 && set.counted;
   if (!roster_.self_leaving() || outbox_.stopped() || !alone ||

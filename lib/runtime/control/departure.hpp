@@ -24,6 +24,10 @@ class Departure {
             const OwnTypes& own_types, Overlaps& overlaps, const Gossip& gossip);
 
   void request(Time now);
+  // While it is `working`, a leaving node keeps the shards that no other node can take.
+  void set_working(bool working);
+  // What the coordinator has to hear for that now.
+  std::vector<RegionAnswer> take_progress();
   void begin();
   void proceed();
   void give_up_when_orphaned();
@@ -44,7 +48,8 @@ class Departure {
   Overlaps& overlaps_;
   const Gossip& gossip_;
 
-  Time leave_by_ = kNever;  // kNever: not asked to leave
+  Time leave_by_ = kNever;     // kNever: not asked to leave
+  Time progress_at_ = kNever;  // kNever: not working
 };
 
 }  // namespace shardbus::control

@@ -46,6 +46,8 @@ void Parts::settle() {
   roster.note_joined();
   own_types.review();
   known.learn();
+  for (const RegionAnswer& answer : departure.take_progress())
+    allocator.on_answer(context.self, answer);
   allocator.decide();
   applicant.ask();
 }

@@ -15,9 +15,11 @@ constexpr Duration kClientLinger = std::chrono::milliseconds(50);
 }  // namespace
 
 Shutdown::Shutdown(Time now, Time deadline)
-    : deadline_(std::min(deadline, now + kLimit)), own_asks_until_(now + kOwnAsksWait) {}
+    : latest_(deadline),
+      deadline_(std::min(deadline, now + kLimit)),
+      own_asks_until_(now + kOwnAsksWait) {}
 
-bool Shutdown::step(Time now, DataPlane& plane) {
+bool Shutdown::step(Time now, DataPlane& plane, bool working) {
   switch (stage_) {
     case Stage::created:
       plane.give_up_states();
@@ -25,7 +27,8 @@ bool Shutdown::step(Time now, DataPlane& plane) {
       stage_ = Stage::draining;
       return true;
     case Stage::draining:
-      if (!plane.parted() || (now < own_asks_until_ && plane.asks().asks_itself())) {
+      if (working) deadline_ = std::min(latest_, now + kLimit);
+      if (working || !plane.parted() || (now < own_asks_until_ && plane.asks().asks_itself())) {
         if (now < deadline_) return false;
         problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
       }

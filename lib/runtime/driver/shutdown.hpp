@@ -19,12 +19,13 @@ class Shutdown {
   static constexpr Duration kStepInterval = std::chrono::milliseconds(2);
   static constexpr Duration kLimit = std::chrono::seconds(4);
 
-  // Ends by `deadline` or after kLimit, whichever comes first.
+  // Ends by `deadline` at the latest. It waits for clients and peers for kLimit, which counts
+  // from the end of the node's own work.
   explicit Shutdown(Time now, Time deadline = kNever);
 
   // Call it within a pass until `done`. True: it advanced, so the next pass can follow at once.
-  // Otherwise wait kStepInterval.
-  bool step(Time now, DataPlane& plane);
+  // Otherwise wait kStepInterval. `working`: handlers, hooks or commits are still to finish.
+  bool step(Time now, DataPlane& plane, bool working = false);
   // If true, refuse all further sends: they would follow the final GOODBYE. It becomes true one
   // step before that GOODBYE, so that sends already accepted from other threads go out first.
   [[nodiscard]] bool closed() const { return stage_ >= Stage::drained; }
@@ -36,6 +37,7 @@ class Shutdown {
   enum class Stage : std::uint8_t { created, draining, drained, confirming, done };
 
   Stage stage_ = Stage::created;
+  Time latest_;
   Time deadline_;
   Time own_asks_until_;
   Time linger_until_{};

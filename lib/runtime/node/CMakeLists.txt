@@ -1,5 +1,5 @@
 shardbus_module(runtime_node SOURCES
-  admin.cpp admin_orders.cpp control_loop.cpp link.cpp node_core.cpp
+  admin.cpp admin_orders.cpp control_loop.cpp graceful_stop.cpp link.cpp node_core.cpp
   blocking_pool.cpp lane.cpp memory_watch.cpp node_access.cpp readiness.cpp
   repeats.cpp seed_lookup.cpp seeds.cpp
   admin_changes.cpp admin_entities.cpp admin_history.cpp

@@ -60,19 +60,41 @@ ControlLoop::ControlLoop(transport::ZmqContext& context, transport::GossipSocket
 
 ControlLoop::~ControlLoop() {
   stop();
+  join();
 }
 
 void ControlLoop::start() {
   judged_ = last_round_ = transport::now();
   history_.observe(last_round_, view());
-  thread_ = transport::start_thread("sb-control", [this] { loop(); });
+  looping_ = true;
+  thread_ = transport::start_thread("sb-control", [this] {
+    loop();
+    keep_pulse();
+  });
 }
 
 void ControlLoop::stop() {
   stopping_ = true;
   wakeup_.signal();
-  if (thread_.joinable()) thread_.join();
+  if (thread_.joinable()) looping_.wait(true);
   judged_ = kNever;
+}
+
+void ControlLoop::join() {
+  pulsing_ = false;
+  wakeup_.signal();
+  if (thread_.joinable()) thread_.join();
+}
+
+void ControlLoop::keep_pulse() {
+  constexpr int kPulseMs = 10;
+  looping_ = false;
+  looping_.notify_all();
+  while (pulsing_) {
+    link_.set_pulse(transport::now());
+    pollfd item{wakeup_.descriptor(), POLLIN, 0};
+    if (poll(&item, 1, kPulseMs) > 0) wakeup_.clear();
+  }
 }
 
 void ControlLoop::leave() {
@@ -145,6 +167,8 @@ void ControlLoop::loop() {
     const Time now = transport::now();
     driver_.step(now);
     if (driver_.in_cluster()) was_member_ = true;
+    if (driver_.leaving() && driver_.in_cluster())
+      leaves_last_ = driver_.control().members().members.size() == 1;
     if (driver_.removed()) rejoin();
     const std::shared_ptr<const ClusterView> current = view();
     history_.observe(now, current);
@@ -234,6 +258,10 @@ void ControlLoop::take(BusyReport& input) {
 void ControlLoop::take(Leave& input) {
   (void)input;
   driver_.leave(transport::now());
+}
+
+void ControlLoop::take(Working& input) {
+  if (driver_.started()) driver_.control().set_working(transport::now(), input.working);
 }
 
 // What only members can do. It says why this node cannot, rather than whom it does not know.
@@ -421,6 +449,12 @@ void ControlLoop::begin_control(bool bootstrap) {
 }
 
 // --- for the driver ---
+
+// In a pass of its own, this thread would run the backlog and miss the leave's deadline.
+void ControlLoop::run(Work work) {
+  if (!driver_.leaving()) return link_.run(std::move(work));
+  link_.post([&link = link_, work = std::move(work)]() mutable { work(link.plane()); });
+}
 
 void ControlLoop::subscribe(const NodeInfo& node) {
   gossip_.connect(node.key, node.gossip);

@@ -52,8 +52,15 @@ class ControlLoop final : public DataListener, private DriverPort {
 
   void start();
   void stop();
+  // After `stop`, the thread only advances the link's pulse. Without that, a pass would not see its
+  // time slice end, and would work off a whole backlog. Call this once the link has stopped.
+  void join();
   // Asks for a graceful exit: shards go first, then the membership.
   void leave();
+  // See ControlPlane.
+  void set_working(bool working) { (void)post(Working{working}); }
+  // Whether the node is leaving, and no other member is left.
+  [[nodiscard]] bool leaves_last() const { return leaves_last_.load(); }
   // Waits until that is done; false if `until` came first.
   bool wait_left(Time until);
   // After the keyring has changed: ends the gossip connections of removed keys.
@@ -86,11 +93,15 @@ class ControlLoop final : public DataListener, private DriverPort {
     std::vector<HostedType> types;
   };
   struct Leave {};
+  struct Working {
+    bool working;
+  };
   struct Revoked {};
-  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Revoked, BusyReport>;
+  using Input =
+      std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Working, Revoked, BusyReport>;
 
   // --- DriverPort ---
-  void run(Work work) override { link_.run(std::move(work)); }
+  void run(Work work) override;
   void renew(const NodeInfo& self) override { renew_(self); }
   void publish(const std::string& gossip) override { gossip_.publish(gossip); }
   void subscribe(const NodeInfo& node) override;
@@ -100,6 +111,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void on_left() override;
 
   void loop();
+  void keep_pulse();
   void wait();
   void service_gossip();
   bool caught_up(Time now);
@@ -111,6 +123,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(BusyReport& input);
   void take(AdminCall& input);
   void take(Leave& input);
+  void take(Working& input);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();
@@ -167,6 +180,9 @@ class ControlLoop final : public DataListener, private DriverPort {
   const Duration unjudged_max_;
   std::atomic<Time> judged_{kNever};  // the last look at the clock; never: there is no loop
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> looping_{false};
+  std::atomic<bool> pulsing_{true};
+  std::atomic<bool> leaves_last_{false};
   std::atomic<bool> was_member_{false};
   std::condition_variable left_signal_;
   bool left_ = false;  // guarded by mutex_

@@ -83,6 +83,9 @@ Link::Link(transport::ZmqContext& context, const LinkOptions& options, transport
       dealers_(context, reactor_, wire::kPeerFrameBytesMax) {
   reactor_.watch(front_.descriptor());
   reactor_.watch(peer_.descriptor());
+  if (options.run_on_caller) return;
+  reactor_.keep_callers_out();
+  slice_inbox();
 }
 
 void Link::install(std::unique_ptr<DataPlane> plane) {
@@ -141,6 +144,7 @@ void Link::begin_pass(Time now) {
 }
 
 bool Link::take(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+  if (slices_inbox_.load(std::memory_order_relaxed)) plane_->look(transport::now());
   if (!done) return plane_->take_tell(message);
   plane_->ask_until(message, Time{timeout}, std::move(done));
   return true;

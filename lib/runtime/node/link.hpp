@@ -21,6 +21,7 @@ struct LinkOptions {
   bool unix_sockets = false;
   transport::Guard* guard = nullptr;  // must outlive the link
   LogSink log{};
+  bool run_on_caller = true;
 };
 
 class Link final : public WirePort, private transport::DealerHandler, private transport::PassHooks {
@@ -62,6 +63,7 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void post(UniqueFunction<void()> work) { reactor_.post(std::move(work)); }
   // See DataConfig.
   [[nodiscard]] const std::atomic<Time>& pulse() const { return pulse_; }
+  void set_pulse(Time now) { pulse_ = now; }
   // From the control loop, in every round. Advances the pulse, and while an inline handler holds up
   // the pass, timestamps the input so that asks expire on time.
   void watch(Time now);
@@ -77,6 +79,13 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
     if (done) timeout += std::chrono::floor<milliseconds>(transport::now().time_since_epoch());
     return reactor_.leave_message(message, timeout, done);
   }
+  // See Reactor.
+  bool leave_if_room(const Outgoing& tell) {
+    return reactor_.leave_if_room(tell, [&] { return plane_->has_room(tell); });
+  }
+  // From now on, a burst of slow messages from the inbox is spread over several passes, so that
+  // deadlines are seen to in between. It costs a look at the clock for each message.
+  void slice_inbox() { slices_inbox_ = true; }
   static constexpr std::size_t kInboxMax = transport::Inbox::kMax;
   [[nodiscard]] std::size_t inbox_depth() const { return reactor_.inbox_depth(); }
   [[nodiscard]] std::uint64_t net_catches() const { return reactor_.net_catches(); }
@@ -113,6 +122,7 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
 
   LogSink log_;
   std::atomic<Time> pulse_{};
+  std::atomic<bool> slices_inbox_{false};
   std::atomic<Time> pass_began_{kNever};
 
   // All of it is touched within passes only, or by stop().

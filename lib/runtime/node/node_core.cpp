@@ -11,7 +11,6 @@
 #include "base/model/features.hpp"
 #include "core/delivery/refusals.hpp"
 #include "core/placement/planners.hpp"
-#include "runtime/driver/shutdown.hpp"
 #include "runtime/shared/user_code.hpp"
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
@@ -20,6 +19,7 @@
 #include "transport/node_addresses.hpp"
 #include "transport/now.hpp"
 #include "transport/seeds.hpp"
+#include "transport/threads.hpp"
 #include "transport/validate.hpp"
 
 namespace shardbus::runtime {
@@ -39,6 +39,10 @@ Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
 template <class T>
 std::shared_ptr<T> borrowed(const std::shared_ptr<T>& owner) {
   return {std::shared_ptr<void>(), owner.get()};
+}
+
+Time leave_deadline(milliseconds from_now) {
+  return transport::now() + std::clamp(from_now, milliseconds(0), kLongestDelay);
 }
 
 std::uint64_t start_time() {
@@ -71,7 +75,7 @@ NodeCore::NodeCore(NodeOptions options)
       log_(options_.log, "node=" + (options_.name.empty() ? options_.listen : options_.name)) {}
 
 NodeCore::~NodeCore() {
-  halt();
+  (void)halt();
 }
 
 Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip,
@@ -82,7 +86,7 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   peer = local->peer;
   gossip = local->gossip;
   auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets,
-                                    access_.guard(), log_sink()});
+                                    access_.guard(), log_sink(), options_.run_on_caller});
   if (!link && link.error().text() == front) {  // taken
     return Status{link.error().code(), front + "; `listen` sets another address"};
   }
@@ -311,10 +315,10 @@ Status NodeCore::try_host(EntityType type) {
 // --- Messenger ---
 
 bool NodeCore::refuses_calls() const {
-  const Stage stage = stage_.load();
-  if (stage == Stage::here) return stopped_.load();
+  const Senders senders = senders_.load();
+  if (senders == Senders::all) return stopped_.load();
   // Handlers go on where nobody could take their shards.
-  return stopped_.load() || stage == Stage::parted || !inside_callback();
+  return stopped_.load() || senders == Senders::none || !inside_callback();
 }
 
 Status NodeCore::validate(const Outgoing& message) const {
@@ -333,7 +337,9 @@ Status NodeCore::tell(const Outgoing& message) {
   if (!link_->try_run(tell)) {
     ReplyCallback nobody;
     if (link_->leave_message(message, {}, nobody)) return {};
-    if (!link_->insist(tell)) return {Errc::overloaded, kInboxFull};
+    const bool decided =
+        options_.run_on_caller ? link_->insist(tell) : link_->leave_if_room(message);
+    if (!decided) return {Errc::overloaded, kInboxFull};
   }
   if (outcome == Errc::ok) return {};
   return {outcome, std::string(core::reason_of(outcome, message.type))};
@@ -431,45 +437,24 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
 
 Status NodeCore::leave(milliseconds deadline) {
   if (inside_callback()) return {Errc::would_deadlock, "leave() inside a callback or handler"};
-  if (stopped_.load()) return {};
-  const Time until = transport::now() + deadline;
-  const auto faults_before = std::make_shared<std::uint64_t>(0);
-  link_->run([until, faults_before](DataPlane& plane) {
-    *faults_before = plane.move_faults().last_serial();
-    plane.leave_by(until);
-  });
-  control_->leave();
-  const bool left = control_->wait_left(until);
-  if (left) {
-    part(until);
-  } else {
-    link_->run_and_wait([](DataPlane& plane) {
-      plane.name_stranded();
-      plane.give_up_states();
-    });
-  }
-  std::string losses;
-  link_->run_and_wait(
-      [&](DataPlane& plane) { losses = plane.move_faults().losses_after(*faults_before); });
-  stop();
-  if (left) return losses.empty() ? Status() : Status(Errc::timeout, losses);
-  return {Errc::timeout, "shards were not handed over within the deadline" +
-                             (losses.empty() ? losses : "; " + losses)};
+  return stopped() ? Status() : leave_by(leave_deadline(deadline));
 }
 
-void NodeCore::part(Time until) {
-  stage_ = Stage::parting;
-  Shutdown shutdown(transport::now(), until);
-  while (!shutdown.done()) {
-    bool advanced = false;
-    link_->run_and_wait(
-        [&](DataPlane& plane) { advanced = shutdown.step(transport::now(), plane); });
-    if (shutdown.closed()) stage_ = Stage::parted;
-    if (!advanced) std::this_thread::sleep_for(Shutdown::kStepInterval);
-  }
-  // Nobody relied on a node that never was a member.
-  if (shutdown.problem().empty() || !control_->was_member()) return;
-  log_.write(LogLevel::warn, "membership.left_unheard", std::string(shutdown.problem()));
+std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Status)> done) {
+  auto run = [self = shared_from_this(), was_stopped = stopped(), until = leave_deadline(deadline),
+              done = std::move(done)]() mutable {
+    const Status left = was_stopped ? Status() : self->leave_by(until);
+    if (!done) return;
+    const std::string failure = failure_of([&] { done(left); });
+    if (!failure.empty()) self->log_.write(LogLevel::error, "api.callback_threw", failure);
+  };
+  return transport::start_thread("sb-leave", std::move(run));
+}
+
+Status NodeCore::leave_by(Time deadline) {
+  GracefulStop leave({*link_, *control_, log_, senders_, stopped_}, deadline);
+  if (!stopped()) leave.run();
+  return halt(&leave);
 }
 
 void NodeCore::stop() {
@@ -477,22 +462,27 @@ void NodeCore::stop() {
     if (stopped()) return;
     throw std::logic_error("Node::stop() would wait for the callback or handler that it is in");
   }
-  halt();
+  (void)halt();
 }
 
-void NodeCore::halt() {
+Status NodeCore::halt(const GracefulStop* leave) {
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
   if (remembered_ != nullptr && control_ != nullptr) (void)flush(milliseconds(500));
-  if (stopped_.exchange(true)) return;
+  if (stopped_.exchange(true)) return halted_;
   readiness_.close();
   if (control_ != nullptr) control_->stop();
   if (link_ != nullptr && control_ != nullptr) {
-    link_->run_and_wait([](DataPlane& plane) { plane.abandon(Errc::stopped, "the node stops"); });
+    link_->run_and_wait([&](DataPlane& plane) {
+      if (leave != nullptr) halted_ = leave->outcome(plane);
+      plane.abandon(Errc::stopped, "the node stops");
+    });
   }
   if (pool_ != nullptr) pool_->stop();
   blocking_.stop();
   if (link_ != nullptr) link_->stop();
+  if (control_ != nullptr) control_->join();
   close_stores();
+  return halted_;
 }
 
 }  // namespace shardbus::runtime

@@ -6,11 +6,13 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "observe/log.hpp"
 #include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
+#include "runtime/node/graceful_stop.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/memory_watch.hpp"
 #include "runtime/node/node_access.hpp"
@@ -50,6 +52,8 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   Status wait_ready(milliseconds timeout, std::uint32_t members) const;
   [[nodiscard]] const NodeInfo& info() const { return info_; }
   Status leave(milliseconds deadline);
+  // The thread keeps this node alive, and ends after `done`.
+  std::thread leave_async(milliseconds deadline, UniqueFunction<void(Status)> done);
   // Throws std::logic_error within a callback or handler.
   void stop();
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
@@ -63,7 +67,9 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   using Answering = void (DataPlane::*)(const ReplyAddress& to, const ReplyView& reply);
   Status answer_with(Answering how, const ReplyAddress& to, const ReplyView& reply);
   Status try_host(EntityType type);
-  void halt();
+  Status leave_by(Time deadline);
+  // Returns the outcome of the leave that stopped the node, or `stopped` if none did.
+  Status halt(const GracefulStop* leave = nullptr);
   [[nodiscard]] bool refuses_calls() const;
   [[nodiscard]] LogSink log_sink();
   Status open();
@@ -73,7 +79,6 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
               std::optional<transport::GossipSockets>& sockets);
   [[nodiscard]] NodeTraits traits() const;
   std::unique_ptr<DataPlane> make_plane(const NodeInfo& self);
-  void part(Time until);
   void renew(const NodeInfo& self);
 
   NodeOptions options_;
@@ -95,11 +100,9 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
   std::mutex halting_;
+  Status halted_{Errc::stopped, "the node was stopped before its leave had ended"};  // by halting_
   std::atomic<bool> stopped_{false};
-  // `parting`: it has left, and sees to what it still has; only its handlers and callbacks go on.
-  // `parted`: what is sent from here on would come behind its last word.
-  enum class Stage : std::uint8_t { here, parting, parted };
-  std::atomic<Stage> stage_{Stage::here};
+  std::atomic<Senders> senders_{Senders::all};
 };
 
 }  // namespace shardbus::runtime

@@ -104,6 +104,16 @@ TEST_F(ShutdownTest, StopsDrainingAtTheDeadline) {
   EXPECT_TRUE(shutdown.problem().starts_with("asks or tells")) << shutdown.problem();
 }
 
+TEST_F(ShutdownTest, WaitsForItsOwnWorkUntilTheDeadline) {
+  const Time deadline = now_ + 20s;
+  Shutdown shutdown(now_, deadline);
+  while (!shutdown.closed() && now_ <= deadline) {
+    later(100ms);
+    pass(a_, [&] { shutdown.step(now_, *a_.plane, true); });
+  }
+  EXPECT_EQ(now_, deadline);
+}
+
 TEST_F(ShutdownTest, ReportsAnUnconfirmedGoodbye) {
   Shutdown shutdown(now_, now_ + 1s);
   b_sees_the_leave();
