@@ -14,6 +14,7 @@
 namespace shardbus {
 
 inline constexpr std::chrono::milliseconds kLongestDelay = std::chrono::hours(24 * 365);
+inline constexpr std::chrono::milliseconds kLongestReminder = 100 * kLongestDelay;
 inline constexpr std::size_t kTimerNameBytesMax = 128;
 
 struct Behaviour {
@@ -55,7 +56,13 @@ enum class TurnOutcome : std::uint8_t {
   skipped,   // did not start; the messages return to the mailbox
   inactive,  // the entity could not be activated; nobody was answered
   expired,   // did not start, because every deadline had passed
+  refused,   // the handler answered its message with an error on purpose
 };
+
+constexpr bool has_run(TurnOutcome outcome) {
+  return outcome == TurnOutcome::done || outcome == TurnOutcome::failed ||
+         outcome == TurnOutcome::refused;
+}
 
 // An entity's memory of one operation id, as it moves with a shard.
 struct SavedOperation {

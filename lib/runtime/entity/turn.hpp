@@ -9,6 +9,7 @@
 
 #include "base/model/behaviour.hpp"
 #include "core/shard/mailbox.hpp"
+#include "runtime/calls/call.hpp"
 #include "runtime/entity/cell.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/kept_message.hpp"
@@ -16,7 +17,6 @@
 
 namespace shardbus::runtime {
 
-struct DurableCall;
 struct EntityKind;
 struct EntityShard;
 
@@ -31,6 +31,9 @@ struct LetterTraits {
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
   bool reminder = false;
   bool traced = false;
+  bool coalesce = false;
+  bool cancellable = false;
+  bool nested = false;  // a handler of its own type waits for it, under max_concurrency
   std::uint16_t batch = 0;
 };
 
@@ -42,12 +45,16 @@ struct Letter {
     std::uint64_t operation_slot = 0;  // the reply goes here, to be cached or held
     Time give_up{};                    // set while its shard is paused
     bool admitted = false;             // runs although its shard is draining
+    bool cancelled = false;            // after its turn was opened
   };
 
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
+  [[nodiscard]] Caller caller() const {
+    return {{kept.asker().value, kept.slot()}, kept.deadline()};
+  }
   [[nodiscard]] ReplyAddress reply_address(NodeKey self) const {
     if (progress.operation_slot != 0) return {self.value, progress.operation_slot};
-    return {kept.asker().value, kept.slot()};
+    return caller().address;
   }
   [[nodiscard]] bool expired(Time now) const {
     return kept.deadline() <= now && kept.asker() != kNoNode;
@@ -64,7 +71,7 @@ struct Letter {
   Progress progress;
   KeptMessage kept;
   std::unique_ptr<MessageTrace> trace;
-  std::shared_ptr<DurableCall> call;  // during a turn of a durable entity
+  CallPtr call;  // during its turn, if it needs a record
 };
 using Letters = core::Mailbox<Letter>;
 
@@ -100,7 +107,8 @@ struct Turn {
   EntityShard* shard = nullptr;
   Cell* cell = nullptr;
   Letters letters;
-  std::shared_ptr<const std::string> state;  // to load, or as saved
+  Letters sharers;                           // of a coalesced read; its call answers them
+  std::shared_ptr<const std::string> state;  // to load
   std::unique_ptr<DurableTurn> durable;
   Time since{};
   Time began = kNever;       // exact; set only if it is timed or traced
@@ -110,7 +118,7 @@ struct Turn {
 // Why a shard cannot start a turn.
 enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store };
 
-// Runs turns, and reports each to Turns::complete, during `start` or later.
+// Runs turns, and reports each to Turns::submit, during `start` or later.
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -121,6 +129,8 @@ class Backend {
   virtual void start(const std::shared_ptr<Turn>& turn) = 0;
   // Completes the entity's turns that have not started as skipped, now or later.
   virtual void cancel(Cell& cell) = 0;
+  // Nobody waits for the invocation: it does not start, or its handler is signalled.
+  virtual void abort(const std::shared_ptr<Turn>& turn) = 0;
   // The runtime no longer waits for the turn. Its code may still be using `cell`.
   virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
 
