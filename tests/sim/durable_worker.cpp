@@ -85,7 +85,9 @@ void DurableWorker::on_cancel(const wire::Cancel& cancel) {
   if (!cancel.discard) return;
   activation.ended = true;
   branch_.ledger.count("worker_discards");
-  if (breaks_.stale_output && activation.object) publish(0, activation.object->account().state());
+  if (activation.object == nullptr) return;
+  // To the node, this is a tell that crossed its cancel on the wire. Chance rarely produces one.
+  publish(breaks_.stale_output ? 0 : cancel.activation, activation.object->reported());
 }
 
 void DurableWorker::start_handlers() {

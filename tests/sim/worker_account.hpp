@@ -13,6 +13,7 @@ class WorkerAccount final : public Account::Effects {
   WorkerAccount(Branch& branch, std::string_view id, std::string_view stored);
 
   [[nodiscard]] Account& account() { return account_; }
+  [[nodiscard]] PostingValue reported() const { return reported_; }
   [[nodiscard]] bool changed() const { return account_.state() != reported_; }
   [[nodiscard]] bool wants_to_passivate() const { return passivates_; }
   // Packed; nothing if the turn has changed nothing.
