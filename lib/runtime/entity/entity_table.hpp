@@ -13,11 +13,13 @@
 #include "base/block_cache.hpp"
 #include "core/shard/usage_order.hpp"
 #include "core/traffic/sampler.hpp"
+#include "runtime/calls/memory_history.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
+#include "runtime/entity/entity_messenger.hpp"
+#include "runtime/entity/handler_limit.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/meters.hpp"
-#include "runtime/entity/output_gate.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
 
@@ -31,27 +33,13 @@ struct Work {
     std::shared_ptr<Turn> turn;
     std::coroutine_handle<> task;
   };
-  // Only an entity that is `involved` has any of this.
-  struct Details {
-    // From a move, and not activated since.
-    [[nodiscard]] bool arrived() const { return saved != nullptr || has_timers || dormant; }
-
-    core::TurnLoad load;
-    bool has_timers = false;
-    std::uint64_t moved_timers = 0;  // while starting: the last serial from before
-    bool executing = false;          // its code is running, or waits for a thread
-    bool interrupted = false;        // its worker skips every turn until it is deactivated
-    bool load_failed = false;
-    // Its object exists but is not active, while a move is undecided. An activation resumes it.
-    bool dormant = false;
-    bool wants_load = false;   // its shard is arriving
+  // What the scheduler notes beside the entity's state.
+  struct Hints {
     bool use_counted = false;  // its activation counted as the use by the next message
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
-    std::optional<StopReason> stop;            // before the next message
-    std::optional<StopReason> stop_when_idle;  // unless a message comes first
-    std::shared_ptr<const std::string> saved;  // until it is loaded or moves on
-    std::shared_ptr<const std::string> fault;  // why it could not be saved or loaded for a move
-    Time restart_at{};
+    std::uint64_t moved_timers = 0;  // while starting: the last serial from before
+    bool may_have_nested = false;
+    std::uint64_t ticket = 0;  // while it waits in the HandlerLimit
     Time probed{};
   };
 
@@ -72,7 +60,8 @@ struct Work {
   Letters mailbox;
   CachedList<std::shared_ptr<Turn>> turns;  // in progress, oldest first
   CachedList<Wake> wakes;
-  Details details;
+  EntityState state;  // these two only if it is `involved`
+  Hints hints;
 };
 
 // What handler threads need of a type. They may outlive the data plane.
@@ -107,6 +96,8 @@ struct EntityKind {
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
+  HandlerLimit limit;
+  std::shared_ptr<MemoryHistory> history;
   QueueSize queued;         // its part of the backlog, without the excess
   PartitionMap stored_map;  // the last one for which the store refused a lease
 };
@@ -117,6 +108,8 @@ struct DrainProgress {
   // Only a new minimum is progress: a stuck handler can restart its neighbours forever.
   std::size_t fewest_active = 0;
   std::uint32_t extensions = 0;
+  // For entities that were called during the drain: the deactivation hooks that led to that.
+  std::map<std::string, wire::CallChain, std::less<>> woken_by{};
 };
 
 struct EntityShard {
@@ -160,7 +153,8 @@ struct EntityShard {
   DurableShard* durable = nullptr;  // once it has needed a lease
   EntityShard* next = nullptr;
   LinkedQueue<Work> ready;
-  std::shared_ptr<OutputGate> gate;
+  std::shared_ptr<EntityMessenger> gate;
+  ShardOutput output;
   std::unique_ptr<HandlerEnvironment> environment;  // of inline calls
   CellMap cells;                                    // last: destructors may use the gate
 };
@@ -172,7 +166,8 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message);
 class EntityTable {
  public:
   // `pooled`: local handlers run on other threads.
-  EntityTable(DataContext& context, std::weak_ptr<NodeMessenger> node, bool pooled);
+  EntityTable(DataContext& context, Outputs& outputs, std::weak_ptr<NodeMessenger> node,
+              bool pooled);
 
   void set_backends(Backend& local, Backend& remote) {
     local_ = &local;
@@ -185,6 +180,7 @@ class EntityTable {
   }
   [[nodiscard]] DurablePort* durable() const { return durable_; }
   [[nodiscard]] RememberPort* remember() const { return remember_; }
+  [[nodiscard]] const auto& completions() const { return inlet_->completions; }
   [[nodiscard]] bool pooled() const { return pooled_; }
 
   // --- types and shards ---
@@ -219,7 +215,11 @@ class EntityTable {
   }
   // It must have no messages or turns, and must not be ready.
   void release(Work& work) {
-    if (std::exchange(work.involved, false)) work.details = {};
+    if (std::exchange(work.involved, false)) {
+      if (work.hints.ticket != 0) work.shard->kind.limit.forget(work);
+      work.state = {};
+      work.hints = {};
+    }
     std::exchange(work.cell, nullptr)->work = nullptr;
     work.next = std::exchange(free_work_, &work);
   }
@@ -276,6 +276,11 @@ class EntityTable {
     if (shard.pause == Pause::none && !std::exchange(shard.scheduled, true)) ready_.push(shard);
   }
   [[nodiscard]] LinkedQueue<EntityShard>& ready() { return ready_; }
+  // Types whose HandlerLimit may have a place to give.
+  [[nodiscard]] std::vector<EntityKind*>& freed() { return freed_; }
+  void review_limit(EntityKind& kind) {
+    if (std::ranges::count(freed_, &kind) == 0) freed_.push_back(&kind);
+  }
   void pause(EntityShard& shard, Pause why);
   void unpause(EntityShard& shard);
   void unpause(Pause why);
@@ -297,6 +302,7 @@ class EntityTable {
 
   DataContext& context_;
   std::weak_ptr<NodeMessenger> node_;
+  std::shared_ptr<EntityMessenger::Inlet> inlet_;
   bool pooled_;
   bool used_ = false;
   Backend* local_ = nullptr;
@@ -313,6 +319,7 @@ class EntityTable {
   std::uint64_t sequence_ = 0;
   LinkedQueue<EntityShard> ready_;
   std::vector<EntityShard*> paused_;
+  std::vector<EntityKind*> freed_;
   Time next_sweep_{};
 };
 

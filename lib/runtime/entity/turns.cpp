@@ -4,12 +4,12 @@
 
 namespace shardbus::runtime {
 
-Turns::Turns(DataContext& context, AskTable& asks, Parts parts)
+Turns::Turns(DataContext& context, Parts parts)
     : context_(context),
-      asks_(asks),
       table_(parts.table),
       activations_(parts.activations),
-      operations_(parts.operations),
+      calls_(parts.calls),
+      outputs_(parts.outputs),
       faults_(parts.faults),
       traffic_(parts.traffic),
       tracer_(parts.tracer),
@@ -27,22 +27,22 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::invoke) {
     turn->access = turn->letters.front()->traits.access;
     start_clock(*turn);
+    if (shard.kind.options().max_concurrency > 0) shard.kind.limit.on_opened(turn->number, work);
   }
   if (kind == Turn::Kind::activate) {
-    turn->resumes = work.details.dormant;
-    const bool loaded_in_advance = turn->resumes && work.details.wants_load;
-    if (!loaded_in_advance) turn->state = work.details.saved;
-    work.details.moved_timers = activations_.timers().last_serial();
+    turn->resumes = work.state.dormant();
+    if (work.state.object() != EntityState::Object::loaded) turn->state = work.state.saved();
+    work.hints.moved_timers = activations_.timers().last_serial();
   }
-  if (kind == Turn::Kind::deactivate) work.cell->phase = core::Phase::stopping;
-  turn->concurrent = !work.turns.empty() && work.details.load.admits(turn->access);
-  turn->activates = work.cell->phase == core::Phase::inactive && !shard.untracked;
+  if (kind == Turn::Kind::deactivate) work.state.on_stopping(work.cell->life);
+  turn->concurrent = !work.turns.empty() && work.state.admits(turn->access);
+  turn->activates = work.cell->phase() == core::Phase::inactive && !shard.untracked;
   if (turn->activates) {
     const bool separate = kind == Turn::Kind::activate;
     activations_.begin(shard, *work.cell, separate ? core::Phase::starting : core::Phase::active);
   }
   work.involved = true;
-  work.details.load.add(turn->access);
+  work.state.on_turn_opened(turn->access);
   work.turns.push_back(turn);
   ++shard.turns;
   if (shard.kind.durable != nullptr) shard.kind.durable->open(*turn);
@@ -60,7 +60,8 @@ void Turns::start_clock(Turn& turn) {
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
-  work.details.load.remove(turn.access);
+  if (work.shard->kind.limit.on_closed(turn.number)) table_.review_limit(work.shard->kind);
+  work.state.on_turn_closed(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
   if (next == work.turns.end() || (*next)->concurrent) return;
@@ -68,30 +69,37 @@ void Turns::close(Work& work, Turn& turn) {
   if (!work.shard->local() && (*next)->began != kNever) (*next)->began = context_.exact_time();
 }
 
-void Turns::complete(Turn& turn, TurnOutcome outcome, std::string_view error) {
+void Turns::submit(Turn& turn, TurnResult& result) {
+  if (turn.durable && !result.outcome) return;  // it may still be rolled back
   const Raised queue_only(context_.in_user_code);
   Work& work = *turn.cell->work;
+  for (Effect& effect : result.effects) {
+    if (!turn.durable || result.outcome == TurnOutcome::done ||
+        effect.kind == Effect::Kind::passivate)
+      activations_.apply(*turn.shard, *turn.cell, std::move(effect));
+  }
+  result.effects.clear();
+  if (!result.outcome) return;
   close(work, turn);
-  if (turn.durable) {
-    outcome = table_.durable()->complete(turn, outcome, error);
-    if (!turn.durable->refusal.empty()) error = turn.durable->refusal;
-  }
+  if (turn.durable && has_run(*result.outcome)) table_.durable()->commit(turn, result);
   if (turn.keeps && turn.kind == Turn::Kind::activate) {
-    loaded(work, outcome, error);
-  } else if (outcome == TurnOutcome::done || outcome == TurnOutcome::failed) {
-    ran(work, turn, outcome == TurnOutcome::failed, error);
+    loaded(work, *result.outcome, result.error);
+  } else if (has_run(*result.outcome)) {
+    ran(work, turn, result);
   } else {
-    did_not_run(work, turn, outcome, error);
+    did_not_run(work, turn, *result.outcome, result.error);
   }
-  const Work::Details& details = work.details;
+  const EntityState& state = work.state;
   const bool draining = work.shard->draining();
-  const bool more = !work.mailbox.empty() || !work.wakes.empty() || details.stop ||
-                    details.stop_when_idle ||
-                    (draining ? work.cell->phase == core::Phase::active : details.arrived());
+  const bool more = !work.mailbox.empty() || !work.wakes.empty() ||
+                    state.stop() != EntityState::Stop::none ||
+                    (draining ? work.cell->phase() == core::Phase::active : state.arrived());
   more ? table_.schedule(work) : table_.tidy(work);
 }
 
-void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
+void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
+  const bool failed = result.outcome == TurnOutcome::failed;
+  const std::string_view error = result.error;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
   const Duration limit = shard.kind.options().slow_handler;
@@ -104,42 +112,54 @@ void Turns::ran(Work& work, Turn& turn, bool failed, std::string_view error) {
       shard.kind.usage.refresh(cell.usage, context_.recent());
     }
     if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
-    if (!failed && !work.details.stop) cell.failures = 0;
+    if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
+      EntityState::on_success(cell.life);
     if (turn.weight > 0)
       traffic_.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
+    end_sharers(turn);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
       if (!shard.untracked) tracer_.end(*letter, turn.began, failed ? failure : "");
-      if (letter->traits.outbox && !turn.durable) operations_.on_handled(shard, *letter);
+      if (letter->traits.outbox && letter->call) calls_.acknowledge(*letter->call);
       table_.recycle(std::move(letter));
     }
     return;
   }
   if (turn.kind == Turn::Kind::activate) {
-    if (turn.activates) cell.phase = core::Phase::active;
-    work.details.saved.reset();
-    work.details.fault.reset();
-    Activations::set_dormant(work, false);
-    work.details.load_failed = work.details.has_timers = work.details.wants_load = false;
-    work.details.use_counted = turn.letters.empty();
+    if (work.state.dormant()) --shard.dormant;
+    work.state.on_activated(cell.life);
+    work.hints.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
-    if (work.details.stop && !work.mailbox.empty() && turn.letters.empty()) {
+    if (work.state.must_stop() && !work.mailbox.empty() && turn.letters.empty()) {
       refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
     }
   } else {
-    deactivated(work, turn, failed, error);
+    deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
 }
 
-void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view error) {
+void Turns::end_sharers(Turn& turn) {
+  while (!turn.sharers.empty()) {
+    context_.count(Count::coalesced);
+    tracer_.end(*turn.sharers.front(), turn.since, {});
+    table_.recycle(turn.sharers.pop());
+  }
+}
+
+void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
+  const bool failed = result.outcome == TurnOutcome::failed;
+  const std::string& error = result.error;
   EntityShard& shard = *work.shard;
   Cell& cell = *work.cell;
-  Activations::set_dormant(work, turn.keeps && (failed || turn.state));
+  if (turn.keeps && (failed || result.saved)) {
+    work.state.on_kept();
+    ++shard.dormant;
+  }
   activations_.end(shard, cell, turn.reason);
-  if (turn.reason == StopReason::moved) work.details.saved = std::move(turn.state);
-  work.details.has_timers = activations_.timers().has_any(shard.key(), cell.id());
+  if (turn.reason == StopReason::moved) work.state.set_saved(std::move(result.saved));
+  work.state.set_has_timers(activations_.timers().has_any(shard.key(), cell.id()));
   if (shard.active < shard.progress.fewest_active) {
     shard.progress.fewest_active = shard.active;
     shard.progress.advanced = context_.recent();
@@ -150,7 +170,7 @@ void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view er
         LogLevel::warn, "entity.handler_failed",
         describe(shard, cell) + " method=(deactivation) error=" + std::string(error));
   } else if (failed && turn.keeps) {
-    work.details.fault = std::make_shared<const std::string>(error);
+    work.state.on_fault(error);
     shard.faulted = true;
   } else if (failed && turn.reason == StopReason::moved) {
     faults_.lose_unsaved(shard, cell, error);
@@ -159,10 +179,9 @@ void Turns::deactivated(Work& work, Turn& turn, bool failed, std::string_view er
 
 // After any other outcome, the state is loaded by the first activation.
 void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
-  Activations::set_dormant(work, outcome == TurnOutcome::done);
-  work.details.wants_load = work.details.dormant;
-  if (outcome == TurnOutcome::inactive)
-    work.details.fault = std::make_shared<const std::string>(error);
+  work.state.on_loaded(outcome == TurnOutcome::done);
+  if (work.state.dormant()) ++work.shard->dormant;
+  if (outcome == TurnOutcome::inactive) work.state.on_fault(error);
   activations_.end(*work.shard, *work.cell, std::nullopt);
   work.shard->progress.advanced = context_.recent();
 }
@@ -170,23 +189,32 @@ void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
 void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
   EntityShard& shard = *work.shard;
   const bool inactive = outcome == TurnOutcome::inactive;
+  if (turn.durable) outputs_.fail_unsaved(turn.durable->late_replies);
+  if (turn.durable && outcome == TurnOutcome::expired) {  // a worker sent these for its next turn
+    for (Effect& change : turn.durable->timers)
+      activations_.apply(shard, *work.cell, std::move(change));
+  }
   if (turn.kind == Turn::Kind::deactivate) {
-    work.cell->phase = core::Phase::active;
+    EntityState::on_stop_skipped(work.cell->life);
   } else if (work.turns.empty() && (inactive || turn.activates)) {
     // Without a saved state, the object is all there is.
-    if (inactive && work.details.saved) Activations::drop_dormant(work);
+    if (inactive && work.state.saved()) Activations::drop_dormant(work);
     if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
     activations_.end(shard, *work.cell, std::nullopt);
   }
+  if (!turn.sharers.empty()) turn.letters.front()->call->repeats.clear();
+  while (!turn.sharers.empty()) turn.letters.push(turn.sharers.pop());
   for (Letter& letter : turn.letters) {
-    if (letter.traits.has_operation) operations_.abort(shard, letter.message());
+    if (const CallPtr call = std::move(letter.call)) calls_.withdraw(*call);
     letter.progress.operation_slot = 0;
     letter.progress.tick = 0;  // its timer is consumed, so it is an ordinary message now
   }
   const std::string text = inactive ? activation_failed(work, turn, error) : std::string();
   while (!turn.letters.empty()) {
     std::unique_ptr<Letter> letter = turn.letters.pop();
-    if (inactive) {
+    if (letter->progress.cancelled) {
+      table_.recycle(std::move(letter));
+    } else if (inactive) {
       refuse(std::move(letter), turn.durable ? Errc::recovery_failed : Errc::handler_failed, text);
     } else if (outcome == TurnOutcome::expired) {
       drop_expired(std::move(letter));
@@ -210,12 +238,13 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
     context_.listener->log(LogLevel::error, "entity.recovery_failed",
                            describe(*work.shard, *work.cell) + " error=" + std::string(error));
   }
-  if (!work.details.saved && !work.details.dormant) {
-    work.details.has_timers = false;
+  if (!work.state.saved() && !work.state.dormant()) {
+    work.state.set_has_timers(false);
     activations_.timers().cancel_all(work.shard->key(), work.cell->id());
     return std::string(error);
   }
-  if (!std::exchange(work.details.load_failed, true)) {
+  if (!work.state.load_failed()) {
+    work.state.on_load_failed();
     context_.listener->log(LogLevel::error, "entity.load_failed",
                            describe(*work.shard, *work.cell) + " error=" + std::string(error));
   }
@@ -225,21 +254,22 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
 
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
   work.wakes.clear();
-  work.details.executing = false;
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
-    const bool answered = turn->durable && turn->kind == Turn::Kind::invoke;
-    if (answered) table_.durable()->abandon(*turn, why);
+    end_sharers(*turn);
+    if (turn->durable) outputs_.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
       tracer_.end(letter, turn->started() ? turn->since : kNever, why);
       const ReplyAddress caller = letter.reply_address(context_.self());
-      if (!turn->durable && letter.traits.outbox) {
-        operations_.on_abandoned(*work.shard, letter, why);
-      } else if (!answered && (caller.valid() || !work.shard->local())) {
-        asks_.answer(caller, {Errc::unknown_outcome, why, {}});
+      const CallPtr call = std::move(letter.call);
+      // Only the store and the outbox can have it run again.
+      if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
+        calls_.fail(*call, Errc::unknown_outcome, why);
+      } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
+        calls_.answer(caller, {Errc::unknown_outcome, why, {}});
       }
     }
   }
@@ -251,7 +281,7 @@ void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view t
   letter->kind->totals.refusals.add(code);
   if (letter->trace != nullptr)
     tracer_.end(*letter, kNever, Status(code, std::string(text)).message());
-  asks_.answer(letter->reply_address(context_.self()), {code, text, {}});
+  calls_.answer(letter->reply_address(context_.self()), {code, text, {}});
   table_.recycle(std::move(letter));
 }
 
@@ -278,10 +308,10 @@ void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, b
   table_.recycle(std::move(letter));
   if (!caller.valid()) return;
   const auto answer = [this, caller, changed](bool committed) {
-    asks_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
-                                   : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
+    calls_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
+                                    : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
   };
-  shard.kind.durable != nullptr ? shard.kind.durable->after_commit(shard, answer) : answer(true);
+  shard.kind.durable != nullptr ? outputs_.after_commit(shard.output, answer) : answer(true);
 }
 
 }  // namespace shardbus::runtime
