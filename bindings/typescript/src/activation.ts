@@ -2,7 +2,7 @@ import { Effect, type EffectBody } from "./changes.js";
 import type { EntityType } from "./entity-type.js";
 import type { Host } from "./host.js";
 import type { Journal } from "./journal.js";
-import { Mode, Outcome, type Report, type Request, Turn } from "./turn.js";
+import { Mode, Outcome, type Report, type Turn } from "./turn.js";
 import { Kind } from "./wire.js";
 
 /** One instance of an entity. Decides when each of its turns starts, or that it does not. */
@@ -18,7 +18,7 @@ export class Activation {
   #ended = false;
   #dormant = false; // the node has its state too
   #queue: Turn[] = [];
-  #running = 0;
+  readonly #running = new Set<Turn>();
   #onlyReads = true;
 
   constructor(readonly host: Host, readonly number: number, readonly type: EntityType,
@@ -28,22 +28,26 @@ export class Activation {
     return `${this.type.name} ${JSON.stringify(this.id.toString())}`;
   }
 
-  put(number: number, request: Request): void {
+  put(turn: Turn): void {
+    const { request } = turn;
     if (request.kind === "activate" && request.mode === Mode.resume) this.interrupted = false;
-    this.#queue.push(new Turn(this, number, request));
+    this.#queue.push(turn);
     this.advance();
   }
 
   cancel(discard: boolean): void {
     const { durable, definition } = this.type;
     const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
-    if (discard && !this.#dormant && (this.#running || onlyCopy)) {
+    if (discard && !this.#dormant && (this.#running.size || onlyCopy)) {
       this.host.loss ??= `${this.label} was dropped, because the session ended or a handler `
         + "outlasted the node's handoff_timeout";
     }
     this.interrupted = true;
     this.discarded ||= discard;
-    if (discard) this.#end();
+    if (discard) {
+      this.#end();
+      for (const turn of this.#running) turn.cancellation.request();
+    }
     this.advance();
   }
 
@@ -57,7 +61,7 @@ export class Activation {
     if (this.interrupted) this.#skipUnstarted();
     else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
     for (let turn; (turn = this.#queue[0]);) {
-      if (this.#running && !(this.#onlyReads && overlaps(turn))) return;
+      if (this.#running.size && !(this.#onlyReads && overlaps(turn))) return;
       if (turn.expired) {
         this.host.report(this.#queue.shift()!, [Outcome.expired, null]);
       } else if (this.host.mayStart(turn.request)) {
@@ -87,10 +91,10 @@ export class Activation {
   }
 
   async #run(turn: Turn): Promise<void> {
-    this.#running++;
+    this.#running.add(turn);
     this.#onlyReads = turn.readOnly;
     const report = await turn.run();
-    this.#running--;
+    this.#running.delete(turn);
     this.host.report(turn, report);
     this.#finished(turn, report);
     this.advance();
@@ -106,7 +110,7 @@ export class Activation {
     } else if (request.kind === "activate") {
       this.#dormant = request.mode === Mode.load
         || request.mode === Mode.resume && outcome !== Outcome.done;
-    } else if (outcome === Outcome.failed) {
+    } else if (outcome === Outcome.failed || outcome === Outcome.refused) {
       this.rolledBack ||= this.type.durable && !readOnly;
       this.interrupted ||= this.rolledBack || this.type.definition.onFailure === "restart";
     }

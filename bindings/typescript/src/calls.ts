@@ -1,5 +1,6 @@
 import type { Warn } from "./dialer.js";
 import { ClosedError, ShardbusError, UndeliveredError } from "./errors.js";
+import { errorFromBody } from "./rejected.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
 import { Condition, onAbort } from "./waiting.js";
@@ -25,6 +26,7 @@ interface Call {
   number: number;
   isAsk: boolean;
   deadline: number;
+  sentOn?: Session;
   timer?: NodeJS.Timeout;
   unlisten?: () => void;
   resolve(payload?: Uint8Array): void;
@@ -55,7 +57,7 @@ export class Calls {
       if (this.#queued.size || !this.#send(call, timeoutMs)) this.#enqueue(call);
       else if (!this.#open.has(call.number)) return;
       call.timer = setTimeout(this.#expire, timeoutMs, call);
-      if (signal) call.unlisten = onAbort(signal, () => this.#withdraw(call, signal.reason));
+      if (signal) call.unlisten = onAbort(signal, () => this.#cancel(call, signal.reason));
     });
   }
 
@@ -92,12 +94,12 @@ export class Calls {
     this.#drain();
   }
 
-  received([kind, , correlation, first, second]: Envelope): void {
+  received([kind, , correlation, first, second, third]: Envelope): void {
     if (kind === Kind.credit) return this.#drain();
     if (kind !== Kind.reply && kind !== Kind.error) return;
     const call = this.#open.get(correlation);
     if (kind === Kind.error) {
-      const error = new ShardbusError(first as number, (second as string | undefined) ?? "");
+      const error = errorFromBody([first, second, third]);
       if (call) this.#fail(call, error);
       if (correlation === null) {
         this.#tells.refused(error);
@@ -161,6 +163,7 @@ export class Calls {
     else if (call.isAsk) {
       this.#dequeue(call);
       this.#open.set(call.number, call);
+      call.sentOn = session;
     } else {
       this.#tells.sent++;
       this.#tells.confirm(session);
@@ -181,6 +184,11 @@ export class Calls {
     const why = this.#session ? "the node is applying backpressure" : "no node is connected";
     return new ShardbusError(isAsk ? "expired" : "overloaded",
       `${message.type}.${message.method} was not sent in time because ${why}; try again later`);
+  }
+
+  #cancel(call: Call, reason: unknown): void {
+    call.sentOn?.withdraw(call.number, call.message.type, call.message.id);
+    this.#withdraw(call, reason);
   }
 
   #withdraw(call: Call, error: unknown): void {

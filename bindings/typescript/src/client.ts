@@ -36,7 +36,7 @@ export class Client implements AsyncDisposable {
 
   private constructor(addresses: string | readonly string[], options: ClientOptions) {
     const calls = this.#calls = new Calls(options.warn ?? warnOnConsole);
-    const hello = { role: "client", features: ["lifecycle"] };
+    const hello = { role: "client", features: ["lifecycle", "calls"] };
     let current: Session;
     this.#dialer = new Dialer(addresses, options, hello, {
       opened: (session) => calls.opened(current = session),

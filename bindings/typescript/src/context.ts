@@ -2,6 +2,7 @@ import { Effect, type EffectBody } from "./changes.js";
 import * as check from "./checks.js";
 import { type AnyMethods, type EntityId, EntityRef, packPayload } from "./entity-ref.js";
 import type { EntityType } from "./entity-type.js";
+import { type Caller, callerOf, messageIdOf } from "./provenance.js";
 import type { Turn } from "./turn.js";
 import type { TurnRoute } from "./turn-route.js";
 
@@ -9,7 +10,7 @@ export interface Schedule {
   /** The handler of this entity to tell. */
   method: string;
   payload?: unknown;
-  /** The time until the first message. Default: `everyMs`. */
+  /** The time until the first message; at once if it is negative. Default: `everyMs`. */
   afterMs?: number;
   /** Repeats it. Ticks that a busy entity misses are not made up. */
   everyMs?: number;
@@ -24,6 +25,7 @@ const NOTHING = new Uint8Array();
 export class Context<State = unknown, Event = never> {
   readonly #turn: Turn;
   readonly #route: TurnRoute;
+  #messageId?: string;
 
   /** The worker makes one for each call. */
   constructor(turn: Turn, route: TurnRoute) {
@@ -60,6 +62,23 @@ export class Context<State = unknown, Event = never> {
 
   get tracestate(): string | undefined {
     return this.#route.trace?.tracestate;
+  }
+
+  /** The entity that sent the message, unless a client did. */
+  get caller(): Caller | undefined {
+    // An older node passes on whatever a client claims.
+    return this.#turn.activation.host.session.hasCalls ? callerOf(this.#route.headers) : undefined;
+  }
+
+  /** The same for each retry and redelivery, and so an idempotency key for other services. */
+  get messageId(): string {
+    const { id } = this.#turn.activation;
+    return this.#messageId ??= messageIdOf(this.type, id, this.#route.headers);
+  }
+
+  /** In a `cancellable` method, this aborts once nobody waits for the reply. So do open asks. */
+  get signal(): AbortSignal {
+    return this.#route.cancellation.signal;
   }
 
   /** How many events or changed states a durable entity has stored. An erase counts as one. */
@@ -107,7 +126,7 @@ export class Context<State = unknown, Event = never> {
 
   /** Replaces the timer of that name. Timers move with the shard, and end with passivation. */
   setTimer(name: string, schedule: Schedule): void {
-    this.#turn.effect(this.#set(name, schedule));
+    this.#turn.effect(this.#set(name, schedule, check.YEAR_MS));
   }
 
   cancelTimer(name: string): void {
@@ -116,7 +135,8 @@ export class Context<State = unknown, Event = never> {
 
   /** Like a timer, but stored: it wakes a passivated durable entity and survives restarts. */
   setReminder(name: string, schedule: Schedule): void {
-    this.#remind(this.#set(name, schedule));
+    const years = this.#turn.activation.host.session.hasCalls ? 100 : 1;
+    this.#remind(this.#set(name, schedule, years * check.YEAR_MS));
   }
 
   cancelReminder(name: string): void {
@@ -129,13 +149,15 @@ export class Context<State = unknown, Event = never> {
     changes.reminders.push(body);
   }
 
-  #set(name: string, { method, payload, everyMs, afterMs = everyMs }: Schedule): EffectBody {
+  #set(name: string, { method, payload, everyMs, afterMs = everyMs }: Schedule,
+       mostMs: number): EffectBody {
     if (method !== "$passivate" && !this.#turn.activation.type.handlers.has(method)) {
       throw check.invalid("the method", method, `name a handler of ${this.type}`);
     }
+    const passed = typeof afterMs === "number" && afterMs <= 0;
     return [Effect.set, check.bytes("the name", name, 128),
-      check.duration("afterMs", afterMs, 0, check.YEAR_MS),
-      everyMs === undefined ? 0 : check.duration("everyMs", everyMs, 1, check.YEAR_MS),
+      passed ? 0 : check.duration("afterMs", afterMs, 0, mostMs),
+      everyMs === undefined ? 0 : check.duration("everyMs", everyMs, 1, mostMs),
       method, packPayload(payload)];
   }
 }

@@ -1,6 +1,7 @@
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
+import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
 import { read, type Rules, rulesFor, write } from "./values.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
@@ -17,7 +18,7 @@ export interface Trace {
 export interface TellOptions extends Trace {
   /** For an ask, the time until its reply (default 5000). For a tell, until it is sent (30000). */
   timeoutMs?: number;
-  /** Rejects the call with the signal's reason. A message that was sent is not recalled. */
+  /** Rejects the call with the signal's reason. An ask is also cancelled at its entity. */
   signal?: AbortSignal;
   /** At most 64 bytes. The entity handles one message with this id; repeats get its reply. */
   operation?: string | Uint8Array;
@@ -37,7 +38,8 @@ type Arguments<Method, Options> = Method extends (payload: infer Payload) => unk
   ? undefined extends Payload
     ? [payload?: Payload, options?: Options] : [payload: Payload, options?: Options]
   : never;
-type Reply<Method> = Method extends (payload: never) => infer Result ? Awaited<Result> : never;
+type Reply<Method> = Method extends (payload: never) => infer Result
+  ? Exclude<Awaited<Result>, Rejected> : never;
 
 /** Where a reference sends its messages: to a client's session, or through a handler's turn. */
 export interface Route {
@@ -45,6 +47,8 @@ export interface Route {
   readonly trace?: Trace;
   /** On the clock of `performance.now`. */
   readonly deadline?: number;
+  /** Cancels an ask that begins now, as its own signal does. */
+  readonly signal?: AbortSignal;
   ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined>;
   /** Throws if it refuses the message at once. */
   tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<unknown>;
@@ -134,7 +138,8 @@ export class EntityRef<Methods = AnyMethods> {
 
   async #ask(method: string, payload: unknown, options: AskOptions = {}): Promise<unknown> {
     const route = this.#route;
-    const { signal, retry = route.retry } = options;
+    const { signal: own, retry = route.retry } = options;
+    const signal = own && route.signal ? AbortSignal.any([own, route.signal]) : own ?? route.signal;
     const message = this.#message(method, payload, options);
     let timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? 5000);
     if (route.deadline !== undefined) {

@@ -66,6 +66,12 @@ export interface Definition<State, Event, Writes, Reads> {
   onFailure?: "resume" | "restart";
   /** The queue length at which senders are slowed. Default: 1000. */
   mailboxMessages?: number;
+  /** The most handlers of this type that run at once on each node. Default: no limit. */
+  maxConcurrency?: number;
+  /** The methods whose `signal` aborts when their caller cancels. */
+  cancellable?: readonly string[];
+  /** The queries that run once for identical asks that are queued together. */
+  coalesce?: readonly string[];
   /** Up to 256 ids that start without a message and are kept alive. */
   singletons?: readonly EntityId[];
 }
@@ -86,6 +92,7 @@ export class EntityType<Methods = unknown> {
   readonly version: number;
   readonly snapshotEvery: number;
   readonly handlers = new Map<string, { run: AnyHandlers[string]; readOnly: boolean }>();
+  readonly cancellable: ReadonlySet<string>;
   readonly codec: Codec;
   readonly payloads: ReadonlyMap<string, Rules>;
   readonly replies: ReadonlyMap<string, Rules>;
@@ -106,10 +113,21 @@ export class EntityType<Methods = unknown> {
     }
     this.#addHandlers(definition.handlers, false);
     this.#addHandlers(definition.queries, true);
-    this.behaviour = behaviourOf(definition);
+    this.cancellable = this.#listed("cancellable", "method");
+    this.behaviour = behaviourOf(definition, this.#listed("coalesce", "query"));
     this.codec = new Codec(definition, this.version, this.durable);
     this.payloads = this.#rulesByMethod("payload", definition.payloadShapes);
     this.replies = this.#rulesByMethod("reply", definition.replyShapes);
+  }
+
+  #listed(key: "cancellable" | "coalesce", kind: "method" | "query"): Set<string> {
+    const given: unknown = this.definition[key] ?? [];
+    if (!Array.isArray(given)) throw check.invalid(key, given, "use an array of names");
+    return new Set(given.map((method: string) => {
+      const handler = this.handlers.get(method);
+      if (kind === "query" ? handler?.readOnly : handler) return method;
+      throw check.invalid(`an item of ${key}`, method, `name a ${kind} of ${this.name}`);
+    }));
   }
 
   #rulesByMethod(root: string, shapes: Record<string, unknown> = {}): Map<string, Rules> {
@@ -131,7 +149,7 @@ export class EntityType<Methods = unknown> {
   }
 }
 
-function behaviourOf(given: AnyDefinition): object {
+function behaviourOf(given: AnyDefinition, coalesced: Set<string>): object {
   const count = (name: "keepEvents" | "maxActive" | "mailboxMessages", least: number) =>
     given[name] === undefined ? undefined : check.integer(name, given[name], least, 1e9);
   return {
@@ -143,9 +161,10 @@ function behaviourOf(given: AnyDefinition): object {
     keep_events: count("keepEvents", 0),
     max_active: count("maxActive", 0),
     mailbox_messages: count("mailboxMessages", 1),
+    max_concurrency: check.integer("maxConcurrency", given.maxConcurrency ?? 0, 0, 1e6),
     remember: Boolean(given.remember),
     singletons: given.singletons?.map((id) => check.bytes("a singleton's id", id, 256)),
-    methods: Object.keys(given.queries ?? {}).map((method) => [method, 1, 0]),
+    methods: Object.keys(given.queries ?? {}).map((name) => [name, 1, 0, coalesced.has(name)]),
   };
 }
 

@@ -88,4 +88,8 @@ export const ERRORS = {
   recovery_failed: [42, "no", false],
   /** The entity's revision is not the expected one. */
   revision_conflict: [43, "no", false],
+  /** The entity rejected the call. */
+  rejected: [44, "no", false],
+  /** The caller cancelled the ask. */
+  cancelled: [45, "no", true],
 } as const;

@@ -6,7 +6,8 @@ import type { EntityType } from "./entity-type.js";
 import { Parts } from "./parts.js";
 import { type Notice, Sender } from "./sender.js";
 import type { Session } from "./session.js";
-import { type Call, Mode, Outcome, type Report, type Request, type Turn } from "./turn.js";
+import { Slice } from "./slice.js";
+import { type Call, Mode, Outcome, type Report, type Request, Turn } from "./turn.js";
 import { type Credit, type Envelope, Kind } from "./wire.js";
 
 /** What the node may send ahead, and what may be received and unfinished. */
@@ -27,6 +28,8 @@ export class Host {
   /** The worker is stopping, and gives back the calls that it has not started. */
   returning = false;
   readonly #activations = new Map<number, Activation>();
+  readonly #unreported = new Map<number, Turn>();
+  readonly #slice = new Slice(() => this.#resume());
   readonly #stalled = new Set<Activation>();
   readonly #received: Credit = [0, 0];
   readonly #unfinished: Credit = [0, 0];
@@ -54,6 +57,8 @@ export class Host {
       case Kind.cancel:
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
+      case Kind.abort:
+        return this.#unreported.get(first as number)?.cancellation.request();
       case Kind.part:
         return this.parts.add(first as number, second as Uint8Array);
       case Kind.partAck:
@@ -83,6 +88,7 @@ export class Host {
 
   mayStart(request: Request): boolean {
     if (request.kind === "deactivate" && request.reason === 0) return true;
+    if (request.kind === "invoke" && !this.#slice.hasTime()) return false;
     // Tells go on regardless: the node may be withholding credit until they are handled.
     return this.session.leased && !(this.answers.full && request.kind === "invoke"
       && request.calls.some(([correlation]) => correlation !== null));
@@ -93,6 +99,7 @@ export class Host {
   }
 
   report({ number, request }: Pick<Turn, "number" | "request">, report: Report): void {
+    this.#unreported.delete(number);
     this.session.send(Kind.completed, [[number, ...report]]);
     this.progress++;
     if (request.kind === "invoke") this.#account(request.size, 0, -1);
@@ -105,25 +112,30 @@ export class Host {
   }
 
   #put(body: unknown[], request: Request): void {
-    const [turn, number, name, id] = body as TurnHead;
+    const [turnNumber, number, name, id] = body as TurnHead;
     let activation = this.#activations.get(number);
     if (!activation) {
       const type = this.types.get(name);
       if (!type) {
         const text = Buffer.from(`this worker does not host ${name}`);
-        return this.report({ number: turn, request }, [Outcome.inactive, text]);
+        return this.report({ number: turnNumber, request }, [Outcome.inactive, text]);
       }
       activation = new Activation(this, number, type, Buffer.from(new Uint8Array(id).buffer));
       this.#activations.set(number, activation);
     }
-    activation.put(turn, request);
+    const turn = new Turn(activation, turnNumber, request);
+    this.#unreported.set(turnNumber, turn);
+    activation.put(turn);
   }
 
   #resume(): void {
     this.answers.drain();
-    const stalled = [...this.#stalled];
-    this.#stalled.clear();
-    for (const activation of stalled) activation.advance();
+    let left = this.#stalled.size; // one that stalls again goes to the end
+    for (const activation of this.#stalled) {
+      if (!left-- || !this.#slice.hasTime()) return;
+      this.#stalled.delete(activation);
+      activation.advance();
+    }
   }
 
   /** Credit follows arrival: a suspended handler may be waiting for a message behind its own. */

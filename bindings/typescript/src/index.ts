@@ -8,6 +8,8 @@ export {
   type DeactivationReason, defineEntity, type Definition, type EntityType,
 } from "./entity-type.js";
 export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
+export type { Caller } from "./provenance.js";
+export { Rejected } from "./rejected.js";
 export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
 export { pack, unpack } from "./values.js";

@@ -54,6 +54,16 @@ export class Journal {
     return this.#stored = state;
   }
 
+  /** Whether the state is known to be the stored one, after a turn without events. */
+  isUnchanged(): boolean {
+    if (this.type.definition.persistence === "events") return true;
+    try {
+      return !!this.#stored && Buffer.compare(this.save()!, this.#stored) === 0;
+    } catch {
+      return false; // the stored one could be saved
+    }
+  }
+
   #load(version: number, data: Uint8Array): void {
     this.state = this.type.codec.unpackState(version, data, this.state);
   }

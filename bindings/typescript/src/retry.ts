@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ClosedError, ShardbusError } from "./errors.js";
+import { Rejected } from "./rejected.js";
 import { pack, unpack } from "./values.js";
 import { within } from "./waiting.js";
 
@@ -53,7 +54,8 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
       return await attempt({ ...first, headers, repeats: uncertain !== undefined }, left());
     } catch (error) {
       signal?.throwIfAborted();
-      if (!(error instanceof ShardbusError)) throw error;
+      // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
+      if (!(error instanceof ShardbusError) || error instanceof Rejected) throw error;
       if (error.mayHaveHappened) uncertain = error;
       const pause = Math.min(policy.backoffMs * 2 ** (number - 1), policy.maxBackoffMs)
         * (0.5 + Math.random() / 2);

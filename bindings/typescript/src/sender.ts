@@ -40,11 +40,13 @@ export class Sender {
   }
 
   /**
-   * A node renews credit only while open asks hold at most half of it. Each `depth` of a call chain
-   * gets half of what the others leave, so that callers cannot starve the asks that they wait for.
+   * An older node renews credit only while open asks hold at most half of it. There, each `depth`
+   * of a call chain gets half of what the others leave, so that callers cannot starve the asks that
+   * they wait for.
    */
   async ask(message: Message, depth: number, timeoutMs: number,
             signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    if (this.session.hasCalls) return this.#submit(message, true, timeoutMs, signal);
     const [envelopes, bytes] = this.session.welcome.credit;
     const share = Math.ceil(2 * SHARES * Math.max(1 / envelopes, message.payload.length / bytes));
     const level = this.#levels[depth] ??= { held: 0, queue: new Set() };

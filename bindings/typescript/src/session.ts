@@ -57,6 +57,11 @@ export class Session {
     return this.welcome.limits?.payload_bytes ?? PAYLOAD_BYTES;
   }
 
+  /** Whether the node has the feature of lib/wire/CALLS.md. */
+  get hasCalls(): boolean {
+    return this.welcome.features?.includes("calls") ?? false;
+  }
+
   /** Whether a worker may start a handler. */
   get leased(): boolean {
     return performance.now() - this.#leasedAt < (this.welcome.worker_lease_ms || Infinity);
@@ -69,6 +74,11 @@ export class Session {
   /** Sends an envelope that has no correlation and needs no credit. */
   send(kind: number, ...body: unknown[]): void {
     this.#connection.send(encode([kind, 0, null, ...body]));
+  }
+
+  /** Cancels an ask that was sent, if the node is able to. */
+  withdraw(correlation: number, type: string, id: Uint8Array): void {
+    if (this.hasCalls) this.#connection.send(encode([Kind.withdraw, 0, correlation, type, id]));
   }
 
   /** Sends the envelope if there is credit for it, or regardless with `overdraw`. */

@@ -1,4 +1,5 @@
 import type { Message } from "./calls.js";
+import { Cancellation } from "./cancellation.js";
 import type { Changes } from "./changes.js";
 import { type Route, type Trace, traceOf } from "./entity-ref.js";
 import { describe, ShardbusError } from "./errors.js";
@@ -18,14 +19,21 @@ function isLink(link: unknown): link is Link {
 export class TurnRoute implements Route {
   readonly trace?: Trace;
 
-  constructor(private readonly turn: Turn, private readonly headers: Headers | null = null,
-              private readonly callersDeadline?: number) {
+  constructor(private readonly turn: Turn, readonly headers: Headers | null = null,
+              private readonly callersDeadline?: number,
+              readonly cancellation = new Cancellation(false)) {
     this.trace = traceOf(headers);
   }
 
   /** Work that outlives its handler has no caller. */
   get deadline(): number | undefined {
     return this.turn.running ? this.callersDeadline : undefined;
+  }
+
+  /** A handler that has been cancelled may make further asks, in order to clean up. */
+  get signal(): AbortSignal | undefined {
+    const { cancellation } = this;
+    return cancellation.optedIn && !cancellation.requested ? cancellation.signal : undefined;
   }
 
   get tellFailed(): (error: unknown) => void {

@@ -1,14 +1,18 @@
 import type { Activation } from "./activation.js";
+import { Cancellation } from "./cancellation.js";
 import { Changes, Effect, type EffectBody } from "./changes.js";
 import { Context } from "./context.js";
 import { REASONS } from "./entity-type.js";
 import { describe, Refusal, ShardbusError } from "./errors.js";
 import { Journal } from "./journal.js";
+import { bodyOfError, Rejected } from "./rejected.js";
 import { TurnRoute } from "./turn-route.js";
 import { read, write } from "./values.js";
 import { encode, type Headers, Kind } from "./wire.js";
 
-export const Outcome = { done: 0, failed: 1, skipped: 2, inactive: 3, expired: 4 } as const;
+export const Outcome = {
+  done: 0, failed: 1, skipped: 2, inactive: 3, expired: 4, refused: 5,
+} as const;
 export const Mode = { start: 0, load: 1, resume: 2 } as const;
 
 export type Report = [outcome: number, data: Uint8Array | null];
@@ -25,6 +29,7 @@ const DONE: Report = [Outcome.done, null];
 export class Turn {
   readonly changes?: Changes;
   readonly readOnly: boolean;
+  readonly cancellation: Cancellation;
   /** Until its handlers and hooks have returned. */
   running = true;
   /** A failure that must undo a durable turn even if nothing is thrown. */
@@ -32,12 +37,15 @@ export class Turn {
   journal!: Journal;
   readonly #received = performance.now();
   readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
+  readonly #refusedTells: ShardbusError[] = [];
 
   constructor(readonly activation: Activation, readonly number: number, readonly request: Request) {
-    const { durable, handlers } = activation.type;
+    const { durable, handlers, cancellable } = activation.type;
     if (durable) this.changes = new Changes();
     this.readOnly = request.kind === "invoke"
       && request.calls.every(([, method]) => handlers.get(method)?.readOnly);
+    this.cancellation = new Cancellation(request.kind === "invoke"
+      && request.calls.every(([, method]) => cancellable.has(method)));
   }
 
   get expired(): boolean {
@@ -118,6 +126,7 @@ export class Turn {
   async #invoke(calls: Call[]): Promise<Report> {
     const { durable, handlers } = this.activation.type;
     let report = DONE;
+    let refused: ShardbusError | undefined;
     let ran = false;
     for (const call of calls) {
       const [correlation, method, timeLeftMs, headers] = call;
@@ -127,17 +136,43 @@ export class Turn {
         ran = true;
         const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
         const result = await handlers.get(method)?.run(
-          this.#context(headers, deadline), argument.value as never);
+          this.#context(headers, deadline, this.cancellation), argument.value as never);
+        if (result instanceof Rejected) throw result;
         if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
       } catch (error) {
-        const refused = error instanceof Refusal;
-        this.#answer(correlation,
-          new ShardbusError(refused ? error.number : "handler_failed", describe(error)));
-        if (refused && !durable) continue;
-        report = this.#failure(Outcome.failed, method, error);
+        const refusal = this.#asRefusal(error);
+        this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
+        if (refusal) refused ??= refusal;
+        else report = this.#failure(Outcome.failed, method, error);
       }
     }
-    return report === DONE ? this.#commit(ran && !this.readOnly) : report;
+    if (report !== DONE) this.#releaseAnswers(String(report[1]));
+    else report = refused && durable ? this.#undo(refused) : this.#commit(ran && !this.readOnly);
+    if (report[0] !== Outcome.failed) this.#reportRefusedTells();
+    return report;
+  }
+
+  /** Returns the caller's error, if the handler ended this way on purpose. */
+  #asRefusal(error: unknown): ShardbusError | undefined {
+    if (error instanceof Refusal || error instanceof Rejected) return error;
+    return this.cancellation.explains(error) ? new ShardbusError("cancelled", "") : undefined;
+  }
+
+  /** Ends a durable turn without its changes. Rejections are common, so they avoid a recovery. */
+  #undo(refusal: ShardbusError): Report {
+    this.running = false;
+    this.#releaseAnswers(describe(refusal));
+    if (this.readOnly || refusal instanceof Rejected && !this.spoiled
+        && !this.changes?.events.length && this.journal.isUnchanged()) return DONE;
+    const outcome = this.activation.host.session.hasCalls ? Outcome.refused : Outcome.failed;
+    return [outcome, Buffer.from(describe(refusal))];
+  }
+
+  #reportRefusedTells(): void {
+    const { host: { session }, discarded } = this.activation;
+    for (const error of this.#refusedTells) {
+      if (session.hasCalls && !discarded) session.spend(envelopeOf(null, error), true);
+    }
   }
 
   /** Returns the decoded payload, or refuses the call. */
@@ -205,16 +240,18 @@ export class Turn {
   #failure(outcome: number, what: string, error: unknown): Report {
     const { host, label } = this.activation;
     if (!(error instanceof Refusal)) host.warn(`${label}: ${what} failed`, error);
-    this.#releaseAnswers(new ShardbusError("handler_failed", describe(error)));
+    this.#releaseAnswers(describe(error));
     return [outcome, Buffer.from(describe(error))];
   }
 
   #late([, , timeLeftMs]: Call): boolean {
-    return timeLeftMs > 0 && performance.now() - this.#received >= timeLeftMs;
+    return this.cancellation.requested
+      || timeLeftMs > 0 && performance.now() - this.#received >= timeLeftMs;
   }
 
-  #context(headers?: Headers | null, deadline?: number): Context<unknown, unknown> {
-    return new Context(this, new TurnRoute(this, headers, deadline));
+  #context(headers?: Headers | null, deadline?: number,
+           cancellation?: Cancellation): Context<unknown, unknown> {
+    return new Context(this, new TurnRoute(this, headers, deadline, cancellation));
   }
 
   #packReply(method: string, result: unknown): Uint8Array {
@@ -225,15 +262,17 @@ export class Turn {
   }
 
   #answer(correlation: unknown, answer: Uint8Array | ShardbusError): void {
+    if (correlation === null && answer instanceof ShardbusError) this.#refusedTells.push(answer);
     if (correlation === null || this.activation.discarded) return;
     if (this.changes) this.#heldAnswers.push([correlation, answer]);
     else this.activation.host.answers.send(envelopeOf(correlation, answer));
   }
 
   /** A durable turn's answers must precede its report, so they do not wait for credit. */
-  #releaseAnswers(instead?: ShardbusError): void {
+  #releaseAnswers(undoneBy?: string): void {
     for (const [correlation, answer] of this.#heldAnswers.splice(0)) {
-      const final = answer instanceof ShardbusError ? answer : instead ?? answer;
+      const final = answer instanceof ShardbusError || undoneBy === undefined ? answer
+        : new ShardbusError("handler_failed", undoneBy);
       if (!this.activation.discarded) {
         this.activation.host.session.spend(envelopeOf(correlation, final), true);
       }
@@ -243,6 +282,6 @@ export class Turn {
 
 function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Uint8Array {
   return encode(answer instanceof ShardbusError
-    ? [Kind.error, 0, correlation, answer.number, describe(answer.text)]
+    ? [Kind.error, 0, correlation, ...bodyOfError(answer)]
     : [Kind.reply, 0, correlation, answer]);
 }

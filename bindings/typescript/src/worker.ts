@@ -8,7 +8,7 @@ import type { Session } from "./session.js";
 import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
-const FEATURES = ["lifecycle", "durable", "transfer", "pressure"];
+const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls"];
 // How long a stopping worker starts handlers. The rest of the node's handoff_timeout is for those
 // that are running then.
 const FINISH_MS = 2000;
@@ -96,9 +96,12 @@ export class Worker implements AsyncDisposable {
   }
 
   #opened(session: Session): void {
-    const durable = [...this.#types.values()].some(
-      (type) => type.durable || type.definition.remember);
-    for (const feature of ["lifecycle", "transfer", ...durable ? ["durable"] : []]) {
+    const needed = ["lifecycle", "transfer"];
+    for (const { durable, definition } of this.#types.values()) {
+      if (durable || definition.remember) needed.push("durable");
+      if (definition.maxConcurrency) needed.push("calls");
+    }
+    for (const feature of needed) {
       if (session.welcome.features?.includes(feature)) continue;
       throw new ShardbusError("config_mismatch",
         `${session.endpoint} lacks the ${feature} feature; upgrade the node`);
