@@ -103,7 +103,7 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	}
 	hello := map[string]any{"version": []int{1, 0}, "role": "client", "cluster": config.Cluster,
 		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": maxBatch,
-		"features": []string{"lifecycle"}}
+		"features": []string{"lifecycle", "calls"}}
 	p.hosted.announce(hello)
 	d = &driver{peer: p, hello: control(kindHello, hello)}
 	if d.addresses, err = parseAddresses(config.Addresses); err != nil {

@@ -9,7 +9,10 @@ const (
 	effectCancel
 )
 
-const maxDelay = 365 * 24 * time.Hour
+const (
+	maxDelay         = 365 * 24 * time.Hour
+	maxReminderDelay = 100 * maxDelay // with the calls feature
+)
 
 // Entity is what a handler or hook gets of its entity. In a durable type, all that it does through
 // the Entity is committed when it returns nil, except asks. After it has returned, only ID, Ref and
@@ -134,7 +137,7 @@ func (t *turn) change(action string, needs int, apply func() error) (err error) 
 
 func (t *turn) effect(what int, timer Timer) error {
 	return t.change("change a timer or passivate", 0, func() error {
-		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues)
+		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues, maxDelay)
 		if err != nil {
 			return err
 		}
@@ -150,7 +153,11 @@ func (t *turn) effect(what int, timer Timer) error {
 
 func (t *turn) remind(what int, timer Timer) error {
 	return t.change("change a reminder", needsStore, func() error {
-		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues)
+		longest := maxDelay
+		if t.owner.session.welcome.calls {
+			longest = maxReminderDelay
+		}
+		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues, longest)
 		if err != nil {
 			return err
 		}
@@ -162,7 +169,7 @@ func (t *turn) remind(what int, timer Timer) error {
 	})
 }
 
-func (t Timer) fields(what int, k *kind, portable bool) ([]any, *Error) {
+func (t Timer) fields(what int, k *kind, portable bool, longest time.Duration) ([]any, *Error) {
 	if err := checkText("the timer's name", t.Name, 0, maxMethod); err != nil {
 		return nil, err
 	}
@@ -175,9 +182,9 @@ func (t Timer) fields(what int, k *kind, portable bool) ([]any, *Error) {
 	if t.After < 0 { // a time that has just passed
 		t.After = 0
 	}
-	if t.After > maxDelay || t.Every < 0 || t.Every > maxDelay {
-		return nil, fail(ErrInvalidArgument, "timer %q has After %v and Every %v; use 0 to a year",
-			t.Name, t.After, t.Every)
+	if t.After > longest || t.Every < 0 || t.Every > longest {
+		return nil, fail(ErrInvalidArgument, "timer %q has After %v and Every %v; use 0 to %d days",
+			t.Name, t.After, t.Every, longest/(24*time.Hour))
 	}
 	if _, known := k.handlers[t.Method]; !known && t.Method != "$passivate" {
 		return nil, fail(ErrInvalidArgument, "timer %q calls %q, which is no method of %s",

@@ -174,6 +174,14 @@ const ErrRecoveryFailed Code = 42
 // the entity's revision is not the expected one.
 const ErrRevisionConflict Code = 43
 
+// ErrRejected is the error rejected:
+// the entity rejected the call.
+const ErrRejected Code = 44
+
+// ErrCancelled is the error cancelled:
+// the caller cancelled the ask.
+const ErrCancelled Code = 45
+
 func (c Code) info() (name, retry string, mayHaveHappened bool) {
 	switch c {
 	case ErrTimeout:
@@ -262,6 +270,10 @@ func (c Code) info() (name, retry string, mayHaveHappened bool) {
 		return "recovery_failed", "no", false
 	case ErrRevisionConflict:
 		return "revision_conflict", "no", false
+	case ErrRejected:
+		return "rejected", "no", false
+	case ErrCancelled:
+		return "cancelled", "no", true
 	}
 	return "", "no", true
 }

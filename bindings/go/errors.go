@@ -57,6 +57,9 @@ func (e *Error) Is(target error) bool {
 	return errors.Is(e.cause, target) || late && target == context.DeadlineExceeded
 }
 
+// As finds the *Rejected of an error with the code ErrRejected.
+func (e *Error) As(target any) bool { return e.Code == ErrRejected && errors.As(e.cause, target) }
+
 // UndeliveredError reports tells that no node has confirmed. They may or may not have arrived.
 type UndeliveredError struct {
 	Count uint64
@@ -82,11 +85,17 @@ func (e *Error) because(cause error) *Error {
 // forCaller turns a handler's error into its answer, and tells whether it was a deliberate refusal.
 func forCaller(err error) (answer *Error, refusal bool) {
 	var detailed *Error
+	var rejected *Rejected
 	var code Code
 	text := err.Error()
 	switch {
 	case !errors.As(err, &code) || code == 0:
 		code = ErrHandlerFailed
+	case code == ErrRejected && errors.As(err, &rejected):
+		if invalid := checkReason(rejected.Reason); invalid != nil {
+			return forCaller(invalid)
+		}
+		return rejected.asError(), true
 	case !errors.As(err, &detailed) || !detailed.fromAPI:
 		refusal = true
 	case !code.MayHaveHappened():

@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"container/list"
+	"context"
 	"time"
 	"unicode/utf8"
 )
@@ -16,8 +17,8 @@ type message struct {
 
 	// For asks only.
 	done        chan answer
-	deadline    time.Time
-	repeat      bool // an earlier attempt may have taken effect
+	ctx         context.Context // has a deadline
+	repeat      bool            // an earlier attempt may have taken effect
 	correlation uint64
 	tellsBefore uint64
 	queued      *list.Element
@@ -92,7 +93,8 @@ func (m *message) pack(s *session, correlation uint64) []byte {
 	} else {
 		e.EncodeMulti(kindAsk, greeted)
 		e.EncodeUint(correlation)
-		if left = least(time.Until(m.deadline), maxTimeLeft); left <= 0 {
+		deadline, _ := m.ctx.Deadline()
+		if left = least(time.Until(deadline), maxTimeLeft); left <= 0 {
 			left = time.Millisecond
 		}
 	}

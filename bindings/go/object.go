@@ -101,6 +101,16 @@ func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byt
 	return upgrading.encode(reflect.ValueOf(&value).Elem())
 }
 
+// unchanged reports whether the state is known to be the stored one, after a turn without events.
+func (o *object) unchanged() (same bool) {
+	if o.kind.persistence == PersistEvents {
+		return true
+	}
+	defer func() { same = recover() == nil && same }() // a marshaler may meet a half-made state
+	data, err := o.save()
+	return err == nil && bytes.Equal(data, o.saved)
+}
+
 // commit adds the state to a writing turn's changes if it has to be stored.
 func (o *object) commit(c *changes) error {
 	k := o.kind

@@ -125,6 +125,9 @@ func (p *peer) transmit(m *message) bool {
 		m.sender.session.send(m.report)
 		return true
 	}
+	if m.done != nil && m.ctx.Err() != nil { // its goroutine is about to abandon it
+		return true
+	}
 	if !s.takesCalls() || !s.affords(len(m.payload)) {
 		return false
 	}
@@ -171,7 +174,7 @@ func (p *peer) answered(a answer) {
 // ask makes one attempt with a message that was never sent. ctx must have a deadline.
 func (p *peer) ask(ctx context.Context, m *message) ([]byte, *Error) {
 	m.done = make(chan answer, 1)
-	m.deadline, _ = ctx.Deadline()
+	m.ctx = ctx
 	p.mu.Lock()
 	if p.closed {
 		m.done <- answer{err: errClosed()}
@@ -202,6 +205,9 @@ func (p *peer) abandon(m *message, cause error) *Error {
 	}
 	switch sent, cancelled := m.correlation != 0, errors.Is(cause, context.Canceled); {
 	case sent && cancelled:
+		if p.session.welcome.calls {
+			p.session.send(pack(kindWithdraw, 0, m.correlation, m.typeName, []byte(m.id)))
+		}
 		return fail(ErrUnknownOutcome, "the ask was cancelled after it was sent").because(cause)
 	case sent:
 		return fail(ErrTimeout, "no reply to %s.%s before the deadline", m.typeName, m.method)

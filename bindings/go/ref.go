@@ -46,7 +46,8 @@ func (r Ref) Tell(ctx context.Context, method string, payload any) error {
 }
 
 // Ask sends a message and decodes the reply as an R. Every error is an *Error. Cancelling ctx ends
-// the wait, but does not stop a handler. The deadline covers all attempts of a retried ask.
+// the wait, removes the ask from its queue, and signals a running handler if that is Cancellable.
+// The deadline covers all attempts of a retried ask.
 func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, error) {
 	var reply, none R
 	data, err := to.ask(ctx, method, payload)

@@ -29,8 +29,9 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
 		m.repeat = uncertain != nil
 		reply, err := r.attempt(ctx, p, m, began)
-		if err == nil {
-			return reply, nil
+		// A rejection settles earlier attempts too: had one succeeded, this would be its reply.
+		if err == nil || err.Code == ErrRejected {
+			return reply, err
 		}
 		pause := backoff/2 + time.Duration(random()%uint64(backoff/2+1))
 		backoff = least(2*backoff, r.MaxBackoff)

@@ -22,6 +22,7 @@ const (
 	outcomeSkipped
 	outcomeInactive
 	outcomeExpired
+	outcomeRefused
 )
 
 // Modes of ACTIVATE.
@@ -56,6 +57,7 @@ func (a *activation) staleError() *Error {
 type scheduler struct {
 	session     *session
 	activations map[uint64]*activation
+	unreported  map[uint64]*turn
 	stalled     []*activation // waiting for the lease, or for others to start
 	starting    int
 	overflowing map[target]bool
@@ -69,8 +71,8 @@ type scheduler struct {
 
 func newScheduler(s *session) *scheduler {
 	return &scheduler{session: s, activations: map[uint64]*activation{}, granted: workerWindow,
-		askSlots: newAskSlots(s.welcome.credit.envelopes),
-		parts:    parts{session: s, incoming: map[uint64][]byte{}}}
+		askSlots: newAskSlots(s.welcome), unreported: map[uint64]*turn{},
+		parts: parts{session: s, incoming: map[uint64][]byte{}}}
 }
 
 func (s *scheduler) take(e envelope) {
@@ -85,6 +87,11 @@ func (s *scheduler) take(e envelope) {
 		s.enqueue(body, e.size)
 	case cancellation:
 		s.interrupt(body)
+	case abort:
+		if t := s.unreported[body.turn]; t != nil {
+			t.aborted.Store(true)
+			t.cancel()
+		}
 	case part:
 		s.parts.receive(body)
 	case uint64:
@@ -132,7 +139,14 @@ func (s *scheduler) enqueue(r request, size int) {
 		a.dormant, a.interrupted = false, false
 	}
 	t := &turn{request: r, peer: p, owner: a, size: size, received: time.Now(), open: true}
-	t.readOnly = len(r.calls) > 0 && a.kind.handlers[r.calls[0].method].readOnly
+	t.ctx, t.cancel = a.ctx, func() {}
+	if len(r.calls) > 0 {
+		handler := a.kind.handlers[r.calls[0].method]
+		if t.readOnly = handler.readOnly; handler.cancellable {
+			t.ctx, t.cancel = context.WithCancel(a.ctx)
+		}
+	}
+	s.unreported[r.turn] = t
 	a.queue = append(a.queue, t)
 	s.advance(a)
 }
@@ -266,7 +280,7 @@ func (s *scheduler) finish(t *turn) {
 		a.interrupted = a.interrupted || t.passivates || t.changes.erase
 	}
 	s.report(t)
-	failed := t.outcome == outcomeFailed
+	failed := t.outcome == outcomeFailed || t.outcome == outcomeRefused
 	switch {
 	case t.kind == kindDeactivate:
 		if failed && t.handsOver() {
@@ -288,6 +302,8 @@ func (s *scheduler) finish(t *turn) {
 }
 
 func (s *scheduler) report(t *turn) {
+	delete(s.unreported, t.turn)
+	t.cancel()
 	send := func(data []byte) {
 		envelope := control(kindCompleted, [][]any{{t.turn, t.outcome, data}})
 		if t.handsOver() { // behind its tells, or those of its next host could overtake them

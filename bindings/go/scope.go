@@ -3,6 +3,7 @@ package shardbus
 import (
 	"context"
 	"strings"
+	"sync"
 )
 
 const (
@@ -12,8 +13,11 @@ const (
 
 // scope is what the messages of a running handler or hook inherit from it.
 type scope struct {
-	turn  *turn
-	chain any // the $chain of its call
+	turn    *turn
+	headers map[string]any // of its call
+
+	named     sync.Once
+	messageID string
 }
 
 type scopeKey struct{}
@@ -23,8 +27,8 @@ func handlerOf(ctx context.Context) *scope {
 	return s
 }
 
-func (t *turn) context(call incoming) (context.Context, context.CancelFunc) {
-	ctx := context.WithValue(t.owner.ctx, scopeKey{}, &scope{t, call.headers["$chain"]})
+func (t *turn) context(base context.Context, call incoming) (context.Context, func()) {
+	ctx := context.WithValue(base, scopeKey{}, &scope{turn: t, headers: call.headers})
 	if parent := call.headers["traceparent"]; parent != nil {
 		var p parser
 		ctx = WithTrace(ctx, Trace{p.text(parent), p.text(call.headers["tracestate"])})
@@ -50,7 +54,7 @@ func (t *turn) depth() int {
 func (s *scope) extendedChain() []any {
 	t := s.turn
 	var p parser
-	links := p.list(s.chain)
+	links := p.list(s.headers["$chain"])
 	chain := make([]any, len(links)+1)
 	first, size := len(links), len(t.typeName)+len(t.id)+chainLinkOverhead
 	chain[first] = []any{t.typeName, []byte(t.id), t.turn}

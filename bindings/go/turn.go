@@ -2,9 +2,11 @@ package shardbus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +20,10 @@ type turn struct {
 	size     int
 	received time.Time
 	readOnly bool
+
+	aborted atomic.Bool     // nobody waits for its calls
+	ctx     context.Context // of its handlers
+	cancel  func()          // does nothing unless the method is cancellable
 
 	// The application adds to these while the turn is open. Lock this mutex before the peer's.
 	mu         sync.Mutex
@@ -86,7 +92,7 @@ func (t *turn) hook(what string, run func(context.Context, *turn) error) error {
 	if run == nil {
 		return nil
 	}
-	ctx, cancel := t.context(incoming{})
+	ctx, cancel := t.context(t.owner.ctx, incoming{})
 	defer cancel()
 	return t.guard(what, func() error { return run(ctx, t) })
 }
@@ -188,7 +194,7 @@ func (t *turn) saveForMove() (err error) {
 }
 
 func (t *turn) expired(call incoming) bool {
-	return call.timeLeft > 0 && time.Since(t.received) >= call.timeLeft
+	return t.aborted.Load() || call.timeLeft > 0 && time.Since(t.received) >= call.timeLeft
 }
 
 // prepare returns false if the turn ends before any call.
@@ -236,27 +242,48 @@ func (t *turn) invoke() {
 			if answers[i], started, err = t.call(call); err != nil {
 				failure = err
 			}
+			if !started && call.correlation == nil {
+				t.peer.config.Logf("shardbus: %v dropped a tell: %v", t.owner, answers[i].err)
+			}
 			ran = ran || started
 		}
 	}
 	t.end(outcomeDone, nil)
-	if durable && failure == nil {
-		failure = t.seal(ran && !t.readOnly)
-	}
 	if failure != nil {
-		t.end(outcomeFailed, failure)
+		t.undo(failure)
+	} else if durable {
+		if failure = t.seal(ran && !t.readOnly); failure != nil {
+			t.end(outcomeFailed, failure)
+		}
 	}
+	countsTells := t.owner.session.welcome.calls && t.outcome != outcomeFailed
 	for i, call := range t.calls {
 		if durable && failure != nil && answers[i].err == nil {
 			answers[i].err = fail(ErrHandlerFailed, "%v", failure)
 		}
-		if answers[i].correlation = call.correlation; call.correlation != nil {
+		answers[i].correlation = call.correlation
+		if call.correlation != nil || countsTells && answers[i].err != nil {
 			t.answers = append(t.answers, answers[i].pack())
 		}
 	}
 }
 
-// call returns the answer, whether the handler ran, and the error that fails the turn.
+// undo ends a turn whose handler has failed, or a durable one whose handler has refused its call.
+// Rejections are common, so they avoid a recovery if they can.
+func (t *turn) undo(cause error) {
+	t.close()
+	switch reason, refusal := forCaller(cause); {
+	case refusal && t.readOnly, reason.Code == ErrRejected && t.spoiled == nil &&
+		len(t.changes.events) == 0 && t.owner.unchanged():
+		t.changes, t.effects, t.passivates = changes{}, nil, false
+	case refusal && t.owner.session.welcome.calls:
+		t.end(outcomeRefused, cause)
+	default:
+		t.end(outcomeFailed, cause)
+	}
+}
+
+// call returns the answer, whether the handler ran, and the error that undoes the turn.
 func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	k := t.owner.kind
 	handler, known := k.handlers[call.method]
@@ -266,7 +293,7 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	if t.expired(call) {
 		return answer{err: fail(ErrExpired, "the handler did not start in time")}, false, nil
 	}
-	ctx, cancel := t.context(call)
+	ctx, cancel := t.context(t.ctx, call)
 	defer cancel()
 	err := t.guard(call.method, func() error {
 		run, err := handler.bind(call.payload)
@@ -275,6 +302,12 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 		}
 		ran = true
 		reply, err := run(ctx, t)
+		if handler.cancellable && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+			if errors.Is(err, context.DeadlineExceeded) {
+				return ErrTimeout
+			}
+			return ErrCancelled
+		}
 		if err == nil && call.correlation != nil {
 			result.payload, err = t.encodeReply(reply)
 		}

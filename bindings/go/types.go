@@ -65,6 +65,10 @@ type Type[S any] struct {
 	Remember         bool          // reactivate entities after a move or restart; needs a store
 	Singletons       []string      // ids that are always active
 
+	MaxConcurrency int      // handlers that run at once on a node; 0: no limit
+	Cancellable    []string // methods whose context is cancelled when their caller cancels
+	Coalesce       []string // HandleRead methods that run once for identical asks queued together
+
 	Persistence   Persistence
 	SnapshotEvery int     // events between snapshots; default 100; negative: no snapshots
 	Version       int     // stored with each state and event; default 1
@@ -107,7 +111,7 @@ func Handle[S, P, R any](t *Type[S], method string,
 func HandleRead[S, P, R any](t *Type[S], method string,
 	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
 	Handle(t, method, handle)
-	t.handlers[method] = handler{t.handlers[method].bind, true}
+	t.handlers[method] = handler{bind: t.handlers[method].bind, readOnly: true}
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
@@ -137,8 +141,9 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 type boundHandler func(context.Context, *turn) (any, error)
 
 type handler struct {
-	bind     func(payload []byte) (boundHandler, error)
-	readOnly bool
+	bind        func(payload []byte) (boundHandler, error)
+	readOnly    bool
+	cancellable bool
 }
 
 type eventCodec struct {
@@ -153,7 +158,7 @@ type kind struct {
 	name                           string
 	shards, version, snapshotEvery int
 	persistence                    Persistence
-	restarts, needsStore           bool
+	restarts, needsStore, limited  bool
 	saving, loading                rules
 	behaviour                      map[string]any
 	handlers                       map[string]handler
@@ -172,6 +177,15 @@ func orDefault(value, fallback int) int {
 	return value
 }
 
+func listed(names []string, name string) bool {
+	for _, each := range names {
+		if each == name {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *Type[S]) compile() (*kind, *Error) {
 	own := *t
 	if err := t.validate(t.checkStorable()); err != nil {
@@ -182,9 +196,10 @@ func (t *Type[S]) compile() (*kind, *Error) {
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
 		saving: storing, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
-		handlers: map[string]handler{}}
+		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
+		handler.cancellable = listed(t.Cancellable, name)
 		k.handlers[name] = handler
 	}
 	k.newState = func(id string) any {
@@ -227,6 +242,16 @@ func (t *Type[S]) validate(problem error) *Error {
 			return err
 		}
 	}
+	for _, name := range t.Cancellable {
+		if _, known := t.handlers[name]; !known {
+			problem = fmt.Errorf("%q is in Cancellable; add that method with Handle", name)
+		}
+	}
+	for _, name := range t.Coalesce {
+		if !t.handlers[name].readOnly {
+			problem = fmt.Errorf("%q is in Coalesce; add that method with HandleRead", name)
+		}
+	}
 	var text string
 	switch {
 	case problem != nil:
@@ -237,6 +262,8 @@ func (t *Type[S]) validate(problem error) *Error {
 		text = fmt.Sprintf("Shards is %d; use 1 to 65536", t.Shards)
 	case t.IdleTimeout < 0 || t.MaxActive < 0 || t.MailboxMessages < 0 || t.Version < 0:
 		text = "IdleTimeout, MaxActive, MailboxMessages and Version must not be negative"
+	case t.MaxConcurrency < 0 || t.MaxConcurrency > 1_000_000:
+		text = fmt.Sprintf("MaxConcurrency is %d; use 0 to 1000000", t.MaxConcurrency)
 	case t.Persistence < PersistNone || t.Persistence > PersistEvents:
 		text = fmt.Sprintf("Persistence is %d; use one of the Persist constants", t.Persistence)
 	case t.Persistence == PersistEvents && t.events == nil:
@@ -251,7 +278,7 @@ func (t *Type[S]) behaviour() map[string]any {
 	reads, singletons := []any{}, [][]byte{}
 	for name, handler := range t.handlers {
 		if handler.readOnly {
-			reads = append(reads, []any{name, 1, 0})
+			reads = append(reads, []any{name, 1, 0, listed(t.Coalesce, name)})
 		}
 	}
 	for _, id := range t.Singletons {
@@ -259,7 +286,8 @@ func (t *Type[S]) behaviour() map[string]any {
 	}
 	keys := map[string]any{"idle_timeout_ms": millis(t.IdleTimeout), "max_active": t.MaxActive,
 		"mailbox_messages": orDefault(t.MailboxMessages, 1000), "remember": t.Remember,
-		"singletons": singletons, "methods": reads, "persistence": int(t.Persistence)}
+		"singletons": singletons, "methods": reads, "persistence": int(t.Persistence),
+		"max_concurrency": t.MaxConcurrency}
 	if t.RestartOnFailure {
 		keys["on_failure"] = 1
 	}

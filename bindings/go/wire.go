@@ -21,6 +21,7 @@ const (
 	kindPong       = 16
 	kindCredit     = 17
 	kindPressure   = 21
+	kindWithdraw   = 22
 	kindOffer      = 73
 	kindInvoke     = 74
 	kindActivate   = 75
@@ -30,6 +31,7 @@ const (
 	kindEffect     = 79
 	kindPart       = 80
 	kindPartAck    = 81
+	kindAbort      = 82
 )
 
 // Limits of the protocol; sizes are in bytes.
@@ -76,6 +78,7 @@ type welcome struct {
 	batch, frame, id, payload    int
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
+	calls                        bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -116,6 +119,8 @@ type cancellation struct {
 	discard    bool
 }
 
+type abort struct{ turn uint64 }
+
 type part struct {
 	turn uint64
 	data []byte
@@ -134,6 +139,10 @@ func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, n
 
 func (a answer) pack() []byte {
 	if a.err != nil {
+		if r, ok := a.err.cause.(*Rejected); ok {
+			const carrier = uint16(ErrInvalidArgument)
+			return pack(kindError, 0, a.correlation, carrier, r.Reason, r.packed())
+		}
 		return pack(kindError, 0, a.correlation, uint16(a.err.Code), clip(a.err.Text))
 	}
 	return pack(kindReply, 0, a.correlation, a.payload)
@@ -242,7 +251,12 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindReply:
 		return answer{correlation: items[2], payload: p.bytes(items[3])}
 	case kindError:
-		return answer{correlation: items[2], err: p.failure(items[3], p.array(items, 4, 5)[4])}
+		items = p.array(items, 4, 6)
+		err := p.failure(items[3], items[4])
+		if details, ok := items[5].([]byte); ok && err.Code == ErrInvalidArgument {
+			err = (&Rejected{err.Text, string(details)}).asError()
+		}
+		return answer{correlation: items[2], err: err}
 	case kindWelcome:
 		return p.welcome(p.fields(items[3]))
 	case kindReject, kindNoSession:
@@ -256,6 +270,8 @@ func (p *parser) body(kind uint64, items []any) any {
 		return p.request(kind, p.array(items, 8, 10)[3:])
 	case kindCancel:
 		return cancellation{p.integer(items[3]), p.boolean(p.array(items, 5, 5)[4])}
+	case kindAbort:
+		return abort{p.integer(items[3])}
 	case kindPart:
 		return part{p.integer(items[3]), p.bytes(p.array(items, 5, 5)[4])}
 	case kindPartAck:
@@ -287,6 +303,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		lifecycle: features["lifecycle"],
 		durable:   features["durable"],
 		transfer:  features["transfer"],
+		calls:     features["calls"],
 	}
 }
 

@@ -84,7 +84,7 @@ func TestOutputEqualsVectors(t *testing.T) {
 	tell.setHeader("op", "u-1")
 	valid["tell: headers"][2] = 1 // the greeted flag
 	timer, _ := Timer{"expiry", time.Second, 2 * time.Second, "expire", nil}.fields(effectSet,
-		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, false)
+		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, false, maxDelay)
 	for name, got := range map[string][]byte{
 		"tell: headers":    tell.pack(newSession(nil, "", nil), 0),
 		"reply: to a port": answer{[]any{3238988543385071, 17}, []byte{0xc0}, nil}.pack(),

@@ -88,8 +88,8 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 	return s.turns.loss
 }
 
-// askSlot bounds a worker's open asks. A node renews credit only while they hold at most half of
-// it. Each depth of a call chain has its own share, so that callers cannot starve their callees.
+// askSlot bounds a worker's open asks. An older node renews credit only while they hold at most
+// half of it. Each depth of a call chain has its own share, so that callers cannot starve callees.
 func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *Error) {
 	depth := 0
 	if sender != nil {
@@ -111,9 +111,12 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 	}
 }
 
-func newAskSlots(credit uint64) (slots []chan struct{}) {
+func newAskSlots(w welcome) (slots []chan struct{}) {
+	if w.calls {
+		return nil
+	}
 	for _, divisor := range []uint64{8, 4, 16, 32, 64, 128} {
-		slots = append(slots, make(chan struct{}, (credit+divisor-1)/divisor))
+		slots = append(slots, make(chan struct{}, (w.credit.envelopes+divisor-1)/divisor))
 	}
 	return slots
 }
@@ -131,12 +134,12 @@ func (c catalog) announce(hello map[string]any) {
 	}
 	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
 	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
-	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure"}
+	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure", "calls"}
 }
 
 func (c catalog) check(w welcome) *Error {
 	for name, k := range c {
-		if !w.lifecycle || k.needsStore && !w.durable {
+		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls {
 			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",
 				w.node, name)
 		}
