@@ -46,6 +46,12 @@ final class Activation {
     }
     interrupted = true;
     discarded |= discard;
+    for (Turn turn : running) {
+      // A hook that the node has given up on would keep its thread for good.
+      if (discard && (turn.isInvoke() || !turns.hasEnded())) {
+        turn.cancellation.request(turns.link::callBack);
+      }
+    }
     advance();
   }
 

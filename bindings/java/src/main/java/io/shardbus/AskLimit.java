@@ -27,9 +27,9 @@ final class AskLimit {
   private long capacity;
   private long total;
 
-  /** A node renews credit only while open asks hold at most half of its window. */
-  void setWindow(long envelopes) {
-    capacity = envelopes / 2;
+  /** An older node renews credit only while open asks hold at most half of its window. */
+  void adaptTo(Welcome welcome) {
+    capacity = welcome.hasCalls() ? Long.MAX_VALUE : welcome.creditCount() / 2;
   }
 
   /** Returns false if the ask has to wait; {@link #admitWaiting} then delivers it. */

@@ -1,6 +1,6 @@
 package io.shardbus;
 
-import java.util.concurrent.Future;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
 /**
@@ -11,7 +11,7 @@ import java.util.function.BiConsumer;
  * @param result the application's future; once it is done, the ask need not be sent
  * @param done gets the reply or the error, once, usually on the I/O thread
  */
-record Call(Message message, long deadline, boolean repeat, Future<?> result,
+record Call(Message message, long deadline, boolean repeat, CompletableFuture<?> result,
     BiConsumer<byte[], ShardbusException> done) {
   static Call tell(Message message) {
     return new Call(message, Clock.NEVER, false, null, null);

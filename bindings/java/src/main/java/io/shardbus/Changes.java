@@ -22,6 +22,8 @@ final class Changes {
   private final Map<Turn.Request, byte[]> replies = new IdentityHashMap<>(2);
   private final Map<Turn.Request, byte[]> refusals = new IdentityHashMap<>(2);
   private String failure;
+  private String refusal; // why a durable turn is undone although it has not failed
+  private boolean needsRecovery;
   private long size;
 
   /** Call before adding an item, so that the handler gets the error. */
@@ -46,28 +48,51 @@ final class Changes {
     refusals.put(request, Wire.error(request.correlation().value(), code, text));
   }
 
+  void reject(Turn.Request request, String name, byte[] details) {
+    refusals.put(request, Wire.rejection(request.correlation().value(), name, details));
+  }
+
+  /** Drops a durable turn's changes, because its handler has refused the call. */
+  void undo(String text, boolean keepsObject) {
+    refusal = Wire.shorten(text);
+    needsRecovery |= !keepsObject;
+  }
+
   void fail(String text) {
     failure = failure == null ? Wire.shorten(text) : failure;
   }
 
-  boolean hasFailed() {
-    return failure != null;
+  /** For a durable turn, whether nothing of it is committed. */
+  boolean isUndone() {
+    return failure != null || refusal != null;
   }
 
-  Report report(Turn turn, Definition<?> type) {
-    boolean rollsBack = hasFailed() && type.durable;
+  /** For a durable turn that may write, whether the object may differ from what is stored. */
+  boolean spoilsObject() {
+    return failure != null || needsRecovery;
+  }
+
+  Report report(Turn turn, Definition<?> type, Welcome node) {
+    boolean rollsBack = isUndone() && type.durable;
+    boolean failed = failure != null || needsRecovery && !node.hasCalls();
+    String why = failure != null ? failure : refusal;
     List<byte[]> answers = new ArrayList<>(1);
     for (Turn.Request request : turn.calls) {
-      if (!request.correlation().isNil()) {
-        byte[] answer = refusals.getOrDefault(request, rollsBack ? null : replies.get(request));
+      byte[] answer = refusals.getOrDefault(request, rollsBack ? null : replies.get(request));
+      if (!request.correlation().isNil()
+          || (answer != null || rollsBack) && !failed && node.hasCalls()) {
         answers.add(answer != null ? answer : Wire.error(
-            request.correlation().value(), ErrorCode.HANDLER_FAILED.number(), failure));
+            request.correlation().value(), ErrorCode.HANDLER_FAILED.number(), why));
       }
     }
-    if (hasFailed()) {
+    if (spoilsObject()) {
       boolean replaced = type.restarts || type.durable && !type.onlyReads(turn);
-      return new Report(Report.Outcome.FAILED, failure.getBytes(UTF_8), answers,
-          rollsBack ? List.of() : effects, replaced || passivate && !rollsBack);
+      return new Report(failed ? Report.Outcome.FAILED : Report.Outcome.REFUSED,
+          why.getBytes(UTF_8), answers, rollsBack ? List.of() : effects,
+          replaced || passivate && !rollsBack);
+    }
+    if (rollsBack) {
+      return new Report(Report.Outcome.DONE, null, answers, List.of(), false);
     }
     return new Report(Report.Outcome.DONE, type.durable ? encode(type.version) : state, answers,
         effects, erase || passivate);

@@ -6,7 +6,7 @@ import java.time.Duration;
 
 /** Validates arguments. Every failure is INVALID_ARGUMENT. */
 final class Checks {
-  private static final Duration YEAR = Duration.ofDays(365);
+  static final Duration YEAR = Duration.ofDays(365);
 
   private Checks() {}
 
@@ -46,8 +46,12 @@ final class Checks {
 
   /** Rounds up, since 0 often means never. */
   static long millis(String what, Duration value, long min) {
-    if (value.isNegative() || value.compareTo(YEAR) > 0 || min > 0 && value.isZero()) {
-      throw invalid(what + " is " + value + "; use " + min + " ms to 365 days");
+    return millis(what, value, min, YEAR);
+  }
+
+  static long millis(String what, Duration value, long min, Duration max) {
+    if (value.isNegative() || value.compareTo(max) > 0 || min > 0 && value.isZero()) {
+      throw invalid(what + " is " + value + "; use " + min + " ms to " + max.toDays() + " days");
     }
     return value.plusNanos(999_999).toMillis();
   }

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.msgpack.value.Value;
@@ -23,6 +24,8 @@ public final class Context {
 
   final Changes changes = new Changes();
   final Message.Origin origin;
+  final Cancellation cancellation;
+  volatile Provenance provenance; // of the call that is being handled
   private final Link link;
   private final Turn turn;
   private final Definition<?> type;
@@ -33,6 +36,8 @@ public final class Context {
   Context(
       Turns turns, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
     this.origin = new Message.Origin(turns.session, type.durable);
+    this.cancellation = turn.cancellation;
+    this.provenance = new Provenance(turn, Field.NIL);
     this.link = turns.link;
     this.turn = turn;
     this.type = type;
@@ -58,6 +63,30 @@ public final class Context {
   /** Returns the trace context of the message, which calls through this context continue. */
   public Optional<Trace> trace() {
     return Optional.ofNullable(Trace.parse(header("traceparent"), header("tracestate")));
+  }
+
+  /** Returns the entity that sent the message, unless a client did. */
+  public Optional<EntityAddress> caller() {
+    // An older node passes on whatever a client claims.
+    return origin.session().welcome.hasCalls() ? provenance.caller() : Optional.empty();
+  }
+
+  /** Returns an id that is the same for each retry and redelivery, and so an idempotency key. */
+  public String messageId() {
+    return provenance.messageId();
+  }
+
+  /** Returns whether the method is {@link EntityType#cancellable}, and nobody waits for it. */
+  public boolean isCancelled() {
+    return cancellation.isSignalled();
+  }
+
+  /**
+   * Runs the action once {@link #isCancelled} is true, usually on another thread. A handler that
+   * returns a CompletionStage stops its work here; the entity is busy until that stage completes.
+   */
+  public void onCancel(Runnable action) {
+    cancellation.onSignal(Objects.requireNonNull(action));
   }
 
   private String header(String name) {
@@ -87,7 +116,7 @@ public final class Context {
 
   /** Tells this entity a message after a delay. Timers move with it and end with passivation. */
   public void setTimer(String name, Duration delay, String method, Object payload) {
-    schedule(false, name, Checks.millis("delay", delay, 0), 0, method, payload);
+    schedule(false, name, delayMs(delay, Checks.YEAR), 0, method, payload);
   }
 
   /** As {@link #setTimer}, once every period. Either replaces a timer of the same name. */
@@ -103,12 +132,12 @@ public final class Context {
 
   /** Sets a durable entity's timer that is stored, and wakes it after passivation or a crash. */
   public void setReminder(String name, Duration delay, String method, Object payload) {
-    schedule(true, name, Checks.millis("delay", delay, 0), 0, method, payload);
+    schedule(true, name, delayMs(delay, longestReminder()), 0, method, payload);
   }
 
   /** As {@link #setReminder}, once every period. */
   public void setPeriodicReminder(String name, Duration period, String method, Object payload) {
-    long periodMs = Checks.millis("period", period, 1);
+    long periodMs = Checks.millis("period", period, 1, longestReminder());
     schedule(true, name, periodMs, periodMs, method, payload);
   }
 
@@ -138,6 +167,15 @@ public final class Context {
   @Override
   public String toString() {
     return type() + "/" + id();
+  }
+
+  // A time that has just passed is due at once.
+  private static long delayMs(Duration delay, Duration max) {
+    return delay.isNegative() ? 0 : Checks.millis("delay", delay, 0, max);
+  }
+
+  private Duration longestReminder() {
+    return Checks.YEAR.multipliedBy(origin.session().welcome.hasCalls() ? 100 : 1);
   }
 
   private synchronized void schedule(

@@ -2,8 +2,10 @@ package io.shardbus;
 
 import java.lang.reflect.Type;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -17,6 +19,9 @@ final class Definition<E> {
   final Supplier<E> factory;
   final Map<String, Method<E>> methods = new TreeMap<>();
   final Map<String, Object> options = new HashMap<>(); // that only the node uses
+  final Set<String> cancellable = new HashSet<>();
+  final Set<String> coalesced = new HashSet<>();
+  int maxConcurrency;
   int shards = 256;
   String placement = "least-shards";
   boolean durable;
@@ -55,11 +60,12 @@ final class Definition<E> {
   Map<String, Object> behaviour() {
     Map<String, Object> keys = new HashMap<>(options);
     keys.put("on_failure", restarts ? 1 : 0);
+    keys.put("max_concurrency", maxConcurrency);
     if (durable) {
       keys.put("persistence", eventType == null ? 1 : 2);
     }
     keys.put("methods", methods.entrySet().stream().filter(entry -> entry.getValue().readOnly())
-        .map(entry -> List.of(entry.getKey(), 1, 0)).toList());
+        .map(entry -> List.of(entry.getKey(), 1, 0, coalesced.contains(entry.getKey()))).toList());
     return keys;
   }
 }

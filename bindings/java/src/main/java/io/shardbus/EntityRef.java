@@ -128,7 +128,8 @@ public final class EntityRef {
   /**
    * Sends a message and decodes the reply; {@code Void.class} ignores it. The future completes
    * once, on a thread that may block, and every failure is a {@link ShardbusException} in it.
-   * Cancelling withdraws an ask that is not yet sent, and ends retries.
+   * Cancelling this future, but not one derived from it, removes the ask from its queue, ends
+   * retries, and signals a running handler that is {@link EntityType#cancellable}.
    */
   public <R> CompletableFuture<R> ask(String method, Object payload, Class<R> replyType) {
     return send(method, payload, replyType);
@@ -152,6 +153,9 @@ public final class EntityRef {
   private <R> CompletableFuture<R> send(String method, Object payload, Type replyType) {
     Objects.requireNonNull(replyType);
     CompletableFuture<R> result = new CompletableFuture<>();
+    if (sender != null) {
+      sender.cancellation.include(result);
+    }
     try {
       Map<String, Object> headers = headers();
       long deadline = Math.min(

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -184,6 +185,27 @@ public final class EntityType<E> {
     return option("mailbox_messages", Checks.range("mailboxMessages", count, 1, 1_000_000));
   }
 
+  /** Sets the most handlers of this type that run at once on a node; default 0, for no limit. */
+  public EntityType<E> maxConcurrency(int count) {
+    edit().maxConcurrency = (int) Checks.range("maxConcurrency", count, 0, 1_000_000);
+    return this;
+  }
+
+  /**
+   * Names methods that are signalled when their caller cancels: the handler's thread is
+   * interrupted, its open asks are cancelled, and the actions of {@link Context#onCancel} run.
+   */
+  public EntityType<E> cancellable(String... methods) {
+    edit().cancellable.addAll(List.of(methods));
+    return this;
+  }
+
+  /** Names readers that run once for identical asks that are queued together. */
+  public EntityType<E> coalesce(String... readers) {
+    edit().coalesced.addAll(List.of(readers));
+    return this;
+  }
+
   /** Replaces an entity's object after a handler throws. By default it is kept. */
   public EntityType<E> restartOnFailure() {
     edit().restarts = true;
@@ -205,6 +227,15 @@ public final class EntityType<E> {
   Definition<E> seal() {
     Checks.require(!definition.durable || definition.stateType != null
         || definition.eventType != null, definition.name + " is durable; declare state or events");
+    for (String name : definition.cancellable) {
+      Checks.require(definition.methods.containsKey(name),
+          definition.name + " has no method " + name + " to make cancellable; add it");
+    }
+    for (String name : definition.coalesced) {
+      Definition.Method<E> method = definition.methods.get(name);
+      Checks.require(method != null && method.readOnly(),
+          definition.name + " cannot coalesce " + name + "; add it with reader(...)");
+    }
     sealed = true;
     return definition;
   }

@@ -28,6 +28,13 @@ record Envelope(long kind, Field fields, int size) {
     return fields.at(3 + index);
   }
 
+  /** Returns the content of an error, which may be a rejection with details for the codec. */
+  ShardbusException error(Codec codec) {
+    return body(0).number() == ErrorCode.INVALID_ARGUMENT.number()
+        && body(2).value().isBinaryValue()
+        ? RejectedException.received(body(1).text(), body(2).bytes(), codec) : error();
+  }
+
   /** Returns the content of an error, REJECT or NO_SESSION. */
   ShardbusException error() {
     return kind == Wire.ERROR

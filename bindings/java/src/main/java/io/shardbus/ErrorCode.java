@@ -95,6 +95,10 @@ public enum ErrorCode {
   RECOVERY_FAILED(42, Retry.NO, false),
   /** The entity's revision is not the expected one. */
   REVISION_CONFLICT(43, Retry.NO, false),
+  /** The entity rejected the call. */
+  REJECTED(44, Retry.NO, false),
+  /** The caller cancelled the ask. */
+  CANCELLED(45, Retry.NO, true),
   /** A code of a later version; {@link ShardbusException#number} has it. */
   UNKNOWN(0, Retry.NO, true);
 

@@ -13,7 +13,7 @@ import org.msgpack.value.ValueType;
 
 /** A received value. Missing elements and keys read as nil; a wrong type throws MALFORMED. */
 record Field(Value value) {
-  private static final Field NIL = new Field(ValueFactory.newNil());
+  static final Field NIL = new Field(ValueFactory.newNil());
   private static final long INTEGER_MAX = (1L << 53) - 1;
   private static final int DEPTH_MAX = 32;
 

@@ -43,13 +43,14 @@ final class Host implements Role {
     return Map.of("role", "worker", "behaviours", behaviours,
         "types", types.values().stream().map(Definition::hosted).toList(),
         "credit", List.of(InboundCredit.WINDOW_COUNT, InboundCredit.WINDOW_BYTES),
-        "features", List.of("lifecycle", "durable", "transfer", "pressure"));
+        "features", List.of("lifecycle", "durable", "transfer", "pressure", "calls"));
   }
 
   @Override
   public void check(Welcome welcome) {
     boolean stores = types.values().stream().anyMatch(Definition::needsStore);
-    String feature = stores ? "durable" : "lifecycle";
+    boolean limits = types.values().stream().anyMatch(type -> type.maxConcurrency > 0);
+    String feature = limits ? "calls" : stores ? "durable" : "lifecycle";
     if (!welcome.features().contains(feature)) {
       throw new ShardbusException(ErrorCode.CONFIG_MISMATCH,
           "node " + welcome.node() + " lacks the " + feature + " feature; upgrade it");

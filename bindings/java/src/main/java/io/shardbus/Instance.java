@@ -56,13 +56,13 @@ final class Instance<E> {
       }
       context.end();
       if (writes) {
-        rolledBack = rolledBack || type.durable && context.changes.hasFailed();
+        rolledBack = rolledBack || type.durable && context.changes.spoilsObject();
         writer = null;
       }
       if (result instanceof Report early) {
         return early;
       }
-      return context.changes.report(turn, type);
+      return context.changes.report(turn, type, context.origin.session().welcome);
     });
   }
 
@@ -122,7 +122,7 @@ final class Instance<E> {
   }
 
   private Object invoke(Turn turn, Context context) {
-    if (Clock.now() >= turn.deadline()) {
+    if (Clock.now() >= turn.deadline() || turn.cancellation.isRequested()) {
       return Report.of(Report.Outcome.EXPIRED, null);
     }
     if (entity == null) {
@@ -136,7 +136,11 @@ final class Instance<E> {
   private CompletableFuture<Object> handleAll(Turn turn, Context context) {
     CompletableFuture<Boolean> ran = CompletableFuture.completedFuture(false);
     for (Turn.Request request : turn.calls) {
-      ran = ran.thenCompose(before -> handle(request, context).thenApply(now -> before || now));
+      ran = ran.thenCompose(before -> {
+        context.provenance = new Provenance(turn, request.headers());
+        return context.changes.isUndone() && type.durable ? CompletableFuture.completedFuture(true)
+            : handle(request, context).thenApply(now -> before || now);
+      });
     }
     return ran.thenApply(any -> {
       context.end();
@@ -156,6 +160,9 @@ final class Instance<E> {
         throw new ShardbusException(ErrorCode.NO_SUCH_METHOD, type.name + " has no method \""
             + request.method() + "\"; it has " + type.methods.keySet());
       }
+      if (context.cancellation.isRequested()) { // during the activation hook
+        throw new ShardbusException(ErrorCode.EXPIRED, "the handler did not start in time");
+      }
       payload = link.codec.decode(request.payload(), method.payloadType());
     } catch (ShardbusException e) {
       if (request.correlation().isNil()) {
@@ -164,26 +171,48 @@ final class Instance<E> {
       context.changes.refuse(request, e.number(), e.text());
       return CompletableFuture.completedFuture(false);
     }
-    return call(() -> method.handler().handle(entity, context, payload)).thenAccept(reply -> {
-      if (!request.correlation().isNil()) {
-        context.changes.reply(request, link.codec.encode(reply, link.payloadLimit()));
-      }
-    }).handle((nothing, error) -> {
-      if (Threads.unwrap(error) instanceof RefusalException refusal) {
-        context.changes.refuse(request, refusal.number(), refusal.text());
-        if (type.durable) {
-          context.changes.fail(refusal.getMessage());
-        }
-      } else if (error != null) {
-        context.changes.fail(log(context, request.method(), error));
-      }
-      return true;
-    });
+    Callable<?> handler = () -> method.handler().handle(entity, context, payload);
+    boolean cancellable = type.cancellable.contains(request.method());
+    return call(cancellable ? () -> context.cancellation.run(handler) : handler)
+        .thenAccept(reply -> {
+          if (reply instanceof RejectedException rejection) {
+            throw rejection;
+          }
+          if (!request.correlation().isNil()) {
+            context.changes.reply(request, link.codec.encode(reply, link.payloadLimit()));
+          }
+        }).handle((nothing, error) -> {
+          if (error != null) {
+            refuseOrFail(request, context, Threads.unwrap(error));
+          }
+          return true;
+        });
+  }
+
+  private void refuseOrFail(Turn.Request request, Context context, Throwable error) {
+    Changes changes = context.changes;
+    if (error instanceof RejectedException rejection) {
+      changes.reject(request, rejection.reason(), rejection.packedDetails(link.codec));
+    } else if (error instanceof RefusalException refusal) {
+      changes.refuse(request, refusal.number(), refusal.text());
+    } else if (context.cancellation.explains(error)) {
+      changes.refuse(request, ErrorCode.CANCELLED.number(), "");
+    } else {
+      changes.fail(log(context, request.method(), error));
+      return;
+    }
+    if (type.durable) {
+      context.end();
+      // Rejections are common, so they avoid a recovery if they can.
+      changes.undo(describe(error), type.methods.get(request.method()).readOnly()
+          || error instanceof RejectedException && journal.isUnchanged(changes));
+    }
   }
 
   private Object deactivate(Turn turn, Context context) {
     boolean hasHook = entity != null && type.onDeactivate != null;
-    return call(() -> hasHook ? type.onDeactivate.handle(entity, context, turn.reason) : null)
+    Callable<?> hook = () -> type.onDeactivate.handle(entity, context, turn.reason);
+    return call(() -> hasHook ? turn.cancellation.run(hook) : null)
         .handle((nothing, error) -> {
           context.end();
           // A failed hook must not cost a moving entity its state.
@@ -232,6 +261,10 @@ final class Instance<E> {
   private static String log(Context context, String what, Throwable error) {
     Throwable cause = Threads.unwrap(error);
     Link.LOG.log(Level.WARNING, context + ": " + what + " failed", cause);
+    return describe(cause);
+  }
+
+  private static String describe(Throwable cause) {
     return cause instanceof ShardbusException ? cause.getMessage() : cause.toString();
   }
 }

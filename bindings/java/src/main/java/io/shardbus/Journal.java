@@ -92,10 +92,20 @@ final class Journal<E> {
     return type.stateType == null ? null : storage.writeState(entity);
   }
 
+  /** Whether a durable entity's state is known to be the stored one. */
+  boolean isUnchanged(Changes changes) {
+    try {
+      return type.eventType != null ? changes.events.isEmpty()
+          : stored != null && Arrays.equals(storage.writeState(entity), stored);
+    } catch (RuntimeException halfMade) {
+      return false;
+    }
+  }
+
   /** Adds a durable entity's state to the changes, if it changed or a snapshot is due. */
   void commit(Changes changes) {
     boolean hasEvents = type.eventType != null;
-    if (changes.hasFailed() || changes.erase || type.stateType == null || hasEvents
+    if (changes.isUndone() || changes.erase || type.stateType == null || hasEvents
         && (type.snapshotEvery == 0 || revision - stateRevision < type.snapshotEvery)) {
       return;
     }

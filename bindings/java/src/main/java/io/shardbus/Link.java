@@ -57,7 +57,7 @@ final class Link {
     operationCodec = new Codec(Purpose.OPERATION, options.portableKeys, options.mapper);
     oldOperationCodec = new Codec(Purpose.OLD_OPERATION, options.mapper);
     capacity = new Capacity(options.queueMessages, options.queueBytes);
-    queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null);
+    queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null, this::execute);
     timeoutMs = options.timeoutMs;
     retry = options.retry;
     callbacks = Threads.pool("shardbus-callback", options.threads);
@@ -136,9 +136,14 @@ final class Link {
     }
   }
 
+  /** Runs code of the application where it may block. */
+  void callBack(Runnable task) {
+    Threads.run(callbacks, task);
+  }
+
   /** Completes a future of the application where its callbacks may block. */
   <T> void complete(CompletableFuture<T> future, ShardbusException error, Supplier<T> value) {
-    Threads.run(callbacks, () -> {
+    callBack(() -> {
       try {
         if (error == null) {
           future.complete(value.get());
@@ -305,7 +310,7 @@ final class Link {
   /** Throws to end the session. */
   private void dispatch(Envelope envelope, long now) {
     switch ((int) Math.min(envelope.kind(), Integer.MAX_VALUE)) {
-      case Wire.REPLY, Wire.ERROR -> queue.answer(envelope);
+      case Wire.REPLY, Wire.ERROR -> queue.answer(envelope, codec);
       case Wire.PING -> session.send(Wire.envelope(Wire.PONG));
       case Wire.PONG -> queue.tells.confirm(session.pong());
       case Wire.CREDIT -> session.grant(envelope.body(0).number(), envelope.body(1).number());

@@ -15,7 +15,7 @@ import java.util.List;
 record Report(
     Outcome outcome, byte[] data, List<byte[]> answers, List<byte[]> effects, boolean interrupts) {
   /** In the order of their numbers on the wire. */
-  enum Outcome { DONE, FAILED, SKIPPED, INACTIVE, EXPIRED }
+  enum Outcome { DONE, FAILED, SKIPPED, INACTIVE, EXPIRED, REFUSED }
 
   static Report of(Outcome outcome, String text) {
     return new Report(outcome, text == null ? null : Wire.shorten(text).getBytes(UTF_8),

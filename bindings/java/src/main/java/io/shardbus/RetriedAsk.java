@@ -25,8 +25,9 @@ final class RetriedAsk {
 
   void attempt() {
     send(ask.message(), (reply, error) -> {
-      if (error == null) {
-        ask.done().accept(reply, null);
+      // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
+      if (error == null || error instanceof RejectedException) {
+        ask.done().accept(reply, error);
       } else {
         uncertain = error.code().mayHaveHappened() ? error : uncertain;
         failed(error);

@@ -11,7 +11,7 @@ interface Role {
 
   /** Returns the keys of HELLO that depend on the role. */
   default Map<String, Object> hello() {
-    return Map.of("role", "client", "features", List.of("lifecycle"));
+    return Map.of("role", "client", "features", List.of("lifecycle", "calls"));
   }
 
   /** Throws if the node is unsuitable. */

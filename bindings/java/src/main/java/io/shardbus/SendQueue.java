@@ -4,6 +4,8 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -16,14 +18,16 @@ final class SendQueue {
   final TellLedger tells = new TellLedger();
   private final Capacity capacity;
   private final AskLimit limit; // null for clients
+  private final Executor ioThread;
   private final Queue<Object> waiting = new ArrayDeque<>(); // of Call, or of Runnable
   private final Map<Long, Call> sent = new HashMap<>();
   private long correlation;
   private long scanAt = Clock.NEVER;
 
-  SendQueue(Capacity capacity, AskLimit limit) {
+  SendQueue(Capacity capacity, AskLimit limit, Executor ioThread) {
     this.capacity = capacity;
     this.limit = limit;
+    this.ioThread = ioThread;
   }
 
   /** Takes a call for which capacity is reserved. */
@@ -53,7 +57,7 @@ final class SendQueue {
   /** Sends as much as the credit allows. */
   void send(Session session, long now) {
     if (limit != null) {
-      limit.setWindow(session.welcome.creditCount());
+      limit.adaptTo(session.welcome);
       limit.admitWaiting(waiting::add);
     }
     while (!waiting.isEmpty()) {
@@ -94,9 +98,26 @@ final class SendQueue {
     if (call.isTell()) {
       tells.markSent();
     } else {
-      sent.put(correlation++, call);
+      sent.put(correlation, call);
+      withdrawOnCancel(call.result(), session, correlation++);
     }
     return true;
+  }
+
+  // The ask stays open until the node answers it.
+  private void withdrawOnCancel(CompletableFuture<?> result, Session session, long number) {
+    result.whenComplete((reply, error) -> {
+      if (result.isCancelled() && session.welcome.hasCalls()) {
+        ioThread.execute(() -> withdraw(session, number));
+      }
+    });
+  }
+
+  private void withdraw(Session session, long number) {
+    Call ask = sent.get(number);
+    if (ask != null) {
+      session.send(Wire.array(Wire.WITHDRAW, 0, number, ask.message().type(), ask.message().id()));
+    }
   }
 
   private void refuseStale(Call call) {
@@ -111,8 +132,8 @@ final class SendQueue {
   }
 
   /** Takes a reply or an error. One without a correlation refuses a tell. */
-  void answer(Envelope answer) {
-    ShardbusException error = answer.kind() == Wire.ERROR ? answer.error() : null;
+  void answer(Envelope answer, Codec codec) {
+    ShardbusException error = answer.kind() == Wire.ERROR ? answer.error(codec) : null;
     byte[] payload = error == null ? answer.body(0).bytes() : null;
     if (!answer.correlation().isNil()) {
       Call call = sent.remove(answer.correlation().number());

@@ -27,6 +27,7 @@ final class Turn {
   final StopReason reason; // null unless it deactivates
   final long stateLimit; // 0 without the transfer feature
   final boolean keep;
+  final Cancellation cancellation = new Cancellation();
   private final AtomicBoolean claimed = new AtomicBoolean();
 
   Turn(Envelope envelope, byte[] state) {

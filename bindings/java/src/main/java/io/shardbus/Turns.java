@@ -19,6 +19,7 @@ final class Turns {
   private final InboundCredit credit;
   private final Parts parts;
   private final Map<Long, Activation> activations = new HashMap<>();
+  private final Map<Long, Turn> unreported = new HashMap<>();
   private final Set<Activation> stalled = new LinkedHashSet<>();
   private volatile boolean returning;
   private boolean ended;
@@ -52,6 +53,12 @@ final class Turns {
           activation.cancel(discard);
         }
       }
+      case Wire.ABORT -> {
+        Turn turn = unreported.get(envelope.body(0).number());
+        if (turn != null) {
+          turn.cancellation.request(link::callBack);
+        }
+      }
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
       case Wire.PART_ACK -> {
         host.progress.incrementAndGet();
@@ -71,6 +78,7 @@ final class Turns {
     if (type == null) {
       report(turn, Report.of(Report.Outcome.INACTIVE, "this worker does not host " + turn.type));
     } else {
+      unreported.put(turn.number, turn);
       activations.computeIfAbsent(turn.activation, number -> new Activation(this, type, number))
           .add(turn);
     }
@@ -81,12 +89,17 @@ final class Turns {
     activations.values().forEach(Activation::advance);
   }
 
+  boolean hasEnded() {
+    return ended;
+  }
+
   void discardAll() {
     ended = true;
     activations.values().forEach(activation -> activation.cancel(true));
   }
 
   private void report(Turn turn, Report report) {
+    unreported.remove(turn.number);
     if (ended) {
       return;
     }

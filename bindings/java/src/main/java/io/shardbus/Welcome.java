@@ -15,4 +15,9 @@ record Welcome(long session, String node, long creditCount, long creditBytes, in
         map.get("ping_ms").number(0), map.get("worker_lease_ms").number(0),
         map.get("features").items().stream().map(Field::text).toList());
   }
+
+  /** Whether the node has the feature of lib/wire/CALLS.md. */
+  boolean hasCalls() {
+    return features.contains("calls");
+  }
 }

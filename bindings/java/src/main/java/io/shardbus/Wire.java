@@ -28,6 +28,7 @@ final class Wire {
   static final int PONG = 16;
   static final int CREDIT = 17;
   static final int PRESSURE = 21;
+  static final int WITHDRAW = 22;
   static final int OFFER = 73;
   static final int INVOKE = 74;
   static final int ACTIVATE = 75;
@@ -37,6 +38,7 @@ final class Wire {
   static final int EFFECT = 79;
   static final int PART = 80;
   static final int PART_ACK = 81;
+  static final int ABORT = 82;
 
   static final int PAYLOAD_BYTES = 1_044_480;
   static final int TYPE_BYTES = 64;
@@ -74,6 +76,10 @@ final class Wire {
 
   static byte[] error(Value correlation, int code, String text) {
     return array(ERROR, 0, correlation, code, shorten(text));
+  }
+
+  static byte[] rejection(Value correlation, String name, byte[] details) {
+    return array(ERROR, 0, correlation, ErrorCode.INVALID_ARGUMENT.number(), name, details);
   }
 
   /** Cuts an error text to the protocol's limit, between characters. */
