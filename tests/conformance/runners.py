@@ -40,10 +40,10 @@ def command_line(name):
 
 
 class Runner:
-    """One process. Its stderr is ours, so pytest shows it for a failed test."""
+    """One process. Without a `log` file its stderr is ours, which pytest shows after a failure."""
 
-    def __init__(self, name):
-        self.process = subprocess.Popen(command_line(name), stdin=subprocess.PIPE,
+    def __init__(self, name, log=None):
+        self.process = subprocess.Popen(command_line(name), stdin=subprocess.PIPE, stderr=log,
                                         stdout=subprocess.PIPE, encoding="utf-8", env=environment())
         self._numbers = itertools.count(1)
         self._results = {}
@@ -96,6 +96,10 @@ class Runner:
         with self._changed:
             assert self._changed.wait_for(find, PATIENCE), f"no {fields} in {self._events[-20:]}"
             self._events.remove(find())
+
+    def count_events(self, **fields):
+        with self._changed:
+            return sum(fields.items() <= event.items() for event in self._events)
 
     def forget_events(self):
         with self._changed:

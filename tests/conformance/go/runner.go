@@ -31,12 +31,15 @@ type command struct {
 	TimeoutMs                          int    `json:"timeout_ms"`
 	CancelAfterMs                      *int   `json:"cancel_after_ms"`
 	InFlight                           int    `json:"in_flight"`
+	Scripted                           string
+	MaxConcurrency                     int `json:"max_concurrency"`
 }
 
 type object = map[string]any
 
 var (
 	clients, workers sync.Map // by label
+	groups           sync.Map // by name, the function that cancels each
 	outputLock       sync.Mutex
 	output           = json.NewEncoder(os.Stdout)
 )
@@ -70,6 +73,14 @@ func main() {
 func describe(err error, result object) {
 	var undelivered *shardbus.UndeliveredError
 	var code shardbus.Code
+	var rejected *shardbus.Rejected
+	if errors.As(err, &rejected) {
+		var details any
+		must(rejected.Details(&details))
+		packed, err := msgpack.Marshal(details)
+		must(err)
+		result["reason"], result["details"] = rejected.Reason, hex.EncodeToString(packed)
+	}
 	result["text"] = err.Error()
 	switch {
 	case errors.As(err, &undelivered):
@@ -137,11 +148,13 @@ func (c *command) run(result object) error {
 		}
 		return err
 	case "host":
-		types := testTypes
+		types := testTypes()
 		if c.Values {
-			types = valueTypes
+			types = valueTypes()
+		} else if c.Scripted != "" {
+			types = scriptedTypes(c.Scripted, c.MaxConcurrency)
 		}
-		worker, err := shardbus.StartWorker(ctx, config, types()...)
+		worker, err := shardbus.StartWorker(ctx, config, types...)
 		if err == nil {
 			workers.Store(c.Worker, worker)
 		}
@@ -158,6 +171,16 @@ func (c *command) run(result object) error {
 			time.AfterFunc(milliseconds(*c.CancelAfterMs), cancel)
 		}
 		return c.ask(ctx, result)
+	case "begin":
+		groups.Store(c.Name, c.begin())
+		return nil
+	case "cancel":
+		end, _ := groups.Load(c.Name)
+		result["results"] = end.(func() []object)()
+		return nil
+	case "open":
+		close(gate(c.Name))
+		return nil
 	case "tell":
 		return c.tell(result)
 	case "load":
@@ -176,6 +199,20 @@ func (c *command) ask(ctx context.Context, result object) error {
 	packed, err := msgpack.Marshal(value)
 	result["value"] = hex.EncodeToString(packed)
 	return err
+}
+
+func (c *command) begin() func() []object {
+	ctx, cancel := c.context()
+	wait := together(c.Count, func(int) error { return c.ask(ctx, object{}) })
+	return func() (results []object) {
+		cancel()
+		for i, err := range wait() {
+			if results = append(results, object{}); err != nil {
+				describe(err, results[i])
+			}
+		}
+		return results
+	}
 }
 
 func (c *command) tell(result object) (err error) {

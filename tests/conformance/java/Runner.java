@@ -7,6 +7,7 @@ import io.shardbus.Client;
 import io.shardbus.EntityRef;
 import io.shardbus.EntityType;
 import io.shardbus.Options;
+import io.shardbus.RejectedException;
 import io.shardbus.RetryPolicy;
 import io.shardbus.ShardbusException;
 import io.shardbus.Worker;
@@ -44,6 +45,7 @@ final class Runner {
 
   private final Map<String, Client> clients = new ConcurrentHashMap<>();
   private final Map<String, Worker> workers = new ConcurrentHashMap<>();
+  private final Map<String, List<CompletableFuture<Object>>> groups = new ConcurrentHashMap<>();
 
   public static void main(String[] arguments) throws IOException {
     Runner runner = new Runner();
@@ -86,13 +88,18 @@ final class Runner {
   private void run(JsonNode command, ObjectNode result) throws Exception {
     String client = command.path("client").asText();
     String worker = command.path("worker").asText();
+    String name = command.path("name").asText();
     switch (command.get("do").asText()) {
       case "connect" -> clients.put(client, Client.connect(options(command)));
       case "close" -> clients.get(client).close();
       case "host" -> workers.put(worker, Worker.start(options(command), types(command)));
       case "stop" -> workers.get(worker).close();
       case "flush" -> clients.get(client).flush(timeout(command)).get();
-      case "ask" -> result.put("value", HEX.formatHex(MSGPACK.writeValueAsBytes(ask(command))));
+      case "ask" -> result.put("value", packed(ask(command, result)));
+      case "begin" -> groups.put(name, begin(command));
+      case "cancel" -> result.set("results", JSON.valueToTree(groups.get(name).stream()
+          .map(ask -> ask.cancel(true) ? Map.of("error", "cancelled") : Map.of()).toList()));
+      case "open" -> Scripted.gate(name).countDown();
       case "tell" -> tell(command, result);
       case "load" -> result.put("seconds", load(command));
       case "bare" -> result.put("seconds", Rates.bare(command.get("address").asText(),
@@ -101,13 +108,28 @@ final class Runner {
     }
   }
 
-  private Object ask(JsonNode command) throws Exception {
+  private static String packed(Object value) throws IOException {
+    return HEX.formatHex(MSGPACK.writeValueAsBytes(value));
+  }
+
+  private List<CompletableFuture<Object>> begin(JsonNode command) throws IOException {
+    EntityRef entity = entity(command, "");
+    String method = command.get("method").asText();
+    Object payload = payload(command);
+    return IntStream.range(0, command.get("count").asInt())
+        .mapToObj(index -> entity.ask(method, payload, Object.class)).toList();
+  }
+
+  private Object ask(JsonNode command, ObjectNode result) throws Exception {
     CompletableFuture<Object> reply = entity(command, "")
         .ask(command.get("method").asText(), payload(command), Object.class);
     if (command.has("cancel_after_ms")) {
       CompletableFuture.delayedExecutor(
           command.get("cancel_after_ms").asLong(), TimeUnit.MILLISECONDS)
           .execute(() -> reply.cancel(true));
+    }
+    if (reply.handle((value, error) -> error).get() instanceof RejectedException rejection) {
+      result.put("reason", rejection.reason()).put("details", packed(rejection.details()));
     }
     return reply.get();
   }
@@ -146,6 +168,10 @@ final class Runner {
   }
 
   private static EntityType<?>[] types(JsonNode command) {
+    if (command.has("scripted")) {
+      return Scripted.types(
+          command.get("scripted").asText(), command.path("max_concurrency").asInt());
+    }
     return command.path("values").asBoolean()
         ? new EntityType<?>[] {Showcase.type(), Account.type()} : Probe.types();
   }

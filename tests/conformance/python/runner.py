@@ -10,9 +10,10 @@ import msgpack
 import shardbus
 import zmq
 from entities import Journal, Ledger, Probe, write
+from scripted import gate, scripted_types
 from value_entities import Account, Showcase
 
-CLIENTS, WORKERS = {}, {}
+CLIENTS, WORKERS, GROUPS = {}, {}, {}
 
 
 def payload_of(command):
@@ -36,8 +37,10 @@ def failure(error):
     if isinstance(error, shardbus.Undelivered):
         return {"error": "undelivered", "text": str(error)}
     if isinstance(error, shardbus.ShardbusError):
+        rejection = ({"reason": error.reason, "details": msgpack.packb(error.details).hex()}
+                     if isinstance(error, shardbus.Rejected) else {})
         return {"error": error.name, "code": error.code, "text": str(error),
-                "may_have_happened": error.may_have_happened}
+                "may_have_happened": error.may_have_happened, **rejection}
     cancelled = isinstance(error, asyncio.CancelledError)
     return {"error": "cancelled" if cancelled else "runner", "text": repr(error)}
 
@@ -59,6 +62,23 @@ async def ask(command, timeout):
     value = await entity_of(command).ask(command["method"], payload_of(command), timeout,
                                          command.get("operation"), retry=retry_of(command))
     return {"value": msgpack.packb(value).hex()}
+
+
+async def begin(command, timeout):
+    GROUPS[command["name"]] = [asyncio.create_task(ask(command, timeout))
+                               for _ in range(command["count"])]
+
+
+async def cancel(command, _):
+    tasks = GROUPS.pop(command["name"])
+    for task in tasks:
+        task.cancel()
+    ends = await asyncio.gather(*tasks, return_exceptions=True)
+    return {"results": [failure(end) if isinstance(end, BaseException) else {} for end in ends]}
+
+
+async def open_gate(command, _):
+    gate(command["name"]).set_result(None)
 
 
 async def tell(command, timeout):
@@ -108,6 +128,8 @@ async def bare(command, _):
 
 async def host(command, timeout):
     classes = [Showcase, Account] if command.get("values") else [Probe, Ledger, Journal]
+    if "scripted" in command:
+        classes = scripted_types(command["scripted"], **picked(command, "max_concurrency"))
     worker = shardbus.Worker(command["addresses"], classes,
                              **picked(command, "client_key", "server_key"))
     WORKERS[command["worker"]] = await asyncio.to_thread(worker.start, timeout)
@@ -118,7 +140,8 @@ async def stop(command, _):
 
 
 ACTIONS = {action.__name__: action
-           for action in (connect, close, ask, tell, flush, load, bare, host, stop)}
+           for action in (connect, close, ask, begin, cancel, tell, flush, load, bare, host, stop)}
+ACTIONS["open"] = open_gate
 
 
 async def perform(command):

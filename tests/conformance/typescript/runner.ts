@@ -2,9 +2,10 @@
 
 import { createInterface } from "node:readline";
 import { Decoder, Encoder } from "@msgpack/msgpack";
-import { Client, pack, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
+import { Client, pack, Rejected, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
+import { gate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
 
 interface Command {
@@ -13,10 +14,12 @@ interface Command {
   type: string; id?: string; id_hex: string; method: string; payload?: string;
   operation?: string; retry?: boolean; traceparent?: string; tracestate?: string;
   cancel_after_ms?: number; count: number; entities: number; in_flight: number; values?: boolean;
+  scripted?: string; max_concurrency?: number;
 }
 
 const clients = new Map<string, Client>();
 const workers = new Map<string, Worker>();
+const groups = new Map<unknown, { controller: AbortController; results: Promise<object>[] }>();
 
 const payloadOf = (command: Command) => unpack(Buffer.from(command.payload ?? "c0", "hex"));
 const entityOf = (command: Command, id = command.id ?? Buffer.from(command.id_hex, "hex")) =>
@@ -33,7 +36,9 @@ function failure(error: unknown): object {
   if (error instanceof UndeliveredError) return { error: "undelivered", text };
   if (error instanceof ShardbusError) {
     const { code, number, mayHaveHappened } = error;
-    return { error: code, code: number, may_have_happened: mayHaveHappened, text };
+    const rejection = error instanceof Rejected
+      && { reason: error.reason, details: Buffer.from(pack(error.details)).toString("hex") };
+    return { error: code, code: number, may_have_happened: mayHaveHappened, text, ...rejection };
   }
   return { error: error instanceof DOMException ? "cancelled" : "runner", text };
 }
@@ -55,6 +60,19 @@ const ACTIONS = {
       optionsOf(command));
     return { value: Buffer.from(pack(value)).toString("hex") };
   },
+  begin(command: Command) {
+    const controller = new AbortController();
+    const options = { ...optionsOf(command), signal: controller.signal };
+    const results = Array.from({ length: command.count }, () =>
+      entityOf(command).ask(command.method, payloadOf(command), options).then(() => ({}), failure));
+    groups.set(command.name, { controller, results });
+  },
+  async cancel(command: Command) {
+    const { controller, results } = groups.get(command.name)!;
+    controller.abort();
+    return { results: await Promise.all(results) };
+  },
+  open: (command: Command) => gate(command.name!).open(),
   async tell(command: Command) {
     const [entity, payload, options] = [entityOf(command), payloadOf(command), optionsOf(command)];
     let accepted = 0;
@@ -96,7 +114,8 @@ const ACTIONS = {
     }).finally(() => socket.close());
   },
   async host(command: Command) {
-    const types = command.values ? [showcase, account] : TYPES;
+    const types = command.scripted ? scriptedTypes(command.scripted, command.max_concurrency)
+      : command.values ? [showcase, account] : TYPES;
     workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));
   },
   stop: (command: Command) => workers.get(command.worker)!.stop({ timeoutMs: 30_000 }),

@@ -1,0 +1,285 @@
+"""The features of lib/docs/calls.md, in each language that has a worker."""
+
+import importlib
+import re
+
+import daemons
+import pytest
+from proxy import Proxy
+from runners import LANGUAGES, PATIENCE, embeds_node
+from scripts import Entity, Runners, Stage, step, unique, unpacked
+from toolchain import ROOT
+from waiting import wait_until
+
+HOSTS = [name for name in LANGUAGES if not embeds_node(name)]
+DETAILS = {"seat": "größer", "free": [1, 2.5, None, True], "map": b"\x00\xff", "top": 2**64 - 1}
+ADD, GET = step("add", amount=5), step("get")
+REJECT = step("reject", "seat_taken", details=DETAILS)
+YEAR_MS = 365 * 86_400_000
+
+
+def variants(names, default, *others):
+    """Like `parametrize`, with all but the first case under --full."""
+    def full(case):
+        return pytest.param(*(case if "," in names else [case]), marks=pytest.mark.full)
+
+    return pytest.mark.parametrize(names, [default, *map(full, others)])
+
+
+def rejection(result):
+    assert (result.get("error"), result.get("code")) == ("rejected", 44), result
+    assert not result["may_have_happened"]
+    return result["reason"], unpacked(result["details"])
+
+
+@pytest.fixture(scope="module", name="runners")
+def fixture_runners(tmp_path_factory):
+    with Runners(tmp_path_factory.mktemp("logs")) as runners:
+        yield runners
+
+
+@pytest.fixture(scope="module", name="stage")
+def fixture_stage(runners):
+    with Stage(runners, "--handoff-timeout", "30s") as stage:
+        yield stage
+
+
+@pytest.fixture(name="quiet")
+def fixture_quiet(stage):
+    """The stage, for a test that must cause no warning and no handler failure."""
+    before = stage.complaints()
+    yield stage
+    assert stage.complaints() == before
+
+
+@pytest.fixture(name="host", params=HOSTS)
+def fixture_host(request, pytestconfig):
+    if pytestconfig.getoption("language") not in (None, request.param):
+        pytest.skip("--language names another")
+    return request.param
+
+
+@variants("retry", True, False)
+def test_a_rejection_passes_through_three_languages(quiet, host, retry):
+    first, second, third = (quiet.entity(HOSTS[HOSTS.index(host) - hops], kind)
+                            for hops, kind in enumerate(["none", "state", "events"]))
+    script = second.nested(ADD, third.nested(ADD, step("say", third.id), REJECT))
+    assert rejection(first.result(script, retry=retry)) == ("seat_taken", DETAILS)
+    assert (second.ask(GET), third.ask(GET), third.count("said")) == (0, 0, 1)
+
+
+@variants("kind, changes", ("state", False), ("state", True), ("events", False), ("events", True))
+def test_a_rejection_undoes_all_that_a_durable_turn_did(quiet, host, kind, changes):
+    entity, witness = quiet.entity(host, kind), quiet.entity(host)
+    entity.ask(ADD)
+    schedules = [step(how, "x", ms=0, steps=[ADD]) for how in ("timer", "reminder")]
+    rejection(entity.result(*[ADD] * changes, witness.nested(ADD, do="tell"), *schedules, REJECT))
+    # What the rejected turn had sent would arrive before these.
+    mark = witness.nested(step("say", witness.id), do="tell")
+    for how in ("timer", "reminder"):
+        entity.ask(step(how, "y", ms=1, steps=[mark]))
+        witness.expect("said")
+    assert (entity.ask(GET), witness.ask(GET), entity.count("activated")) == (5, 0, 1 + changes)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind, method", [("none", "run"), ("state", "run"), ("state", "read")])
+@pytest.mark.parametrize("reason, details", [("x", None), ("é" * 64, bytes(65533))],
+                         ids=["least", "most"])
+def test_a_returned_rejection_and_its_repeat_are_equal(quiet, host, kind, method, reason, details):
+    entity, script = quiet.entity(host, kind), step("return_rejection", reason, details=details)
+    for _ in range(2):
+        assert rejection(entity.result(script, method=method, operation="o")) == (reason, details)
+
+
+@pytest.mark.full
+def test_a_rejection_settles_an_attempt_whose_outcome_was_unknown(stage, host):
+    direct, client = stage.entity(host, "state"), unique()
+    entity = Entity(direct.runner, client, direct.type, direct.id)
+    with Proxy(int(stage.node.address.rpartition(":")[2])) as proxy:
+        entity.runner.call("connect", client=client, addresses=[proxy.address], timeout_ms=60000)
+        ask = entity.start(step("wait", entity.id), ADD, REJECT, retry=True)
+        entity.expect("waiting")
+        proxy.cut()
+        entity.runner.call("open", name=entity.id)
+        result = ask.result(PATIENCE)
+        entity.runner.call("close", client=client)
+    assert rejection(result) == ("seat_taken", DETAILS)
+
+
+@variants("kind, total", ("state", 0), ("events", 0), ("none", 5))
+def test_a_refusal_keeps_its_code_and_is_no_failure(quiet, host, kind, total):
+    entity = quiet.entity(host, kind)
+    assert entity.result(ADD, step("refuse"))["error"] == "invalid_argument"
+    assert entity.ask(GET) == total
+
+
+@variants("kind, retry", ("none", True), ("none", False), ("state", True), ("events", False))
+def test_no_cancelled_ask_starts(quiet, host, kind, retry):
+    entity = quiet.entity(host, kind)
+    with entity.busy():
+        cancel = entity.begin(step("say", entity.id), count=1000, retry=retry)
+        quiet.await_open_asks(1001)
+        cancel()
+        quiet.await_open_asks(1)
+        quiet.entity(host).ask(GET)  # the worker has read what the node sent before
+    entity.ask(GET)
+    assert entity.count("said") == 0
+
+
+def test_typescript_reads_cancellations_between_handlers_that_never_wait(quiet, tmp_path):
+    entity = quiet.entity("typescript")
+    caller = quiet.entity("go", entity_id=entity.id, prefix="typescript")
+    with entity.busy():
+        blocked = caller.start(step("block", str(tmp_path / "open")))
+        quiet.await_open_asks(2)
+        cancel = caller.begin(ADD, count=10)
+        quiet.await_open_asks(12)
+        quiet.entity("typescript").ask(GET)
+        entity.runner.start("open", name=entity.id)
+        entity.runner.take_event(event="waiting", name=str(tmp_path / "open"))
+        cancel()
+        wait_until(lambda: quiet.counter("pending_asks") <= 3, "the node has cancelled them")
+        (tmp_path / "open").touch()
+    assert "value" in blocked.result(PATIENCE)
+    assert entity.ask(GET) == 0
+
+
+@variants("kind, total", ("state", 0), ("events", 0), ("none", 5))
+def test_cancellation_reaches_a_running_handler_through_a_nested_ask(quiet, host, kind, total):
+    outer, inner = quiet.entity(host), quiet.entity(host, kind)
+    cancel = outer.begin(inner.nested(ADD, step("wait", inner.id), method="cancellable"), ADD,
+                         method="cancellable")
+    inner.expect("waiting")
+    cancel()
+    inner.expect("signalled")
+    assert (outer.ask(GET), inner.ask(GET)) == (0, total)
+
+
+@variants("kind", "state", "none")
+def test_a_handler_that_has_not_opted_in_finishes(quiet, host, kind):
+    entity = quiet.entity(host, kind)
+    cancel = entity.begin(step("wait", entity.id), ADD)
+    entity.expect("waiting")
+    cancel()
+    quiet.await_open_asks(0)
+    quiet.entity(host).ask(GET)
+    entity.runner.call("open", name=entity.id)
+    assert (entity.ask(GET), entity.count("signalled")) == (5, 0)
+
+
+@variants("kind", "none", "state")
+def test_the_context_names_the_calling_entity(quiet, host, kind):
+    sender, receiver = quiet.entity(host, kind, "größer/1"), quiet.entity(host)
+    assert sender.ask(receiver.nested(step("caller"))) == [sender.type, sender.id]
+    assert receiver.ask(step("caller")) is None
+
+
+def test_message_ids_are_equal_in_all_languages(quiet, host):
+    entity = quiet.entity(host, entity_id="aZ9-._~/ +*é\n")
+    start = f"{entity.type}/aZ9-._~%2F%20%2B%2A%C3%A9%0A/"
+    assert entity.ask(step("message_id"), operation="7%!'(") == [start + "7%25%21%27%28"] * 2
+    (first, again), (second, _) = entity.ask(step("message_id")), entity.ask(step("message_id"))
+    assert first == again != second
+    assert re.fullmatch(re.escape(start) + "[0-9a-f]{32}", first)
+
+
+def test_no_ninth_handler_runs(quiet, host):
+    prefix, gate, runner = unique(), unique(), quiet.runners[host]
+    quiet.host(host, prefix, max_concurrency=8)
+    asks = [quiet.entity(host, prefix=prefix).start(step("wait", gate)) for _ in range(24)]
+    for _ in range(8):
+        runner.take_event(event="waiting", name=gate)
+    quiet.await_open_asks(24)
+    quiet.entity(host).ask(GET)
+    beyond = runner.count_events(event="waiting", name=gate)
+    runner.call("open", name=gate)
+    assert all("value" in ask.result(PATIENCE) for ask in asks)
+    assert beyond == 0
+
+
+def test_identical_queued_reads_run_once(quiet, host):
+    entity = quiet.entity(host, "state")
+    with entity.busy():
+        reads = [entity.start(step("say", entity.id), GET, method="read") for _ in range(40)]
+        quiet.await_open_asks(41)
+    assert [unpacked(read.result(PATIENCE)["value"]) for read in reads] == [0] * 40
+    assert entity.count("said") == 1
+
+
+@variants("how, years", ("reminder", 100), ("timer", 1))
+def test_a_schedule_may_be_past_fractional_or_distant(quiet, host, how, years):
+    entity = quiet.entity(host, "state")
+    entity.ask(step(how, "far", ms=years * YEAR_MS, steps=[ADD]))
+    for ms in (-2, -0.25, 0.25, -50 * YEAR_MS):
+        entity.ask(step(how, "near", ms=ms, steps=[step("say", entity.id)]))
+        entity.expect("said")
+    assert entity.ask(GET) == 0
+
+
+@variants("asker", "worker", "client")
+def test_long_asks_do_not_starve_another(quiet, host, asker):
+    slow, other = quiet.entity(host), quiet.entity(host)
+    with slow.busy():
+        if asker == "client":
+            cancel = slow.begin(ADD, count=5000)
+        else:
+            cancel = quiet.entity(host).begin(slow.nested(ADD, count=5000), method="cancellable")
+        try:
+            quiet.await_open_asks(5001 + (asker == "worker"))
+            assert quiet.entity(host).ask(other.nested(GET)) == 0
+        finally:
+            cancel()
+        quiet.await_open_asks(1)
+        other.ask(GET)
+    assert slow.ask(GET) == 0
+
+
+@variants("kind", "none", "state")
+def test_a_tell_that_cannot_run_is_counted_and_logged_once(stage, host, kind):
+    entity, method = stage.entity(host, kind), f"missing_{unique()}_"
+    before = stage.counter("dead_letters")
+    entity.result(do="tell", count=1, method=method)
+    entity.ask(GET)
+    assert stage.counter("dead_letters") == before + 1
+    assert sum(method in line for line in stage.runners.logs()[host]) == 1
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("reason, size", [("", 0), ("é" * 65, 0), ("a\0b", 0), ("big", 65534)],
+                         ids=["empty", "long", "control", "large"])
+def test_a_bad_rejection_fails_only_its_handler(stage, host, reason, size):
+    entity = stage.entity(host, "state")
+    result = entity.result(ADD, step("reject", reason, details=bytes(size)))
+    assert (result["error"], entity.ask(GET)) == ("handler_failed", 0)
+
+
+@variants("kind", "none", "state")
+def test_an_endless_deactivation_hook_holds_up_neither_entity_nor_worker(runners, host, kind):
+    with Stage(runners, "--handoff-timeout", "200ms") as stage:  # its end waits for the stop
+        entity = stage.entity(host, kind, "stuck")
+        entity.ask(ADD, retry=True)
+        entity.result(method="$passivate")
+        assert entity.ask(GET, retry=True) == (5 if kind == "state" else 0)
+
+
+@pytest.mark.full
+def test_a_released_node_serves_all_but_max_concurrency(runners, host, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "tests/compat")
+    released = importlib.import_module("released").shardbusd("0.2.0")
+    monkeypatch.setattr(daemons, "BIN", released.parent)
+    with Stage(runners) as stage:
+        entity = stage.entity(host, "state")
+        for script in ([REJECT], [ADD, REJECT]):
+            result = entity.result(*script)
+            assert result["error"] == "invalid_argument" and "seat_taken" in result["text"]
+        entity.result(do="tell", count=1, method="missing")
+        cancel = entity.begin(step("wait", entity.id), method="cancellable")
+        entity.expect("waiting")
+        cancel()
+        entity.runner.call("open", name=entity.id)
+        assert entity.ask(GET, method="read") == 0
+        assert stage.counter("unknown_kinds") == stage.counter("malformed_frames") == 0
+        refused = runners[host].start("host", worker=unique(), scripted=unique(),
+                                      max_concurrency=8, **stage.place)
+        assert refused.result(PATIENCE)["error"] == "config_mismatch"

@@ -1,0 +1,101 @@
+"""The scripted types of the conformance suite."""
+
+import asyncio
+from concurrent.futures import Future
+
+import shardbus
+from entities import write
+
+_GATES = {}
+
+
+def gate(name):
+    return _GATES.setdefault(name, Future())
+
+
+async def _wait(name):
+    write({"event": "waiting", "name": name})
+    try:
+        await asyncio.shield(asyncio.wrap_future(gate(name)))
+    except asyncio.CancelledError:
+        write({"event": "signalled", "name": name})
+        raise
+
+
+class Scripted:
+    def __init__(self, ctx):
+        self.ctx, self.total = ctx, 0
+
+    def save(self):
+        return self.total
+
+    def load(self, state):
+        self.total = state
+
+    def apply(self, event: int):
+        self.total += event
+
+    @shardbus.on_activate
+    async def started(self):
+        write({"event": "activated", "name": self.ctx.id})
+
+    @shardbus.on_deactivate
+    async def stopping(self, reason):
+        if self.ctx.id == "stuck":
+            await _wait("never")
+
+    async def run(self, steps):
+        result = None
+        for step in steps:
+            result = await self._perform(**step)
+        return result
+
+    @shardbus.cancellable
+    async def cancellable(self, steps):
+        return await self.run(steps)
+
+    async def _perform(self, do, name=None, steps=None, **step):
+        ctx = self.ctx
+        match do:
+            case "add":
+                (ctx.emit if ctx.type.endswith("_events") else self.apply)(step["amount"])
+            case "get":
+                return self.total
+            case "say":
+                write({"event": "said", "name": name})
+            case "wait":
+                await _wait(name)
+            case "reject":
+                raise shardbus.Rejected(name, step.get("details"))
+            case "return_rejection":
+                return shardbus.Rejected(name, step.get("details"))
+            case "refuse":
+                raise shardbus.Refusal(shardbus.InvalidArgument("refused on purpose"))
+            case "caller":
+                return ctx.caller and [ctx.caller.type, ctx.caller.id]
+            case "message_id":
+                return [ctx.message_id, ctx.message_id]
+            case "timer" | "reminder":
+                getattr(ctx, f"set_{do}")(name, step["ms"] / 1000, "run", steps)
+            case "tell":
+                ctx.entity(step["type"], step["id"]).tell(step["method"], steps)
+            case "ask":
+                to = ctx.entity(step["type"], step["id"])
+                asks = (to.ask_async(step["method"], steps, 600) for _ in range(step["count"]))
+                return (await asyncio.gather(*asks))[0]
+            case _:
+                raise ValueError(f"unknown step {do}")
+        return None
+
+
+class Readable(Scripted):
+    @shardbus.read_only(coalesce=True)
+    async def read(self, steps):
+        return await self.run(steps)
+
+
+def scripted_types(prefix, **options):
+    kinds = [("none", Scripted, {}), ("state", Readable, {"persistence": "state"}),
+             ("events", Scripted, {"persistence": "events"})]
+    return [shardbus.host(f"{prefix}_{kind}", shards=4, **more, **options)(type(kind, (base,), {}))
+            for kind, base, more in kinds]

@@ -1,0 +1,81 @@
+// The scripted types of the conformance suite.
+
+import { existsSync } from "node:fs";
+import { type Context, defineEntity, type EntityType, Refusal, Rejected } from "shardbus";
+import { write } from "./entities.js";
+
+interface Step {
+  do: string; name: string; amount: number; ms: number; details: unknown;
+  type: string; id: string; method: string; steps: Step[]; count: number;
+}
+type Self = Context<{ total: number }, number>;
+
+const gates = new Map<string, { opened: Promise<void>; open(): void }>();
+
+export function gate(name: string) {
+  let open!: () => void;
+  const opened = new Promise<void>((done) => open = done);
+  if (!gates.has(name)) gates.set(name, { opened, open });
+  return gates.get(name)!;
+}
+
+function wait({ signal }: Self, name: string): Promise<void> {
+  write({ event: "waiting", name });
+  return new Promise((resolve, reject) => {
+    void gate(name).opened.then(resolve);
+    signal.addEventListener("abort", () => {
+      write({ event: "signalled", name });
+      reject(signal.reason as Error);
+    });
+  });
+}
+
+function block(name: string): void {
+  write({ event: "waiting", name });
+  while (!existsSync(name)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+}
+
+function perform(self: Self, step: Step): unknown {
+  const { name, type, id, method, steps } = step;
+  const schedule = { method: "run", payload: steps, afterMs: step.ms };
+  switch (step.do) {
+    case "add": return self.emit(step.amount);
+    case "get": return self.state.total;
+    case "say": return write({ event: "said", name });
+    case "wait": return wait(self, name);
+    case "block": return block(name);
+    case "reject": throw new Rejected(name, step.details);
+    case "return_rejection": return new Rejected(name, step.details);
+    case "refuse": throw new Refusal("invalid_argument", "refused on purpose");
+    case "caller": return self.caller && [self.caller.type, self.caller.id];
+    case "message_id": return [self.messageId, self.messageId];
+    case "timer": return self.setTimer(name, schedule);
+    case "reminder": return self.setReminder(name, schedule);
+    case "tell": return self.entity(type, id).tell(method, steps);
+    case "ask": return Promise.all(Array.from({ length: step.count }, () =>
+      self.entity(type, id).ask(method, steps, { timeoutMs: 600_000 }))).then(([reply]) => reply);
+    default: throw new Error(`unknown step ${step.do}`);
+  }
+}
+
+async function run(self: Self, steps: Step[]): Promise<unknown> {
+  let result: unknown;
+  for (const step of steps) result = await perform(self, step);
+  return result;
+}
+
+export function scriptedTypes(prefix: string, maxConcurrency?: number): EntityType[] {
+  return (["none", "state", "events"] as const).map(
+    (persistence) => defineEntity(`${prefix}_${persistence}`, {
+      shards: 4,
+      persistence,
+      maxConcurrency,
+      state: () => ({ total: 0 }),
+      apply: ({ total }, amount: number) => ({ total: total + amount }),
+      onActivate: ({ id }) => write({ event: "activated", name: id }),
+      onDeactivate: ({ id }) => id === "stuck" && gate("never").opened,
+      handlers: { run, cancellable: run },
+      cancellable: ["cancellable"],
+      ...persistence === "state" && { queries: { read: run }, coalesce: ["read"] },
+    }));
+}
