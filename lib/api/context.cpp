@@ -1,9 +1,11 @@
 #include "shardbus/context.hpp"
 
+#include <random>
 #include <stdexcept>
 
 #include "runtime/entity/handler_scope.hpp"
 #include "transport/validate.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus {
 
@@ -36,7 +38,31 @@ runtime::DurableTurn& writing_turn_of(const Context& context, const std::string&
 
 void change_reminder(const Context& context, Effect change) {
   runtime::DurableTurn& turn = turn_of(context, "a reminder");
-  if (!turn.replaying) turn.changes.reminders.push_back(std::move(change));
+  if (!turn.replaying)
+    environment_of(context).result.changes.reminders.push_back(std::move(change));
+}
+
+std::string percent_encoded(std::string_view bytes) {
+  constexpr std::string_view kPlain =
+      "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-._~";
+  std::string text;
+  for (const char byte : bytes) {
+    const auto value = static_cast<unsigned char>(byte);
+    text += kPlain.find(byte) != std::string_view::npos
+                ? std::string{byte}
+                : std::string{'%', kPlain[value / 16U], kPlain[value % 16U]};
+  }
+  return text;
+}
+
+std::string random_digits() {
+  std::random_device entropy;
+  std::string digits;
+  for (std::uint32_t bits = 0; digits.size() < 32; bits /= 16) {
+    if (digits.size() % 8 == 0) bits = entropy();
+    digits += "0123456789abcdef"[bits % 16];
+  }
+  return digits;
 }
 
 // `what`: "timer" or "reminder".
@@ -47,9 +73,11 @@ Effect checked_timer(const std::string& what, std::string_view name, millisecond
                                 " bytes; allowed: at most 128");
   }
   const std::string timer = what + " \"" + std::string(name) + "\": ";
-  if (delay > kLongestDelay || (periodic && delay.count() < 1)) {
+  const bool stored = what == "reminder";
+  if (delay > (stored ? kLongestReminder : kLongestDelay) || (periodic && delay.count() < 1)) {
     throw std::invalid_argument(timer + "the delay is " + std::to_string(delay.count()) +
-                                " ms; allowed: at most a year, and at least 1 ms if periodic");
+                                " ms; allowed: at most " + (stored ? "36500 days" : "a year") +
+                                ", and at least 1 ms if periodic");
   }
   const Status valid = transport::explain(transport::fault_of(message), message);
   if (!valid) throw std::invalid_argument(timer + valid.text());
@@ -70,18 +98,42 @@ std::string Context::tracestate() const {
   return trace == nullptr ? std::string() : trace->tracestate;
 }
 
+std::optional<CallingEntity> Context::caller() const {
+  const wire::Message* const message = environment_of(*this).message;
+  auto from = message == nullptr ? std::nullopt
+                                 : wire::parse_from(wire::parse_headers(message->headers).from);
+  if (!from) return std::nullopt;
+  return CallingEntity{std::move(from->type), std::move(from->id)};
+}
+
+std::string Context::message_id() const {
+  runtime::HandlerEnvironment& environment = environment_of(*this);
+  if (environment.message == nullptr) return {};
+  const auto operation = wire::parse_headers(environment.message->headers).operation;
+  if (!operation && environment.drawn_id.empty()) environment.drawn_id = random_digits();
+  return percent_encoded(type_) + '/' + percent_encoded(id_) + '/' +
+         percent_encoded(operation.value_or(environment.drawn_id));
+}
+
+std::stop_token Context::stop_token() const {
+  const std::stop_source& source = environment_of(*this).cancellation;
+  if (source.stop_possible()) return source.get_token();
+  throw std::logic_error(
+      "stop_token() needs a method that is bound with on<M>(name).cancellable()");
+}
+
 void Context::passivate() const {
-  environment_of(*this).effects.push_back({Effect::Kind::passivate});
+  environment_of(*this).result.effects.push_back({Effect::Kind::passivate});
 }
 
 void Context::cancel_timer(std::string_view name) const {
-  environment_of(*this).effects.push_back({Effect::Kind::cancel_timer, {std::string(name)}});
+  environment_of(*this).result.effects.push_back({Effect::Kind::cancel_timer, {std::string(name)}});
 }
 
 void Context::add_timer(std::string_view name, milliseconds delay, bool periodic,
                         std::string_view method, std::string_view payload) const {
   Effect timer = checked_timer("timer", name, delay, periodic, {type_, id_, method, payload});
-  environment_of(*this).effects.push_back(std::move(timer));
+  environment_of(*this).result.effects.push_back(std::move(timer));
 }
 
 void Context::add_reminder(std::string_view name, milliseconds delay, bool periodic,
@@ -106,16 +158,17 @@ void Context::emit_bytes(std::string event) const {
   turn.applying = true;
   turn.entity->apply_stored_event(event).check();
   turn.applying = false;
-  if (turn.stores_events) turn.changes.events.push_back(std::move(event));
+  if (turn.stores_events) environment_of(*this).result.changes.events.push_back(std::move(event));
 }
 
 std::uint64_t Context::revision() const {
   const runtime::DurableTurn& turn = turn_of(*this, "revision()");
-  return turn.before.revision + turn.changes.events.size();
+  return turn.before.revision + environment_of(*this).result.changes.events.size();
 }
 
 void Context::erase() const {
-  writing_turn_of(*this, "erase()").changes.erase = true;
+  writing_turn_of(*this, "erase()");
+  environment_of(*this).result.changes.erase = true;
 }
 
 }  // namespace shardbus
