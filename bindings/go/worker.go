@@ -88,8 +88,8 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 	return s.turns.loss
 }
 
-// askSlot bounds a worker's open asks. An older node renews credit only while they hold at most
-// half of it. Each depth of a call chain has its own share, so that callers cannot starve callees.
+// askSlot bounds a worker's open asks. A node renews credit only while they hold at most half of
+// it. Each depth of a call chain has its own share, so that callers cannot starve their callees.
 func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *Error) {
 	depth := 0
 	if sender != nil {
@@ -112,11 +112,12 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 }
 
 func newAskSlots(w welcome) (slots []chan struct{}) {
-	if w.calls {
-		return nil
+	credit := w.credit.envelopes
+	if w.calls { // such a node excuses 16 windows of long asks, and the slots add up to 15
+		credit *= 30
 	}
 	for _, divisor := range []uint64{8, 4, 16, 32, 64, 128} {
-		slots = append(slots, make(chan struct{}, (w.credit.envelopes+divisor-1)/divisor))
+		slots = append(slots, make(chan struct{}, (credit+divisor-1)/divisor))
 	}
 	return slots
 }

@@ -9,7 +9,6 @@ from proxy import Proxy
 from runners import LANGUAGES, PATIENCE, embeds_node
 from scripts import Entity, Runners, Stage, step, unique, unpacked
 from toolchain import ROOT
-from waiting import wait_until
 
 HOSTS = [name for name in LANGUAGES if not embeds_node(name)]
 DETAILS = {"seat": "größer", "free": [1, 2.5, None, True], "map": b"\x00\xff", "top": 2**64 - 1}
@@ -118,10 +117,10 @@ def test_a_refusal_keeps_its_code_and_is_no_failure(quiet, host, kind, total):
 def test_no_cancelled_ask_starts(quiet, host, kind, retry):
     entity = quiet.entity(host, kind)
     with entity.busy():
-        cancel = entity.begin(step("say", entity.id), count=1000, retry=retry)
-        quiet.await_open_asks(1001)
-        cancel()
-        quiet.await_open_asks(1)
+        with quiet.counting("delivered", 1000):
+            cancel = entity.begin(step("say", entity.id), count=1000, retry=retry)
+        with quiet.counting("cancellations", 1000):
+            cancel()
         quiet.entity(host).ask(GET)  # the worker has read what the node sent before
     entity.ask(GET)
     assert entity.count("said") == 0
@@ -131,15 +130,15 @@ def test_typescript_reads_cancellations_between_handlers_that_never_wait(quiet, 
     entity = quiet.entity("typescript")
     caller = quiet.entity("go", entity_id=entity.id, prefix="typescript")
     with entity.busy():
-        blocked = caller.start(step("block", str(tmp_path / "open")))
-        quiet.await_open_asks(2)
-        cancel = caller.begin(ADD, count=10)
-        quiet.await_open_asks(12)
+        with quiet.counting("delivered", 1):
+            blocked = caller.start(step("block", str(tmp_path / "open")))
+        with quiet.counting("delivered", 10):
+            cancel = caller.begin(ADD, count=10)
         quiet.entity("typescript").ask(GET)
         entity.runner.start("open", name=entity.id)
         entity.runner.take_event(event="waiting", name=str(tmp_path / "open"))
-        cancel()
-        wait_until(lambda: quiet.counter("pending_asks") <= 3, "the node has cancelled them")
+        with quiet.counting("cancellations", 10):
+            cancel()
         (tmp_path / "open").touch()
     assert "value" in blocked.result(PATIENCE)
     assert entity.ask(GET) == 0
@@ -161,8 +160,8 @@ def test_a_handler_that_has_not_opted_in_finishes(quiet, host, kind):
     entity = quiet.entity(host, kind)
     cancel = entity.begin(step("wait", entity.id), ADD)
     entity.expect("waiting")
-    cancel()
-    quiet.await_open_asks(0)
+    with quiet.counting("cancellations", 1):
+        cancel()
     quiet.entity(host).ask(GET)
     entity.runner.call("open", name=entity.id)
     assert (entity.ask(GET), entity.count("signalled")) == (5, 0)
@@ -187,10 +186,10 @@ def test_message_ids_are_equal_in_all_languages(quiet, host):
 def test_no_ninth_handler_runs(quiet, host):
     prefix, gate, runner = unique(), unique(), quiet.runners[host]
     quiet.host(host, prefix, max_concurrency=8)
-    asks = [quiet.entity(host, prefix=prefix).start(step("wait", gate)) for _ in range(24)]
+    with quiet.counting("delivered", 24):
+        asks = [quiet.entity(host, prefix=prefix).start(step("wait", gate)) for _ in range(24)]
     for _ in range(8):
         runner.take_event(event="waiting", name=gate)
-    quiet.await_open_asks(24)
     quiet.entity(host).ask(GET)
     beyond = runner.count_events(event="waiting", name=gate)
     runner.call("open", name=gate)
@@ -201,8 +200,8 @@ def test_no_ninth_handler_runs(quiet, host):
 def test_identical_queued_reads_run_once(quiet, host):
     entity = quiet.entity(host, "state")
     with entity.busy():
-        reads = [entity.start(step("say", entity.id), GET, method="read") for _ in range(40)]
-        quiet.await_open_asks(41)
+        with quiet.counting("delivered", 40):
+            reads = [entity.start(step("say", entity.id), GET, method="read") for _ in range(40)]
     assert [unpacked(read.result(PATIENCE)["value"]) for read in reads] == [0] * 40
     assert entity.count("said") == 1
 
@@ -217,22 +216,27 @@ def test_a_schedule_may_be_past_fractional_or_distant(quiet, host, how, years):
     assert entity.ask(GET) == 0
 
 
-@variants("asker", "worker", "client")
-def test_long_asks_do_not_starve_another(quiet, host, asker):
+@variants("asker, total", ("worker", 5001), ("client", 5000))
+def test_long_asks_do_not_starve_another(quiet, host, asker, total):
     slow, other = quiet.entity(host), quiet.entity(host)
     with slow.busy():
-        if asker == "client":
-            cancel = slow.begin(ADD, count=5000)
-        else:
-            cancel = quiet.entity(host).begin(slow.nested(ADD, count=5000), method="cancellable")
-        try:
-            quiet.await_open_asks(5001 + (asker == "worker"))
-            assert quiet.entity(host).ask(other.nested(GET)) == 0
-        finally:
+        with quiet.counting("delivered", total):
+            cancel = (slow.begin(ADD, count=5000) if asker == "client" else
+                      quiet.entity(host).begin(slow.nested(ADD, count=5000), method="cancellable"))
+        assert quiet.entity(host).ask(other.nested(GET)) == 0
+        with quiet.counting("cancellations", total):
             cancel()
-        quiet.await_open_asks(1)
         other.ask(GET)
     assert slow.ask(GET) == 0
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("credit, count", [("64", 1500), ("4096", 6000)])
+def test_a_burst_of_asks_leaves_credit_for_those_that_it_waits_for(runners, host, credit, count):
+    with Stage(runners, "--client-credit", credit) as stage:
+        first, second, third = (stage.entity(host) for _ in range(3))
+        first.ask(second.nested(third.nested(ADD), count=count))
+        assert third.ask(GET) == 5 * count
 
 
 @variants("kind", "none", "state")

@@ -70,9 +70,12 @@ class Stage(contextlib.ExitStack):
     def counter(self, name):
         return ask_or_raise(self.node.address, "$node", "", "status", None)["counters"][name]
 
-    def await_open_asks(self, count):
-        """The question itself is one more."""
-        wait_until(lambda: self.counter("pending_asks") == count + 1, f"{count} asks are open")
+    @contextlib.contextmanager
+    def counting(self, name, count):
+        """Ends once the block has raised that counter of the node by `count`."""
+        goal = self.counter(name) + count
+        yield
+        wait_until(lambda: self.counter(name) >= goal, f"{count} more {name}")
 
     def complaints(self):
         """Returns what an operator would see. A loaded machine makes any handler slow."""

@@ -5,7 +5,9 @@ import type { Session } from "./session.js";
 import { Condition, within } from "./waiting.js";
 
 const OVERFLOW = 4;
-const SHARES = 1 << 20; // of the credit that asks may hold
+const SHARES = 2 ** 30; // of the credit that asks may hold
+// With the calls feature, a node excuses 16 windows of long asks. Asks get half of this number.
+const LONG_ASK_WINDOWS = 30;
 
 export type Notice = [type: string, id: Uint8Array | null, level: number];
 
@@ -40,15 +42,14 @@ export class Sender {
   }
 
   /**
-   * An older node renews credit only while open asks hold at most half of it. There, each `depth`
-   * of a call chain gets half of what the others leave, so that callers cannot starve the asks that
-   * they wait for.
+   * A node renews credit only while open asks hold at most half of it. Each `depth` of a call chain
+   * gets half of what the others leave, so that callers cannot starve the asks that they wait for.
    */
   async ask(message: Message, depth: number, timeoutMs: number,
             signal?: AbortSignal): Promise<Uint8Array | undefined> {
-    if (this.session.hasCalls) return this.#submit(message, true, timeoutMs, signal);
     const [envelopes, bytes] = this.session.welcome.credit;
-    const share = Math.ceil(2 * SHARES * Math.max(1 / envelopes, message.payload.length / bytes));
+    const window = 2 * SHARES / (this.session.hasCalls ? LONG_ASK_WINDOWS : 1);
+    const share = Math.ceil(window * Math.max(1 / envelopes, message.payload.length / bytes));
     const level = this.#levels[depth] ??= { held: 0, queue: new Set() };
     const deadline = performance.now() + timeoutMs;
     let admit!: () => void;

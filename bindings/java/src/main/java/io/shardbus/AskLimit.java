@@ -27,9 +27,12 @@ final class AskLimit {
   private long capacity;
   private long total;
 
-  /** An older node renews credit only while open asks hold at most half of its window. */
+  /**
+   * A node renews credit only while open asks hold at most half of its window. With the calls
+   * feature it excuses up to 16 windows of long asks.
+   */
   void adaptTo(Welcome welcome) {
-    capacity = welcome.hasCalls() ? Long.MAX_VALUE : welcome.creditCount() / 2;
+    capacity = welcome.hasCalls() ? 15 * welcome.creditCount() : welcome.creditCount() / 2;
   }
 
   /** Returns false if the ask has to wait; {@link #admitWaiting} then delivers it. */
