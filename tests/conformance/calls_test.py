@@ -9,6 +9,7 @@ from proxy import Proxy
 from runners import LANGUAGES, PATIENCE, embeds_node
 from scripts import Entity, Runners, Stage, step, unique, unpacked
 from toolchain import ROOT
+from waiting import wait_until
 
 HOSTS = [name for name in LANGUAGES if not embeds_node(name)]
 DETAILS = {"seat": "größer", "free": [1, 2.5, None, True], "map": b"\x00\xff", "top": 2**64 - 1}
@@ -216,17 +217,17 @@ def test_a_schedule_may_be_past_fractional_or_distant(quiet, host, how, years):
     assert entity.ask(GET) == 0
 
 
-@variants("asker, total", ("worker", 5001), ("client", 5000))
-def test_long_asks_do_not_starve_another(quiet, host, asker, total):
-    slow, other = quiet.entity(host), quiet.entity(host)
+@variants("asker", "client", "worker")
+def test_long_asks_do_not_starve_another(quiet, host, asker):
+    slow, other = quiet.entity(host, "state"), quiet.entity(host)
     with slow.busy():
-        with quiet.counting("delivered", total):
+        before = quiet.counter("pending_asks")
+        with quiet.counting("pending_asks", 5000):
             cancel = (slow.begin(ADD, count=5000) if asker == "client" else
                       quiet.entity(host).begin(slow.nested(ADD, count=5000), method="cancellable"))
         assert quiet.entity(host).ask(other.nested(GET)) == 0
-        with quiet.counting("cancellations", total):
-            cancel()
-        other.ask(GET)
+        cancel()
+        wait_until(lambda: quiet.counter("pending_asks") <= before, "all are cancelled")
     assert slow.ask(GET) == 0
 
 
@@ -242,11 +243,20 @@ def test_a_burst_of_asks_leaves_credit_for_those_that_it_waits_for(runners, host
 @variants("kind", "none", "state")
 def test_a_tell_that_cannot_run_is_counted_and_logged_once(stage, host, kind):
     entity, method = stage.entity(host, kind), f"missing_{unique()}_"
-    before = stage.counter("dead_letters")
+    before = stage.counter("tells_dropped")
     entity.result(do="tell", count=1, method=method)
     entity.ask(GET)
-    assert stage.counter("dead_letters") == before + 1
+    assert stage.counter("tells_dropped") == before + 1
     assert sum(method in line for line in stage.runners.logs()[host]) == 1
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["none", "state"])
+def test_a_rejected_tell_is_counted_once(quiet, host, kind):
+    entity, before = quiet.entity(host, kind), quiet.counter("rejections")
+    entity.result(ADD, REJECT, do="tell", count=1)
+    entity.ask(GET)
+    assert quiet.counter("rejections") == before + 1
 
 
 @pytest.mark.full

@@ -56,7 +56,7 @@ class Stage(contextlib.ExitStack):
     def host(self, name, prefix, **options):
         runner, worker = self.runners[name], self.label + prefix
         runner.call("host", worker=worker, scripted=prefix, **self.place, **options)
-        self.callback(lambda: runner.start("stop", worker=worker).result(PATIENCE))
+        self.callback(lambda: runner.start("stop", worker=worker, timeout_ms=2000).result(PATIENCE))
 
     def entity(self, name, kind="none", entity_id=None, prefix=None):
         runner = self.runners[name]

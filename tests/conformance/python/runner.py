@@ -135,8 +135,8 @@ async def host(command, timeout):
     WORKERS[command["worker"]] = await asyncio.to_thread(worker.start, timeout)
 
 
-async def stop(command, _):
-    await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, 30)
+async def stop(command, timeout):
+    await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, timeout or 30)
 
 
 ACTIONS = {action.__name__: action
