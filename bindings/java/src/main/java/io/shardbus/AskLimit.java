@@ -27,9 +27,12 @@ final class AskLimit {
   private long capacity;
   private long total;
 
-  /** A node renews credit only while open asks hold at most half of its window. */
-  void setWindow(long envelopes) {
-    capacity = envelopes / 2;
+  /**
+   * A node renews credit only while open asks hold at most half of its window. With the calls
+   * feature it excuses up to 16 windows of long asks.
+   */
+  void adaptTo(Welcome welcome) {
+    capacity = welcome.hasCalls() ? 15 * welcome.creditCount() : welcome.creditCount() / 2;
   }
 
   /** Returns false if the ask has to wait; {@link #admitWaiting} then delivers it. */
