@@ -111,7 +111,11 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 	}
 }
 
-func newAskSlots(credit uint64) (slots []chan struct{}) {
+func newAskSlots(w welcome) (slots []chan struct{}) {
+	credit := w.credit.envelopes
+	if w.calls { // such a node excuses 16 windows of long asks, and the slots add up to 15
+		credit *= 30
+	}
 	for _, divisor := range []uint64{8, 4, 16, 32, 64, 128} {
 		slots = append(slots, make(chan struct{}, (credit+divisor-1)/divisor))
 	}
@@ -131,12 +135,12 @@ func (c catalog) announce(hello map[string]any) {
 	}
 	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
 	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
-	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure"}
+	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure", "calls"}
 }
 
 func (c catalog) check(w welcome) *Error {
 	for name, k := range c {
-		if !w.lifecycle || k.needsStore && !w.durable {
+		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls {
 			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",
 				w.node, name)
 		}
