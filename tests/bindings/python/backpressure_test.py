@@ -279,7 +279,7 @@ def test_a_process_waits_for_credit_until_it_is_interrupted(live, ending, interr
     program = f"""if True:
         import signal, shardbus
         signal.signal(signal.SIGTERM, signal.default_int_handler)
-        shardbus.final_flush.PATIENCE = 0.05
+        shardbus.session.final_flush.PATIENCE = 0.05
         bus = shardbus.connect({live.address!r})
         bus.entity("echo", "e").tell("x")
         {ending}"""
