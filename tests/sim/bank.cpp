@@ -171,7 +171,7 @@ std::string Bank::unfinished() const {
   for (int i = 0; i < world_.machines(); ++i) {
     const Node& node = world_.node(i);
     if (!node.running()) return node.name + " is not running";
-    const auto counters = node.data().status().counters;
+    const auto counters = node.data().inspect().status().counters;
     for (const char* name :
          {"uncommitted", "uncommitted_bytes", "outbox_messages", "outbox_bytes"}) {
       if (counters.at(name) != 0) return node.name + " still has " + name;

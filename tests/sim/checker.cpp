@@ -10,9 +10,9 @@ namespace shardbus::sim {
 namespace {
 
 // The same as `owned_shards(data) == owned`, without building the list after every event.
-bool owns_exactly(const runtime::DataPlane& data, const std::vector<OwnedShard>& owned) {
+bool owns_exactly(runtime::DataPlane& data, const std::vector<OwnedShard>& owned) {
   auto next = owned.begin();
-  for (const runtime::Type& type : data.shards().types()) {
+  for (const runtime::Type& type : data.parts().shards.types()) {
     std::uint32_t number = 0;
     for (const runtime::Shard& shard : type.shards) {
       const ShardId id{number++};
@@ -27,9 +27,9 @@ bool owns_exactly(const runtime::DataPlane& data, const std::vector<OwnedShard>&
 
 }  // namespace
 
-std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
+std::vector<OwnedShard> owned_shards(runtime::DataPlane& data) {
   std::vector<OwnedShard> owned;
-  for (const runtime::Type& type : data.shards().types()) {
+  for (const runtime::Type& type : data.parts().shards.types()) {
     for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const core::Region& region = type.shards[i].region;
       if (region.owns()) owned.push_back({{type.name, ShardId{i}}, region.generation()});
@@ -40,7 +40,7 @@ std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data) {
 
 std::optional<std::string> check_limits(Node& node, std::uint64_t divisor) {
   static constexpr std::string_view kSuffix = "_limit";
-  const runtime::DataStatus status = node.data().status();
+  const runtime::DataStatus status = node.data().inspect().status();
   for (const auto& [name, limit] : status.counters) {
     if (!name.ends_with(kSuffix)) continue;
     const std::string gauge = name.substr(0, name.size() - kSuffix.size());

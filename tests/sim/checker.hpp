@@ -20,7 +20,7 @@ struct OwnedShard {
 };
 
 // Shards whose handlers a node would start now.
-std::vector<OwnedShard> owned_shards(const runtime::DataPlane& data);
+std::vector<OwnedShard> owned_shards(runtime::DataPlane& data);
 
 // What is above its limit, each divided by `divisor`.
 std::optional<std::string> check_limits(Node& node, std::uint64_t divisor);

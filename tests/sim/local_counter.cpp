@@ -68,7 +68,7 @@ class LocalCounter final : public Entity {
     if (!running || !features.passivation || features.behaviour.hooks) return;
     const ShardName name = process_.shard_of(workload_, counter_.entity());
     const runtime::Shard& shard =
-        process_.data.shards().find_type(name.type)->shards[name.shard.value];
+        process_.data.parts().shards.find_type(name.type)->shards[name.shard.value];
     if (!counter_.dormant() || (shard.region.owns() && !shard.region.stopping() && !saved_))
       counter_.stop(StopReason::idle);
   }

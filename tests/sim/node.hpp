@@ -53,7 +53,7 @@ struct Node {
   [[nodiscard]] runtime::DataPlane& data() const { return process->data; }
   [[nodiscard]] Marks marks() const {
     Marks all = control().marks();
-    all.add(data().marks());
+    all.add(data().inspect().marks());
     return all;
   }
 };

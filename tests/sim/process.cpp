@@ -19,19 +19,19 @@ Process::~Process() {
 }
 
 const core::Region& Process::region(const ShardName& shard) {
-  return data.shards().find_type(shard.type)->shards[shard.shard.value].region;
+  return data.parts().shards.find_type(shard.type)->shards[shard.shard.value].region;
 }
 
 ShardName Process::shard_of(const Workload& workload, std::uint32_t entity) {
   ShardName shard = workload.shard(entity);
-  if (const runtime::Type* type = data.shards().find_type(shard.type))
+  if (const runtime::Type* type = data.parts().shards.find_type(shard.type))
     shard.shard = type->info->shard_of(workload.id(entity));
   return shard;
 }
 
-std::string Process::state_text() const {
+std::string Process::state_text() {
   std::string out = "  data";
-  for (const runtime::Type& type : data.shards().types()) {
+  for (const runtime::Type& type : data.parts().shards.types()) {
     for (std::uint32_t i = 0; i < type.slots(); ++i) {
       const runtime::Shard& shard = type.shards[i];
       const bool dull =

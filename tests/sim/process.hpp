@@ -102,7 +102,7 @@ class SimMessenger final : public runtime::NodeMessenger, public Caller {
     return Status(plane == nullptr ? Errc::stopped : plane->tell(message));
   }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
-    if (plane != nullptr) return plane->ask(message, timeout, std::move(done));
+    if (plane != nullptr) return (void)plane->ask(message, timeout, std::move(done));
     done({Errc::stopped, {}, {}});
   }
   Result<std::string> ask_and_wait(const Outgoing&, milliseconds) override {
@@ -184,7 +184,7 @@ struct Process {
   [[nodiscard]] const core::Region& region(const ShardName& shard);
   // By the partition map that this process has.
   [[nodiscard]] ShardName shard_of(const Workload& workload, std::uint32_t entity);
-  [[nodiscard]] std::string state_text() const;
+  [[nodiscard]] std::string state_text();
 
   Notes notes;
   std::shared_ptr<SimMessenger> messenger = std::make_shared<SimMessenger>();

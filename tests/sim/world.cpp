@@ -405,7 +405,7 @@ std::string World::unsettled() const {
   }
   if (auto why = unsettled_owners(*table); !why.empty()) return why;
   for (const Node& node : nodes_) {
-    if (auto why = node.data().shards().unsettled(true); !why.empty())
+    if (auto why = node.data().parts().shards.unsettled(true); !why.empty())
       return node.name + ": " + why;
   }
   return {};
@@ -429,7 +429,7 @@ std::string World::unsettled_owners(const AllocationTable& table) const {
     if (rows == nullptr) return type.name + " has no owners";
     if (!rows->unsettled.empty()) return type.name + " has an unsettled map";
     for (const Node& node : nodes_) {
-      const runtime::Type* const known = node.data().shards().find_type(type.name);
+      const runtime::Type* const known = node.data().parts().shards.find_type(type.name);
       if (known == nullptr || known->info->map() != rows->map)
         return node.name + " has another map of " + type.name;
     }

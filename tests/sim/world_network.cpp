@@ -32,7 +32,7 @@ void World::forge(const Node& node, const ControlMessage& command) {
   ++forged.generation.counter;
   Node& other = this->node((node.machine + 1) % machines());
   act(other, Side::data,
-      [&other, forged] { other.data().on_region_command(other.info.key, forged); });
+      [&other, forged] { other.data().cluster().on_region_command(other.info.key, forged); });
 }
 
 void World::publish(const Node& node, const std::string& bytes) {

@@ -138,7 +138,7 @@ void World::renew(Node& node, const NodeInfo& self) {
     node.retiring = kNoNode;
   });
   ledger_.closed(key);
-  marks_.add(old->data.marks());
+  marks_.add(old->data.inspect().marks());
   marks_.add(node.control().marks());
 }
 
@@ -300,7 +300,7 @@ void World::pump(Node& node) {
     again = rejoins || node.process->notes.wake();
   }
   if (config_.breaks.lease_ignored) {
-    node.process->pass(here(node), [&] { node.data().set_strict_until(kNever); });
+    node.process->pass(here(node), [&] { node.data().cluster().set_strict_until(kNever); });
   }
 }
 

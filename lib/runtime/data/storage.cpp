@@ -1,19 +1,20 @@
 #include "runtime/data/storage.hpp"
 
+#include "runtime/data/data_plane.hpp"
 #include "runtime/data/gauges.hpp"
 #include "runtime/durable/durable_runtime.hpp"
 #include "runtime/remember/remember_runtime.hpp"
 
 namespace shardbus::runtime {
 
-Storage::Storage(const Surroundings& node) : entities_(node.entities) {
-  const DataConfig& config = entities_.context.config;
-  if (config.store.custom != nullptr) {
-    durable_ = std::make_unique<DurableRuntime>(
-        DurableRuntime::Surroundings{entities_, node.catalog, node.links, node.ask});
-  }
-  if (config.remember.custom != nullptr)
-    remember_ = std::make_unique<RememberRuntime>(entities_, node.node, node.tell);
+Storage::Storage(DataPlane& plane) : entities_(plane.parts().entities) {
+  DataParts& parts = plane.parts();
+  const auto tell = std::bind_front(&DataPlane::tell, &plane);
+  const auto ask = std::bind_front(&DataPlane::ask, &plane);
+  if (plane.config().store.custom != nullptr)
+    durable_ = std::make_unique<DurableRuntime>(entities_, parts.catalog, parts.links, ask);
+  if (plane.config().remember.custom != nullptr)
+    remember_ = std::make_unique<RememberRuntime>(entities_, parts.node, tell);
   entities_.table.set_storage(durable_.get(), remember_.get());
 }
 

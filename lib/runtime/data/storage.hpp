@@ -7,24 +7,17 @@
 #include <string>
 
 #include "runtime/entity/entity_runtime.hpp"
-#include "runtime/net/links.hpp"
 
 namespace shardbus::runtime {
 
+class DataPlane;
 class DurableRuntime;
 class RememberRuntime;
 
 class Storage {
  public:
-  struct Surroundings {
-    EntityRuntime& entities;
-    const Catalog& catalog;
-    Links& links;
-    std::weak_ptr<NodeMessenger> node;
-    std::function<Errc(const Outgoing&)> tell;
-    std::function<void(const Outgoing&, milliseconds, ReplyCallback)> ask;
-  };
-  explicit Storage(const Surroundings& node);
+  // Stored messages and restarts are sent through `plane`.
+  explicit Storage(DataPlane& plane);
   ~Storage();
   Storage(const Storage&) = delete;
   Storage& operator=(const Storage&) = delete;

@@ -103,7 +103,7 @@ void Driver::on_hosted_types(Time now, std::vector<HostedType> types) {
 
 void Driver::leave(Time now) {
   leaving_ = true;
-  port_.run([](DataPlane& plane) { plane.begin_leave(); });
+  port_.run([](DataPlane& plane) { plane.cluster().begin_leave(); });
   if (!started()) return port_.on_left();
   control_->leave(now);
 }
@@ -159,18 +159,18 @@ void Driver::apply(control::ControlOutput& output) {
       [this](control::DisconnectNode& o) { disconnect(o); },
       [this](control::SendControl& o) {
         port_.run([send = std::move(o)](DataPlane& plane) {
-          plane.reach(send.node);
+          plane.cluster().reach(send.node);
           (void)plane.links().send_control(send.to, send.message);
         });
       },
       [this](control::TellRegion& o) {
         port_.run([self = config_.self.key, command = std::move(o.message)](DataPlane& plane) {
-          plane.on_region_command(self, command);
+          plane.cluster().on_region_command(self, command);
         });
       },
       [this](control::TableChanged& o) {
         table_ = std::make_shared<AllocationTable>(std::move(o.table));
-        port_.run([table = table_](DataPlane& plane) { plane.on_table(*table); });
+        port_.run([table = table_](DataPlane& plane) { plane.cluster().on_table(*table); });
       },
       [](control::Event&) {},  // only observed
       [this](control::LeaveDone&) {
@@ -195,7 +195,7 @@ void Driver::publish(const ControlMessage& message) {
 void Driver::connect(const NodeInfo& node) {
   connected_[node.key] = node;
   port_.subscribe(node);
-  port_.run([node](DataPlane& plane) { plane.connect(node); });
+  port_.run([node](DataPlane& plane) { plane.cluster().connect(node); });
 }
 
 void Driver::disconnect(const control::DisconnectNode& output) {
@@ -208,11 +208,11 @@ void Driver::disconnect(const control::DisconnectNode& output) {
   port_.run([output](DataPlane& plane) {
     switch (output.how) {
       case control::Parting::stranger:
-        return plane.let_go(output.node);
+        return plane.cluster().let_go(output.node);
       case control::Parting::left:
-        return plane.part_from(output.node);
+        return plane.cluster().part_from(output.node);
       case control::Parting::dead:
-        return plane.bury(output.node);
+        return plane.cluster().bury(output.node);
     }
   });
 }
@@ -220,11 +220,13 @@ void Driver::disconnect(const control::DisconnectNode& output) {
 void Driver::sync_cluster() {
   if (control_->cluster_id() != synced_.cluster_id) {
     synced_.cluster_id = control_->cluster_id();
-    port_.run([id = synced_.cluster_id](DataPlane& plane) { plane.set_cluster_id(id); });
+    port_.run([id = synced_.cluster_id](DataPlane& plane) { plane.cluster().set_cluster_id(id); });
   }
   if (control_->known_types() != synced_.known_types) {
     synced_.known_types = control_->known_types();
-    port_.run([types = synced_.known_types](DataPlane& plane) { plane.set_known_types(types); });
+    port_.run([types = synced_.known_types](DataPlane& plane) {
+      plane.cluster().set_known_types(types);
+    });
   }
 }
 
@@ -239,7 +241,8 @@ void Driver::sync_members() {
   for (const Member& member : set.members) {
     if (member.state < MemberState::down) keys.push_back(member.node.key);
   }
-  port_.run([keys = std::move(keys)](DataPlane& plane) { plane.set_agreed_members(keys); });
+  port_.run(
+      [keys = std::move(keys)](DataPlane& plane) { plane.cluster().set_agreed_members(keys); });
 }
 
 // An older member may get the shard, and must then recognise the repeats of what ran here.
@@ -248,7 +251,7 @@ void Driver::sync_fingerprints() {
   const bool by_bytes = control_->member_lacks(kValuesFeature);
   if (std::exchange(synced_.by_bytes, by_bytes) == by_bytes) return;
   port_.run([by_bytes](DataPlane& plane) {
-    plane.set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
+    plane.cluster().set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
   });
 }
 
@@ -267,7 +270,7 @@ void Driver::sync_side(Time now) {
   ClusterSide side = control_->heard_side();
   if (side == synced_.side) return;
   synced_.side = side;
-  port_.run([side = std::move(side)](DataPlane& plane) { plane.set_side(side); });
+  port_.run([side = std::move(side)](DataPlane& plane) { plane.cluster().set_side(side); });
 }
 
 // The lease changes with almost every digest, so nodes without strict types skip it.
@@ -278,13 +281,13 @@ void Driver::sync_lease() {
   const bool granted = synced_.strict_until != Time{};  // must stay revocable
   if (!(strict || granted) || until == synced_.strict_until) return;
   synced_.strict_until = until;
-  port_.run([until](DataPlane& plane) { plane.set_strict_until(until); });
+  port_.run([until](DataPlane& plane) { plane.cluster().set_strict_until(until); });
 }
 
 void Driver::measure(Time now) {
   if (now < synced_.busy_due || !control_->wants_busy()) return;
   synced_.busy_due = now + kBusyInterval;
-  port_.run([](DataPlane& plane) { plane.report_busy(); });
+  port_.run([](DataPlane& plane) { plane.cluster().report_busy(); });
 }
 
 // The list can grow during a leave: another host may fail, or a worker may have just connected.
@@ -293,7 +296,8 @@ void Driver::send_workers_away() {
   if (types == synced_.only_here) return;
   synced_.only_here = types;
   if (types.empty()) return;
-  port_.run([types = std::move(types)](DataPlane& plane) { plane.send_workers_away(types); });
+  port_.run(
+      [types = std::move(types)](DataPlane& plane) { plane.cluster().send_workers_away(types); });
 }
 
 void Driver::rejoin(Time now, std::uint64_t seed) {

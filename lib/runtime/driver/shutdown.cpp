@@ -22,22 +22,24 @@ Shutdown::Shutdown(Time now, Time deadline)
 bool Shutdown::step(Time now, DataPlane& plane, bool working) {
   switch (stage_) {
     case Stage::created:
-      plane.give_up_states();
+      plane.cluster().give_up_states();
       plane.front().say_goodbye();
       stage_ = Stage::draining;
       return true;
     case Stage::draining:
       if (working) deadline_ = std::min(latest_, now + kLimit);
-      if (working || !plane.parted() || (now < own_asks_until_ && plane.asks().asks_itself())) {
+      if (working || !plane.inspect().parted() ||
+          (now < own_asks_until_ && plane.parts().asks.asks_itself())) {
         if (now < deadline_) return false;
         problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
       }
-      plane.sessions().end_credit();
+      plane.parts().sessions.end_credit();
       stage_ = Stage::drained;
       return true;
     case Stage::drained:
       plane.links().say_goodbye();
-      if (plane.sessions().size() > 0) linger_until_ = std::min(deadline_, now + kClientLinger);
+      if (plane.parts().sessions.size() > 0)
+        linger_until_ = std::min(deadline_, now + kClientLinger);
       stage_ = Stage::confirming;
       return true;
     case Stage::confirming:

@@ -6,14 +6,15 @@
 
 namespace shardbus::runtime {
 
-DurableRuntime::DurableRuntime(Surroundings node)
-    : context_(node.entities.context),
-      entities_(node.entities),
+DurableRuntime::DurableRuntime(EntityRuntime& entities, const Catalog& catalog, Links& links,
+                               Outbox::Ask ask)
+    : context_(entities.context),
+      entities_(entities),
       link_(context_, entities_.table.completions()),
       table_(context_, entities_.outputs),
-      outbox_(context_, node.catalog, link_, table_, std::move(node.ask)),
+      outbox_(context_, catalog, link_, table_, std::move(ask)),
       reminders_(context_, link_, table_, outbox_),
-      leases_(entities_, node.links, link_, table_),
+      leases_(entities_, links, link_, table_),
       loader_(read_parts()),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
                            outbox_, reminders_}) {

@@ -13,13 +13,7 @@ namespace shardbus::runtime {
 
 class DurableRuntime final : public DurablePort {
  public:
-  struct Surroundings {
-    EntityRuntime& entities;
-    const Catalog& catalog;
-    Links& links;
-    Outbox::Ask ask;
-  };
-  explicit DurableRuntime(Surroundings node);
+  DurableRuntime(EntityRuntime& entities, const Catalog& catalog, Links& links, Outbox::Ask ask);
   ~DurableRuntime() override { link_.completions()->close(); }
   DurableRuntime(const DurableRuntime&) = delete;
   DurableRuntime& operator=(const DurableRuntime&) = delete;

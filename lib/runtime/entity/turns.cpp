@@ -4,17 +4,6 @@
 
 namespace shardbus::runtime {
 
-Turns::Turns(DataContext& context, Parts parts)
-    : context_(context),
-      table_(parts.table),
-      activations_(parts.activations),
-      calls_(parts.calls),
-      outputs_(parts.outputs),
-      faults_(parts.faults),
-      traffic_(parts.traffic),
-      tracer_(parts.tracer),
-      numbers_(context.self().value / 2) {}  // a hash, so call chains can compare across nodes
-
 std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) {
   EntityShard& shard = *work.shard;
   std::shared_ptr<Turn> turn = shard.backend->make_turn(shard);
@@ -32,14 +21,15 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::activate) {
     turn->resumes = work.state.dormant();
     if (work.state.object() != EntityState::Object::loaded) turn->state = work.state.saved();
-    work.hints.moved_timers = activations_.timers().last_serial();
+    work.hints.moved_timers = parts_.activations.timers().last_serial();
   }
   if (kind == Turn::Kind::deactivate) work.state.on_stopping(work.cell->life);
   turn->concurrent = !work.turns.empty() && work.state.admits(turn->access);
   turn->activates = work.cell->phase() == core::Phase::inactive && !shard.untracked;
   if (turn->activates) {
     const bool separate = kind == Turn::Kind::activate;
-    activations_.begin(shard, *work.cell, separate ? core::Phase::starting : core::Phase::active);
+    parts_.activations.begin(shard, *work.cell,
+                             separate ? core::Phase::starting : core::Phase::active);
   }
   work.involved = true;
   work.state.on_turn_opened(turn->access);
@@ -60,7 +50,7 @@ void Turns::start_clock(Turn& turn) {
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
-  if (work.shard->kind.limit.on_closed(turn.number)) table_.review_limit(work.shard->kind);
+  if (work.shard->kind.limit.on_closed(turn.number)) parts_.table.review_limit(work.shard->kind);
   work.state.on_turn_closed(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
@@ -76,12 +66,12 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   for (Effect& effect : result.effects) {
     if (!turn.durable || result.outcome == TurnOutcome::done ||
         effect.kind == Effect::Kind::passivate)
-      activations_.apply(*turn.shard, *turn.cell, std::move(effect));
+      parts_.activations.apply(*turn.shard, *turn.cell, std::move(effect));
   }
   result.effects.clear();
   if (!result.outcome) return;
   close(work, turn);
-  if (turn.durable && has_run(*result.outcome)) table_.durable()->commit(turn, result);
+  if (turn.durable && has_run(*result.outcome)) parts_.table.durable()->commit(turn, result);
   if (turn.keeps && turn.kind == Turn::Kind::activate) {
     loaded(work, *result.outcome, result.error);
   } else if (has_run(*result.outcome)) {
@@ -94,7 +84,7 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   const bool more = !work.mailbox.empty() || !work.wakes.empty() ||
                     state.stop() != EntityState::Stop::none ||
                     (draining ? work.cell->phase() == core::Phase::active : state.arrived());
-  more ? table_.schedule(work) : table_.tidy(work);
+  more ? parts_.table.schedule(work) : parts_.table.tidy(work);
 }
 
 void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
@@ -105,24 +95,24 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
   const Duration limit = shard.kind.options().slow_handler;
   const Duration took = context_.recent() - turn.since;
   if (took >= limit && limit.count() > 0 && !turn.logged_slow) {
-    activations_.log_slow(shard, cell, turn.method(), took);
+    parts_.activations.log_slow(shard, cell, turn.method(), took);
   }
   if (turn.kind == Turn::Kind::invoke) {
     if (cell.usage != 0 && turn.letters.front()->progress.tick == 0) {
       shard.kind.usage.refresh(cell.usage, context_.recent());
     }
-    if (failed) activations_.handler_failed(shard, cell, turn.method(), error);
+    if (failed) parts_.activations.handler_failed(shard, cell, turn.method(), error);
     if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
       EntityState::on_success(cell.life);
     if (turn.weight > 0)
-      traffic_.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
+      parts_.traffic.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
     end_sharers(turn);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
-      if (!shard.untracked) tracer_.end(*letter, turn.began, failed ? failure : "");
-      if (letter->traits.outbox && letter->call) calls_.acknowledge(*letter->call);
-      table_.recycle(std::move(letter));
+      if (!shard.untracked) parts_.tracer.end(*letter, turn.began, failed ? failure : "");
+      if (letter->traits.outbox && letter->call) parts_.calls.acknowledge(*letter->call);
+      parts_.table.recycle(std::move(letter));
     }
     return;
   }
@@ -143,8 +133,8 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
 void Turns::end_sharers(Turn& turn) {
   while (!turn.sharers.empty()) {
     context_.count(Count::coalesced);
-    tracer_.end(*turn.sharers.front(), turn.since, {});
-    table_.recycle(turn.sharers.pop());
+    parts_.tracer.end(*turn.sharers.front(), turn.since, {});
+    parts_.table.recycle(turn.sharers.pop());
   }
 }
 
@@ -157,9 +147,9 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
     work.state.on_kept();
     ++shard.dormant;
   }
-  activations_.end(shard, cell, turn.reason);
+  parts_.activations.end(shard, cell, turn.reason);
   if (turn.reason == StopReason::moved) work.state.set_saved(std::move(result.saved));
-  work.state.set_has_timers(activations_.timers().has_any(shard.key(), cell.id()));
+  work.state.set_has_timers(parts_.activations.timers().has_any(shard.key(), cell.id()));
   if (shard.active < shard.progress.fewest_active) {
     shard.progress.fewest_active = shard.active;
     shard.progress.advanced = context_.recent();
@@ -173,7 +163,7 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
     work.state.on_fault(error);
     shard.faulted = true;
   } else if (failed && turn.reason == StopReason::moved) {
-    faults_.lose_unsaved(shard, cell, error);
+    parts_.faults.lose_unsaved(shard, cell, error);
   }
 }
 
@@ -182,17 +172,17 @@ void Turns::loaded(Work& work, TurnOutcome outcome, std::string_view error) {
   work.state.on_loaded(outcome == TurnOutcome::done);
   if (work.state.dormant()) ++work.shard->dormant;
   if (outcome == TurnOutcome::inactive) work.state.on_fault(error);
-  activations_.end(*work.shard, *work.cell, std::nullopt);
+  parts_.activations.end(*work.shard, *work.cell, std::nullopt);
   work.shard->progress.advanced = context_.recent();
 }
 
 void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string_view error) {
   EntityShard& shard = *work.shard;
   const bool inactive = outcome == TurnOutcome::inactive;
-  if (turn.durable) outputs_.fail_unsaved(turn.durable->late_replies);
+  if (turn.durable) parts_.outputs.fail_unsaved(turn.durable->late_replies);
   if (turn.durable && outcome == TurnOutcome::expired) {  // a worker sent these for its next turn
     for (Effect& change : turn.durable->timers)
-      activations_.apply(shard, *work.cell, std::move(change));
+      parts_.activations.apply(shard, *work.cell, std::move(change));
   }
   if (turn.kind == Turn::Kind::deactivate) {
     EntityState::on_stop_skipped(work.cell->life);
@@ -200,12 +190,12 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
     // Without a saved state, the object is all there is.
     if (inactive && work.state.saved()) Activations::drop_dormant(work);
     if (inactive) Activations::note(shard, *work.cell, RememberPort::Step::failed_to_start);
-    activations_.end(shard, *work.cell, std::nullopt);
+    parts_.activations.end(shard, *work.cell, std::nullopt);
   }
   if (!turn.sharers.empty()) turn.letters.front()->call->repeats.clear();
   while (!turn.sharers.empty()) turn.letters.push(turn.sharers.pop());
   for (Letter& letter : turn.letters) {
-    if (const CallPtr call = std::move(letter.call)) calls_.withdraw(*call);
+    if (const CallPtr call = std::move(letter.call)) parts_.calls.withdraw(*call);
     letter.progress.operation_slot = 0;
     letter.progress.tick = 0;  // its timer is consumed, so it is an ordinary message now
   }
@@ -213,7 +203,7 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   while (!turn.letters.empty()) {
     std::unique_ptr<Letter> letter = turn.letters.pop();
     if (letter->progress.cancelled) {
-      table_.recycle(std::move(letter));
+      parts_.table.recycle(std::move(letter));
     } else if (inactive) {
       refuse(std::move(letter), turn.durable ? Errc::recovery_failed : Errc::handler_failed, text);
     } else if (outcome == TurnOutcome::expired) {
@@ -232,7 +222,7 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
       first->traits.kind != LetterTraits::Kind::passivate) {
     turn.letters.push(work.mailbox.pop());
   }
-  activations_.handler_failed(*work.shard, *work.cell, turn.method(), error);
+  parts_.activations.handler_failed(*work.shard, *work.cell, turn.method(), error);
   if (turn.durable) {
     context_.count(Count::recovery_failures);
     context_.listener->log(LogLevel::error, "entity.recovery_failed",
@@ -240,7 +230,7 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
   }
   if (!work.state.saved() && !work.state.dormant()) {
     work.state.set_has_timers(false);
-    activations_.timers().cancel_all(work.shard->key(), work.cell->id());
+    parts_.activations.timers().cancel_all(work.shard->key(), work.cell->id());
     return std::string(error);
   }
   if (!work.state.load_failed()) {
@@ -259,17 +249,17 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
     end_sharers(*turn);
-    if (turn->durable) outputs_.fail_unsaved(turn->durable->late_replies);
+    if (turn->durable) parts_.outputs.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
-      tracer_.end(letter, turn->started() ? turn->since : kNever, why);
+      parts_.tracer.end(letter, turn->started() ? turn->since : kNever, why);
       const ReplyAddress caller = letter.reply_address(context_.self());
       const CallPtr call = std::move(letter.call);
       // Only the store and the outbox can have it run again.
       if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
-        calls_.fail(*call, Errc::unknown_outcome, why);
+        parts_.calls.fail(*call, Errc::unknown_outcome, why);
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
-        calls_.answer(caller, {Errc::unknown_outcome, why, {}});
+        parts_.calls.answer(caller, {Errc::unknown_outcome, why, {}});
       }
     }
   }
@@ -277,12 +267,12 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
 
 void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
   if (letter->progress.tick != 0)
-    activations_.timers().consume(letter->progress.tick, context_.now);
+    parts_.activations.timers().consume(letter->progress.tick, context_.now);
   letter->kind->totals.refusals.add(code);
   if (letter->trace != nullptr)
-    tracer_.end(*letter, kNever, Status(code, std::string(text)).message());
-  calls_.answer(letter->reply_address(context_.self()), {code, text, {}});
-  table_.recycle(std::move(letter));
+    parts_.tracer.end(*letter, kNever, Status(code, std::string(text)).message());
+  parts_.calls.answer(letter->reply_address(context_.self()), {code, text, {}});
+  parts_.table.recycle(std::move(letter));
 }
 
 void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view text) {
@@ -290,28 +280,29 @@ void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view t
     return which == Which::all || letter.kept.asker() != kNoNode;
   });
   while (!refused.empty()) refuse(refused.pop(), code, text);
-  table_.schedule(work);
+  parts_.table.schedule(work);
 }
 
 // The caller's own node reports the timeout.
 void Turns::drop_expired(std::unique_ptr<Letter> letter) {
   context_.count(Count::expired_unstarted);
   letter->kind->totals.refusals.add(Errc::expired);
-  tracer_.end(*letter, kNever, "expired: the deadline passed before the handler started");
-  table_.recycle(std::move(letter));
+  parts_.tracer.end(*letter, kNever, "expired: the deadline passed before the handler started");
+  parts_.table.recycle(std::move(letter));
 }
 
 // A durable entity's hook may have changed it.
 void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed) {
   const ReplyAddress caller = letter->reply_address(context_.self());
-  tracer_.end(*letter, Time{}, {});
-  table_.recycle(std::move(letter));
+  parts_.tracer.end(*letter, Time{}, {});
+  parts_.table.recycle(std::move(letter));
   if (!caller.valid()) return;
   const auto answer = [this, caller, changed](bool committed) {
-    calls_.answer(caller, committed ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
+    parts_.calls.answer(caller, committed
+                                    ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
                                     : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
   };
-  shard.kind.durable != nullptr ? outputs_.after_commit(shard.output, answer) : answer(true);
+  shard.kind.durable != nullptr ? parts_.outputs.after_commit(shard.output, answer) : answer(true);
 }
 
 }  // namespace shardbus::runtime

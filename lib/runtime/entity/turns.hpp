@@ -22,7 +22,7 @@ class Turns {
     TrafficMeter& traffic;
     Tracer& tracer;
   };
-  Turns(DataContext& context, Parts parts);
+  Turns(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
   // The caller passes it to Backend::start.
   std::shared_ptr<Turn> open(Work& work, Turn::Kind kind, Letters letters);
@@ -53,14 +53,9 @@ class Turns {
   std::string activation_failed(Work& work, Turn& turn, std::string_view error);
 
   DataContext& context_;
-  EntityTable& table_;
-  Activations& activations_;
-  Calls& calls_;
-  Outputs& outputs_;
-  MoveFaults& faults_;
-  TrafficMeter& traffic_;
-  Tracer& tracer_;
-  std::uint64_t numbers_;
+  Parts parts_;
+  // A hash, so that call chains can compare across nodes.
+  std::uint64_t numbers_ = context_.self().value / 2;
 };
 
 }  // namespace shardbus::runtime

@@ -139,14 +139,14 @@ void AdminAnswers::data_entries(const DataStatus& data) {
 }
 
 void AdminAnswers::status() {
-  const DataStatus data = plane_.status();
+  const DataStatus data = plane_.inspect().status();
   std::string why = why_not_ready(view_, 1);
   if (why.empty()) why = data.unsettled;
   out_.map(30);
   cluster_entries();
   data_entries(data);
   out_.entry("cluster", plane_.config().cluster);
-  out_.entry("uptime_ms", static_cast<std::uint64_t>(plane_.uptime().count()));
+  out_.entry("uptime_ms", static_cast<std::uint64_t>(plane_.inspect().uptime().count()));
   out_.entry("ready", why.empty());
   out_.entry("why", why);
   out_.value(std::string_view("founded_anew_ms"));
@@ -208,7 +208,7 @@ void AdminAnswers::shards(const std::string& only) {
   out_.array(count);
   for (const TypeTable& type : view_.table->types) {
     if (!wanted(type)) continue;
-    const Type* local = plane_.shards().find_type(type.name);
+    const Type* local = plane_.parts().shards.find_type(type.name);
     out_.map(3);
     out_.entry("type", type.name);
     out_.entry("shard_count", type.shard_count);
@@ -229,7 +229,7 @@ void AdminAnswers::shards(const std::string& only) {
 
 // What moves of the shards of this node would take along.
 void AdminAnswers::load(const std::string& only) {
-  const std::vector<ShardLoad> loads = plane_.loads(only);
+  const std::vector<ShardLoad> loads = plane_.inspect().loads(only);
   out_.array(loads.size());
   for (const ShardLoad& one : loads) {
     out_.array(4);
@@ -273,7 +273,7 @@ void AdminAnswers::owners(const std::string& only) {
 }
 
 Status AdminAnswers::where(const EntityName& entity) {
-  const Type* type = plane_.shards().find_type(entity.type);
+  const Type* type = plane_.parts().shards.find_type(entity.type);
   const std::string_view tag = hash_tag(entity.id);
   std::array<char, 17> hash{};
   std::snprintf(hash.data(), hash.size(), "%016llx", static_cast<unsigned long long>(fnv1a64(tag)));

@@ -38,9 +38,9 @@ Result<std::string> admin_entities(std::string_view payload, DataPlane& plane) {
     return Status(Errc::invalid_argument,
                   "limit is " + std::to_string(limit) + "; allowed: 1 to 1000");
   }
-  if (plane.shards().find_type(given->type) == nullptr)
+  if (plane.parts().shards.find_type(given->type) == nullptr)
     return Status(Errc::no_such_type, given->type);
-  std::vector<std::string> ids = plane.entity_ids(given->type, given->after, limit + 1);
+  std::vector<std::string> ids = plane.inspect().entity_ids(given->type, given->after, limit + 1);
   const bool more = ids.size() > limit;
   if (more) ids.pop_back();
   AdminWriter out;
@@ -55,9 +55,9 @@ Result<std::string> admin_entities(std::string_view payload, DataPlane& plane) {
 Result<std::string> admin_entity(std::string_view payload, DataPlane& plane) {
   const auto given = unpack<EntityArguments>(payload);
   if (!given) return given.error();
-  const Type* const type = plane.shards().find_type(given->type);
+  const Type* const type = plane.parts().shards.find_type(given->type);
   if (type == nullptr) return Status(Errc::no_such_type, given->type);
-  const EntityActivity activity = plane.activity(*type->info, given->id);
+  const EntityActivity activity = plane.inspect().activity(*type->info, given->id);
   AdminWriter out;
   out.map(3);
   out.entry("active", activity.active);
@@ -70,7 +70,7 @@ Result<std::string> admin_move_faults(std::string_view payload, DataPlane& plane
   const auto given = unpack<FaultArguments>(payload);
   if (!given) return given.error();
   const auto wanted = [&](const MoveFault& fault) { return fault.serial > given->after; };
-  const std::deque<MoveFault>& faults = plane.move_faults().recent();
+  const std::deque<MoveFault>& faults = plane.inspect().move_faults().recent();
   AdminWriter out;
   out.array(static_cast<std::size_t>(std::ranges::count_if(faults, wanted)));
   for (const MoveFault& fault : faults) {
@@ -86,7 +86,7 @@ Result<std::string> admin_move_faults(std::string_view payload, DataPlane& plane
 }
 
 std::string admin_stats(DataPlane& plane) {
-  const std::vector<TypeStats> types = plane.type_stats();
+  const std::vector<TypeStats> types = plane.inspect().type_stats();
   AdminWriter out;
   out.map(2);
   out.entry("node", plane.config().self.name);

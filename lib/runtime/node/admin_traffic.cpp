@@ -124,12 +124,12 @@ Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
                                               std::to_string(shards) +
                                               "; allowed: at most 100 keys and 8192 shards");
   }
-  const RecentTraffic traffic = plane.recent_traffic(keys);
+  const RecentTraffic traffic = plane.inspect().recent_traffic(keys);
   AdminWriter out;
   out.map(4);
   out.entry("window_ms", std::chrono::round<milliseconds>(traffic.window).count());
   out.value(std::string_view("types"));
-  write_type_traffic(out, plane.shards(), traffic);
+  write_type_traffic(out, plane.parts().shards, traffic);
   out.value(std::string_view("shards"));
   const std::size_t listed = std::min<std::size_t>(shards, traffic.shards.size());
   out.array(listed);
@@ -144,7 +144,7 @@ std::string admin_metrics(DataPlane& plane) {
   std::vector<std::string_view> totals(kCountNames.begin(), kCountNames.end());
   totals.insert(totals.end(), {"stale_commands", "stream_repeats", "stream_gaps",
                                "poll_net_catches", "auth_failures", "handshakes_closed"});
-  const NodeMeters& meters = plane.meters();
+  const NodeMeters& meters = plane.parts().context.meters;
   AdminWriter out;
   out.map(7);
   out.entry("totals", totals);
@@ -154,7 +154,7 @@ std::string admin_metrics(DataPlane& plane) {
   write_histogram(out, "commit", meters.commit);
   out.value(std::string_view("pools"));
   write_pools(out, plane.config().pools());
-  const std::vector<TypeStats> types = plane.type_stats();
+  const std::vector<TypeStats> types = plane.inspect().type_stats();
   out.value(std::string_view("types"));
   out.array(types.size());
   for (const TypeStats& type : types) write_type_metrics(out, type);

@@ -305,7 +305,7 @@ void ControlLoop::answer_history(const AdminCall& call) {
       history_.answer(transport::now(), call.method, call.payload, hosting);
   link_.run([to = ReplyAddress{call.asker.value, call.slot}, answer = std::move(answer),
              traced = history_.traced_until()](DataPlane& plane) {
-    plane.trace_entities_until(traced);
+    plane.cluster().trace_entities_until(traced);
     answer_result(plane, to, answer);
   });
 }

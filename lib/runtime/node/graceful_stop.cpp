@@ -17,7 +17,7 @@ constexpr Duration kPartingReserve = std::chrono::seconds(1);
 
 std::uint64_t uncommitted_changes(DataPlane& plane) {
   std::map<std::string, std::uint64_t> gauges;
-  if (plane.storage() != nullptr) plane.storage()->add_counters(gauges);
+  if (plane.parts().storage != nullptr) plane.parts().storage->add_counters(gauges);
   return gauges["uncommitted"];
 }
 
@@ -26,16 +26,16 @@ std::uint64_t uncommitted_changes(DataPlane& plane) {
 void GracefulStop::run() {
   node_.link.slice_inbox();
   node_.link.run([deadline = deadline_, baseline = baseline_](DataPlane& plane) {
-    const MoveFaults& faults = plane.move_faults();
+    const MoveFaults& faults = plane.inspect().move_faults();
     *baseline = {transport::now(), faults.last_serial(), faults.lost_tells()};
-    plane.leave_by(deadline);
+    plane.cluster().leave_by(deadline);
   });
   left_ = hand_over();
   if (left_) return part();
   node_.link.run_and_wait([this](DataPlane& plane) {
     if (node_.stopped) return;
-    plane.name_stranded();
-    plane.give_up_states();
+    plane.cluster().name_stranded();
+    plane.cluster().give_up_states();
   });
 }
 
@@ -48,7 +48,8 @@ bool GracefulStop::hand_over() {
     if (node_.control.leaves_last()) admit(Senders::handlers);
     const bool before = working;
     node_.link.run_and_wait([&](DataPlane& plane) {
-      working = !node_.stopped && transport::now() < cutoff && plane.owes(baseline_->began);
+      working =
+          !node_.stopped && transport::now() < cutoff && plane.inspect().owes(baseline_->began);
     });
     if (working != before) node_.control.set_working(working);
     if (node_.control.wait_left(transport::now() + kWorkLook)) return true;
@@ -63,8 +64,8 @@ void GracefulStop::part() {
     bool advanced = false;
     node_.link.run_and_wait([&](DataPlane& plane) {
       if (node_.stopped) return;
-      const bool working =
-          plane.owes(baseline_->began) || plane.drains() || uncommitted_changes(plane) > 0;
+      const bool working = plane.inspect().owes(baseline_->began) || plane.inspect().drains() ||
+                           uncommitted_changes(plane) > 0;
       advanced = shutdown.step(transport::now(), plane, working);
     });
     if (shutdown.closed()) admit(Senders::none);
@@ -86,9 +87,9 @@ Status GracefulStop::outcome(DataPlane& plane) const {
   const auto add = [&text](const std::string& loss) {
     if (!loss.empty()) text.append(text.empty() ? "" : "; ").append(loss);
   };
-  const MoveFaults& faults = plane.move_faults();
+  const MoveFaults& faults = plane.inspect().move_faults();
   const std::uint64_t unhandled =
-      plane.owed(baseline_->began) + faults.lost_tells() - baseline_->lost_tells;
+      plane.inspect().owed(baseline_->began) + faults.lost_tells() - baseline_->lost_tells;
   if (unhandled > 0) {
     add(std::to_string(unhandled) + " of the accepted messages went unhandled: allow more time, " +
         "or keep another host of their types running");

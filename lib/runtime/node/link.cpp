@@ -131,7 +131,7 @@ void Link::watch(Time now) {
   pulse_ = now;
   if (pass_began_.load(std::memory_order_relaxed) > now - kStuck) return;
   // Only the calling thread replaces the plane.
-  if (Storage* const storage = plane_->storage()) storage->keep_leases(now);
+  if (Storage* const storage = plane_->parts().storage.get()) storage->keep_leases(now);
   front_.read_ahead(now);
   peer_.read_ahead(now);
   reactor_.wake();
@@ -156,7 +156,7 @@ transport::ReadOutcome Link::read(const transport::Ready& ready) {
   PeerHandler peer(*this);
   const std::size_t from_peers = peer_.drain(peer, ready, kReadBudget);
   const std::size_t from_front = front_.drain(front, ready, kReadBudget);
-  plane_->sessions().set_backlog(from_front == kReadBudget);
+  plane_->parts().sessions.set_backlog(from_front == kReadBudget);
   const transport::ReadOutcome from_dealers = dealers_.drain(*this, ready, kReadBudget);
   return {from_dealers.any || from_peers + from_front > 0,
           from_dealers.more || from_peers == kReadBudget || from_front == kReadBudget};

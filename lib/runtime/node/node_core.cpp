@@ -333,7 +333,7 @@ Status NodeCore::tell(const Outgoing& message) {
   Errc outcome = Errc::ok;
   const auto tell = [&](DataPlane& plane) {
     outcome = plane.tell(message);
-    if (outcome != Errc::ok) plane.meters().refused_tells.add(outcome);
+    if (outcome != Errc::ok) plane.parts().context.meters.refused_tells.add(outcome);
   };
   if (!link_->try_run(tell)) {
     ReplyCallback nobody;
@@ -417,8 +417,9 @@ Status NodeCore::flush(milliseconds timeout) {
   const auto outcome = std::make_shared<std::promise<Status>>();
   std::future<Status> flushed = outcome->get_future();
   link_->run([outcome](DataPlane& plane) {
-    if (plane.storage() == nullptr) return outcome->set_value({});
-    plane.storage()->flush([outcome](Status written) { outcome->set_value(std::move(written)); });
+    if (plane.parts().storage == nullptr) return outcome->set_value({});
+    plane.parts().storage->flush(
+        [outcome](Status written) { outcome->set_value(std::move(written)); });
   });
   if (flushed.wait_for(std::min(timeout, kLongestDelay)) == std::future_status::ready)
     return flushed.get();
@@ -437,7 +438,7 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
   }
   return readiness_.wait(timeout, members, [this] {
     std::string why;
-    link_->run_and_wait([&](DataPlane& plane) { why = plane.shards().unsettled(); });
+    link_->run_and_wait([&](DataPlane& plane) { why = plane.parts().shards.unsettled(); });
     return why;
   });
 }

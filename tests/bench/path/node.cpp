@@ -136,11 +136,12 @@ void Node::take_shards() {
   const NodeKey self = info_of(index_).key;
   for (std::uint32_t shard = 0; shard < kShards; ++shard) {
     if (owner_of(shard) != index_) continue;
-    plane_->on_region_command(self, RehomeShard{{kType, ShardId{shard}}, kShards, kGeneration, {}});
+    plane_->cluster().on_region_command(
+        self, RehomeShard{{kType, ShardId{shard}}, kShards, kGeneration, {}});
   }
-  plane_->on_table(table_of_all());
+  plane_->cluster().on_table(table_of_all());
   for (std::size_t other = 0; other < kNodes; ++other) {
-    if (other != index_) plane_->connect(info_of(other));
+    if (other != index_) plane_->cluster().connect(info_of(other));
   }
 }
 

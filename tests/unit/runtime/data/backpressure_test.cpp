@@ -41,13 +41,13 @@ class BackpressureTest : public PlaneTest {
 
   BackpressureTest() : owner_(1, small_buffers(), &pool_), gateway_(2, small_buffers()) {
     pass(owner_, [&] {
-      owner_.plane->connect(info_of(2));
+      owner_.plane->cluster().connect(info_of(2));
       owner_.plane->links().on_connected(key_of(2));
       owner_.host("echo");
       owner_.own("echo");
     });
     pass(gateway_, [&] {
-      gateway_.plane->connect(info_of(1));
+      gateway_.plane->cluster().connect(info_of(1));
       gateway_.plane->links().on_connected(key_of(1));
       gateway_.owner("echo", key_of(1));
     });
@@ -116,7 +116,8 @@ class BackpressureTest : public PlaneTest {
     step();
   }
   std::uint64_t counted(const std::string& name) {
-    return owner_.plane->status().counters.at(name) + gateway_.plane->status().counters.at(name);
+    return owner_.plane->inspect().status().counters.at(name) +
+           gateway_.plane->inspect().status().counters.at(name);
   }
   Errc tell_from(TestNode& node, std::string_view id, bool from_entity = false) {
     Errc outcome = Errc::ok;

@@ -29,10 +29,10 @@ TEST_F(DataPlaneTest, LocalEntityAnswers) {
 }
 
 TEST_F(DataPlaneTest, WhoLeavesWaitsForWhatHasNotGoneOut) {
-  EXPECT_TRUE(a_.plane->parted());
+  EXPECT_TRUE(a_.plane->inspect().parted());
   Outcome outcome;
   ask_a(outcome);
-  EXPECT_FALSE(a_.plane->parted());
+  EXPECT_FALSE(a_.plane->inspect().parted());
 }
 
 TEST_F(DataPlaneTest, WhatWaitsForAnOwnerMayBeAskedAgainOfTheNextIncarnation) {
@@ -69,7 +69,8 @@ TEST_F(DataPlaneTest, AFormerOwnerFencesBothOfItsWaysBeforeASplit) {
   pass(a_, [&] {
     a_.host("log");
     a_.own("log");
-    a_.plane->on_region_command(key_of(1), BeginHandoff{shard, entry.generation, entry.owner});
+    a_.plane->cluster().on_region_command(key_of(1),
+                                          BeginHandoff{shard, entry.generation, entry.owner});
   });
   exchange();
   pass(a_, [&] { a_.owner("log", entry.owner, 2); });
@@ -79,7 +80,7 @@ TEST_F(DataPlaneTest, AFormerOwnerFencesBothOfItsWaysBeforeASplit) {
                                  {"log", kShards, {}},
                                  {shard.shard},
                                  entry};
-  pass(a_, [&] { a_.plane->on_region_command(key_of(1), prepare); });
+  pass(a_, [&] { a_.plane->cluster().on_region_command(key_of(1), prepare); });
   for (const wire::Kind way : {wire::Kind::stream_fence, wire::Kind::fence}) {
     EXPECT_TRUE(a_.listener.control.empty());
     ASSERT_EQ(a_.wire.link.size(), 1U);
@@ -130,10 +131,10 @@ TEST_F(DataPlaneTest, ACallbackDoesNotOvertakeWhatIsStillHeld) {
     (void)node.plane->tell({"log", "y", "note", "held before"});
   });
   pass(node, [&] {
-    node.plane->on_region_command(key_of(1),
-                                  RehomeShard{{"log", ShardId{0}}, 1, TestNode::generation(), {}});
+    node.plane->cluster().on_region_command(
+        key_of(1), RehomeShard{{"log", ShardId{0}}, 1, TestNode::generation(), {}});
     TypeTable rows{"log", 1, {TableEntry{key_of(1), TestNode::generation()}}};
-    node.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
+    node.plane->cluster().on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
   });
   pass(node, [&] { executor.run(); });
   EXPECT_EQ(refused, 1);
@@ -152,15 +153,15 @@ TEST_F(DataPlaneTest, APlaneThatFollowsAnotherCountsOn) {
   ASSERT_EQ(outcome.times, 1);
   later(5s);
   pass(former);
-  const auto before = former.plane->status().counters;
+  const auto before = former.plane->inspect().status().counters;
   EXPECT_EQ(before.at("replies") + before.at("errors_answered"), 1U);
   TestNode next(1);
   pass(next, [&] { next.plane->count_on(*former.plane); });
-  const auto after = next.plane->status().counters;
+  const auto after = next.plane->inspect().status().counters;
   for (const std::string_view name : kCountNames) {
     EXPECT_EQ(after.at(std::string(name)), before.at(std::string(name))) << name;
   }
-  EXPECT_GE(next.plane->uptime(), 5s);
+  EXPECT_GE(next.plane->inspect().uptime(), 5s);
 }
 
 TEST_F(DataPlaneTest, SaysInWordsWhyShardsCannotBeReached) {
@@ -168,9 +169,9 @@ TEST_F(DataPlaneTest, SaysInWordsWhyShardsCannotBeReached) {
   pass(node, [&] {
     node.host("echo");
     node.owner("echo", key_of(2));
-    node.plane->bury(key_of(2));
+    node.plane->cluster().bury(key_of(2));
   });
-  EXPECT_EQ(node.plane->status().unsettled,
+  EXPECT_EQ(node.plane->inspect().status().unsettled,
             "shard 0 of echo was owned by a node that is gone, and has no new owner yet, and " +
                 std::to_string(kShards - 1) + " more shards wait");
 }
@@ -189,7 +190,7 @@ TEST_F(DataPlaneTest, WhatAnEntityThatWasLeftBehindAnswersDoesNotCount) {
     node.ask({"echo", "id", "silence", "x"}, 60s, running);
     node.ask({"echo", "id", "say", "x"}, 60s, waiting);
     executor.begin();
-    node.plane->on_region_command(
+    node.plane->cluster().on_region_command(
         key_of(9),
         BeginHandoff{{"echo", shard_of("id", kShards)}, TestNode::generation(2), key_of(2)});
   });
@@ -199,7 +200,8 @@ TEST_F(DataPlaneTest, WhatAnEntityThatWasLeftBehindAnswersDoesNotCount) {
   pass(node, [&] { executor.run(); });
   EXPECT_EQ(running.times, 1);
   EXPECT_EQ(waiting.times, 0);
-  EXPECT_EQ(node.plane->status().counters.at("parked_in_moves"), 3U) << "head, message and tail";
+  EXPECT_EQ(node.plane->inspect().status().counters.at("parked_in_moves"), 3U)
+      << "head, message and tail";
 }
 
 // Neither a move nor a loss of the shard waits for what the pool has not begun, and the pool never
@@ -216,10 +218,10 @@ TEST_F(DataPlaneTest, WhatThePoolHasNotBegunMovesOn) {
   Outcome moved;
   pass(node, [&] {
     node.ask({"log", "id", "note", "x"}, 60s, moved);
-    node.plane->on_region_command(key_of(9),
-                                  BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node.plane->cluster().on_region_command(
+        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  EXPECT_EQ(node.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node.plane->parts().shards.find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
   pass(node, [&] { executor.run(); });
   EXPECT_TRUE(notes.empty());
@@ -253,8 +255,8 @@ TEST_F(DataPlaneTest, TellsThatStillWaitAtTheEndAreCountedAndTold) {
     EXPECT_EQ(a_.plane->tell({"other", "x", "say", "for its type"}), Errc::ok);
     a_.plane->abandon(Errc::stopped, "the node stopped");
   });
-  EXPECT_EQ(a_.plane->status().counters["tells_dropped"], 2U);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["tells_dropped"], 2U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 0U);
 }
 
 TEST_F(DataPlaneTest, AHandlerSeesTheNodeThatSentTheMessage) {
@@ -333,19 +335,19 @@ TEST_F(DataPlaneTest, APingDoesNotOvertakeWhatTheSamePassSends) {
   exchange();
   EXPECT_EQ(outcome.error, Errc::ok);
   EXPECT_EQ(outcome.payload, "hello");
-  EXPECT_EQ(b_.plane->status().counters["no_session"], 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["no_session"], 0U);
 }
 
 TEST_F(DataPlaneTest, MoreTypesThanTheProtocolAllowsAreNotTaken) {
   for (std::uint32_t i = 0; i < wire::kTypesMax; ++i) a_.host("t" + std::to_string(i));
-  EXPECT_EQ(a_.plane->router().add_type("one-more", kShards), nullptr);
-  EXPECT_NE(a_.plane->router().add_type("t7", kShards), nullptr);
+  EXPECT_EQ(a_.plane->parts().router.add_type("one-more", kShards), nullptr);
+  EXPECT_NE(a_.plane->parts().router.add_type("t7", kShards), nullptr);
 }
 
 TEST_F(DataPlaneTest, MoreShardsThanATableHoldsAreNotTaken) {
-  EXPECT_NE(a_.plane->router().add_type("large", 65536), nullptr);
-  EXPECT_EQ(a_.plane->router().add_type("larger", 16384), nullptr);
-  EXPECT_NE(a_.plane->router().add_type("small", 8192), nullptr);
+  EXPECT_NE(a_.plane->parts().router.add_type("large", 65536), nullptr);
+  EXPECT_EQ(a_.plane->parts().router.add_type("larger", 16384), nullptr);
+  EXPECT_NE(a_.plane->parts().router.add_type("small", 8192), nullptr);
 }
 
 // Whoever hears of an expired message may send the next one from within the callback.
@@ -370,8 +372,8 @@ TEST_F(DataPlaneTest, ExpiredAsksMayBeRepeatedInTheirCallbacks) {
     pass(a_);
   }
   EXPECT_EQ(ended, 50);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 0U);
-  EXPECT_EQ(a_.plane->status().counters["held_bytes"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_bytes"], 0U);
 }
 
 // A client had written the address into a payload. The envelope with it broke the link, and all
@@ -383,7 +385,7 @@ TEST_F(DataPlaneTest, AnAnswerToAnAddressThatCannotBeGoesNowhere) {
     a_.plane->answer({UINT64_MAX, 1}, {Errc::ok, {}, "x"});
   });
   EXPECT_TRUE(a_.wire.link.empty());
-  EXPECT_EQ(a_.plane->status().counters["late_answers"], 2U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["late_answers"], 2U);
 }
 
 // More than the way back holds: whoever asked hears at once that there is no reply.
@@ -449,13 +451,15 @@ TEST_F(DataPlaneTest, UserCodeThatThrowsHarmsNobody) {
   const auto move = [&](std::uint64_t counter) {
     const Generation next{Term{1}, NodeKey{9}, counter};
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      a_.plane->on_region_command(key_of(1), BeginHandoff{{"bad", ShardId{i}}, next, key_of(2)});
+      a_.plane->cluster().on_region_command(key_of(1),
+                                            BeginHandoff{{"bad", ShardId{i}}, next, key_of(2)});
     }
   };
   pass(a_, [&] { move(5); });
-  EXPECT_EQ(a_.plane->status().counters["states_lost"], 0U);
-  EXPECT_EQ(a_.plane->status().counters["moves_refused"], 1U);
-  EXPECT_EQ(a_.plane->status().shards_owned, kShards + 1);  // those of "none", and the refused one
+  EXPECT_EQ(a_.plane->inspect().status().counters["states_lost"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["moves_refused"], 1U);
+  EXPECT_EQ(a_.plane->inspect().status().shards_owned,
+            kShards + 1);  // those of "none", and the refused one
 }
 
 // A joiner that was slow is forgotten and then comes in all the same.
@@ -465,7 +469,7 @@ TEST_F(DataPlaneTest, DeadNodeIsUnknownOutcomeAndTheNextAskWaitsForTheNextTable)
   Outcome first;
   ask_a(first, "silence");
   exchange();
-  pass(a_, [&] { a_.plane->bury(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(2)); });
   EXPECT_EQ(first.error, Errc::unknown_outcome);
   Outcome second;
   ask_a(second);
@@ -478,9 +482,10 @@ TEST_F(DataPlaneTest, DeadNodeIsUnknownOutcomeAndTheNextAskWaitsForTheNextTable)
     TypeTable rows{"echo", kShards, {}};
     rows.entries.assign(kShards, TableEntry{key_of(1), next});
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      a_.plane->on_region_command(key_of(1), RehomeShard{{"echo", ShardId{i}}, kShards, next, {}});
+      a_.plane->cluster().on_region_command(key_of(1),
+                                            RehomeShard{{"echo", ShardId{i}}, kShards, next, {}});
     }
-    a_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
+    a_.plane->cluster().on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
   });
   EXPECT_EQ(second.times, 1);
   EXPECT_EQ(second.payload, "hello");
@@ -582,10 +587,10 @@ TEST_F(DataPlaneTest, FreezeOfAnOlderTermIsAnswered) {
     a_.host("echo");
     const ShardName shard{"echo", ShardId{0}};
     const Generation old{Term{1}, NodeKey{9}, 5};
-    a_.plane->on_region_command(key_of(1), PrepareHandoff{shard, old, key_of(2)});
-    a_.plane->on_region_command(key_of(1), ReportRequest{Term{2}, key_of(1)});
+    a_.plane->cluster().on_region_command(key_of(1), PrepareHandoff{shard, old, key_of(2)});
+    a_.plane->cluster().on_region_command(key_of(1), ReportRequest{Term{2}, key_of(1)});
     a_.listener.control.clear();
-    a_.plane->on_region_command(key_of(1), FreezeShard{shard, old, key_of(2)});
+    a_.plane->cluster().on_region_command(key_of(1), FreezeShard{shard, old, key_of(2)});
   });
   ASSERT_EQ(a_.listener.control.size(), 1U);
   const auto* answer = std::get_if<RegionAnswer>(&a_.listener.control[0]);
@@ -604,10 +609,13 @@ TEST_F(DataPlaneTest, WhatWasGivenToADeadNodeIsReported) {
     a_.own("echo");
   });
   pass(a_, [&] {
-    a_.plane->on_region_command(self, BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    a_.plane->cluster().on_region_command(self,
+                                          BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  pass(a_, [&] { a_.plane->topology().on_gone(key_of(2), "its process ended"); });
-  pass(a_, [&] { a_.plane->on_region_command(self, ReportRequest{Term{1}, NodeKey{9}}); });
+  pass(a_, [&] { a_.plane->parts().topology.on_gone(key_of(2), "its process ended"); });
+  pass(a_, [&] {
+    a_.plane->cluster().on_region_command(self, ReportRequest{Term{1}, NodeKey{9}});
+  });
   ASSERT_FALSE(a_.listener.control.empty());
   const auto& report = std::get<RegionReport>(a_.listener.control.back());
   const auto line = std::find_if(report.shards.begin(), report.shards.end(),

@@ -29,7 +29,7 @@ class LeaverTest : public PlaneTest {
     for (int i = first; i <= sender; ++i) nodes_.push_back(std::make_unique<TestNode>(i));
     for (const auto& from : nodes_) {
       pass(*from, [&] {
-        for (int to = first; to <= sender; ++to) from->plane->connect(info_of(to));
+        for (int to = first; to <= sender; ++to) from->plane->cluster().connect(info_of(to));
         for (int to = first; to <= sender; ++to) from->plane->links().on_connected(key_of(to));
         from->host_type("echo",
                         [this](const Context&) { return std::make_unique<Noter>(handled_); });
@@ -85,7 +85,7 @@ class LeaverTest : public PlaneTest {
   void command(Role role, std::uint64_t number, Role other) {
     for (std::uint32_t i = 0; i < kShards; ++i) {
       const Command each{{"echo", ShardId{i}}, TestNode::generation(number), key(other)};
-      pass(node(role), [&] { node(role).plane->on_region_command(key(first), each); });
+      pass(node(role), [&] { node(role).plane->cluster().on_region_command(key(first), each); });
     }
     exchange();
   }
@@ -100,7 +100,7 @@ class LeaverTest : public PlaneTest {
   }
   // Some passes after that node is no member any more.
   void part(Role from = leaver) {
-    pass(node(first), [&] { node(first).plane->part_from(key(from)); });
+    pass(node(first), [&] { node(first).plane->cluster().part_from(key(from)); });
     for (int i = 0; i < 10; ++i) {
       later(5ms);
       for (const auto& node : nodes_) pass(*node);
@@ -127,7 +127,7 @@ TEST_F(LeaverTest, WhatAForwarderStillGetsGoesPastTheLeaver) {
   move(leaver, next, 3);
   part();
   ASSERT_TRUE(parted());
-  pass(node(first), [&] { node(first).plane->topology().on_goodbye(key(leaver)); });
+  pass(node(first), [&] { node(first).plane->parts().topology.on_goodbye(key(leaver)); });
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.times, 0);
   arrive_late();
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.error, Errc::ok);
@@ -164,7 +164,7 @@ TEST_F(LeaverTest, WhatAForwarderKeepsIsBounded) {
   for (int i = 0; i < 80; ++i) {
     pass(node(first), [&] { node(first).plane->front().on_frame(kClient, false, bytes); });
   }
-  auto counters = node(first).plane->status().counters;
+  auto counters = node(first).plane->inspect().status().counters;
   EXPECT_LE(counters["link_stream_bytes"], counters["link_stream_bytes_limit"]);
   EXPECT_GT(counters["link_stream_bytes"], 60'000'000U);
   EXPECT_EQ(counters["tells_dropped"], counters["over_credit"]);
@@ -286,7 +286,8 @@ TEST_F(ClientTest, AnOldFenceDoesNotCoverLaterMessages) {
   tell(sender, "2");
   arrive_late();
   ASSERT_EQ(answers(sender).size(), 1U);
-  EXPECT_EQ(node(sender).plane->shards().proxied().size(), 1U) << "the next fence must follow 2";
+  EXPECT_EQ(node(sender).plane->parts().shards.proxied().size(), 1U)
+      << "the next fence must follow 2";
 }
 
 // The same where the type was not known here when the first message came.
@@ -308,7 +309,7 @@ TEST_F(ClientTest, OneWayForWhatCameBeforeItsType) {
     TestNode& here = node(sender);
     here.host_type("new", [this](const Context&) { return std::make_unique<Noter>(handled_); });
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      here.plane->on_region_command(
+      here.plane->cluster().on_region_command(
           key(first), RehomeShard{{"new", ShardId{i}}, kShards, TestNode::generation(1), {}});
     }
   });
@@ -322,7 +323,7 @@ TEST_F(ClientTest, OneWayForWhatCameBeforeItsType) {
 // The table itself may be as it was; clients need to know whom not to wait for.
 TEST_F(ClientTest, ATableComesWhenANodeIsGone) {
   (void)std::exchange(node(first).wire.front[kClient], {});
-  pass(node(first), [&] { node(first).plane->topology().on_gone(key(leaver), "it died"); });
+  pass(node(first), [&] { node(first).plane->parts().topology.on_gone(key(leaver), "it died"); });
   later(20ms);
   pass(node(first));
   const Envelopes got(std::exchange(node(first).wire.front[kClient], {}));
@@ -357,7 +358,7 @@ TEST_F(LeaverTest, WhatComesWhileTheWayChangesWaits) {
   slow_ = true;
   std::vector<Outcome> outcomes(3);
   for (Outcome& outcome : outcomes) ask(outcome, "e1");
-  pass(node(first), [&] { node(first).plane->part_from(key(leaver)); });
+  pass(node(first), [&] { node(first).plane->cluster().part_from(key(leaver)); });
   later(5ms);
   pass(node(first));
   const auto fences = std::exchange(node(first).wire.link, {});
@@ -372,7 +373,7 @@ TEST_F(LeaverTest, WhatComesWhileTheWayChangesWaits) {
 TEST_F(LeaverTest, TheNodeBehindTheLeaverMayLeaveToo) {
   move(first, leaver, 2);
   move(leaver, next, 3);
-  pass(node(first), [&] { node(first).plane->part_from(key(leaver)); });
+  pass(node(first), [&] { node(first).plane->cluster().part_from(key(leaver)); });
   later(5ms);
   pass(node(first));
   const auto fences = std::exchange(node(first).wire.link, {});

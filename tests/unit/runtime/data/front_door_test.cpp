@@ -73,7 +73,7 @@ TEST_F(FrontDoorTest, OtherClusterIsRejected) {
 
 // A sender's number says whose order and fences a message belongs to.
 TEST_F(FrontDoorTest, AClientCannotSpeakInANodesName) {
-  pass(node_, [&] { node_.plane->connect(info_of(2)); });
+  pass(node_, [&] { node_.plane->cluster().connect(info_of(2)); });
   for (const NodeKey node : {key_of(1), key_of(2)}) {
     wire::Hello hello;
     hello.sender = node.value;
@@ -105,13 +105,13 @@ TEST_F(FrontDoorTest, FencesThatWaitForAnOwnerAreBounded) {
   fence.id = 1;
   wire::encode(bytes, fence);
   for (std::uint32_t i = 0; i < node_.plane->config().buffered_messages + 10; ++i) frame(bytes);
-  const auto counters = node_.plane->status().counters;
+  const auto counters = node_.plane->inspect().status().counters;
   EXPECT_EQ(counters.at("held_messages"), counters.at("held_messages_limit"));
 }
 
 // It waited for the answers of one that stood still, as the last table had come too early.
 TEST_F(FrontDoorTest, AClientIsToldWhoIsNoMemberAnyMore) {
-  pass(node_, [&] { node_.plane->connect(info_of(2)); });
+  pass(node_, [&] { node_.plane->cluster().connect(info_of(2)); });
   wire::Hello hello;
   hello.sender = 5;
   hello.wants_table = true;
@@ -127,7 +127,7 @@ TEST_F(FrontDoorTest, AClientIsToldWhoIsNoMemberAnyMore) {
     return table.nodes.size();
   };
   EXPECT_EQ(nodes(), 2U);
-  pass(node_, [&] { node_.plane->bury(key_of(2)); });
+  pass(node_, [&] { node_.plane->cluster().bury(key_of(2)); });
   later(200ms);
   pass(node_);
   EXPECT_EQ(nodes(), 1U);
@@ -236,7 +236,7 @@ TEST_F(FrontDoorTest, AnOlderSessionThatEndsTakesNoMarksAlong) {
   bytes.clear();
   wire::encode(bytes, tell);
   on(2, bytes);
-  EXPECT_EQ(node_.plane->status().counters["stale_messages"], 1U);
+  EXPECT_EQ(node_.plane->inspect().status().counters["stale_messages"], 1U);
 }
 
 TEST_F(FrontDoorTest, TheLastSessionOfASenderTakesItsMarksAlong) {
@@ -268,7 +268,7 @@ TEST_F(FrontDoorTest, TheLastSessionOfASenderTakesItsMarksAlong) {
   on(3, hello);
   tell.generation = TestNode::generation(1);
   on(3, tell);
-  EXPECT_EQ(node_.plane->status().counters["stale_messages"], 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters["stale_messages"], 0U);
 }
 
 // Replies of any size: no frame is longer than a client takes.
@@ -311,7 +311,7 @@ TEST_F(FrontDoorTest, ImplicitSessionsHaveABoundOnOpenAsks) {
   std::string bytes;
   wire::encode(bytes, tell);
   frame(bytes);
-  EXPECT_EQ(node_.plane->status().counters.at("tells_dropped"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("tells_dropped"), 0U);
   const Envelopes got = received();
   ASSERT_EQ(got.of(wire::Kind::error).size(), 1U);
   EXPECT_EQ(got.all[0].reply.code, static_cast<std::uint16_t>(Errc::overloaded));
@@ -329,13 +329,13 @@ TEST_F(FrontDoorTest, OverCreditIsRefusedAndCounted) {
   const Envelopes got = received();
   ASSERT_EQ(got.of(wire::Kind::error).size(), 1U);
   EXPECT_EQ(got.of(wire::Kind::error)[0].reply.code, static_cast<std::uint16_t>(Errc::overloaded));
-  EXPECT_EQ(node_.plane->status().counters.at("over_credit"), 1U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("over_credit"), 1U);
 }
 
 TEST_F(FrontDoorTest, ALinkThatIsBehindSlowsAndThenPausesItsSenders) {
   (void)greet();
   pass(node_, [&] {
-    node_.plane->connect(info_of(2));
+    node_.plane->cluster().connect(info_of(2));
     node_.owner("far", key_of(2));
   });
   wire::Message tell;
@@ -352,7 +352,7 @@ TEST_F(FrontDoorTest, ALinkThatIsBehindSlowsAndThenPausesItsSenders) {
   later(1s);
   pass(node_);
   EXPECT_EQ(credits(), 0U);
-  EXPECT_EQ(node_.plane->status().counters.at("tells_dropped"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("tells_dropped"), 0U);
 }
 
 TEST_F(FrontDoorTest, ACreditedClientThatWaitsForAnswersIsNeverStuck) {

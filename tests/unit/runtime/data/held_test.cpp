@@ -51,19 +51,19 @@ TEST_F(HeldTest, WithoutAHostAnAskIsNoSuchTypeAfterTheWait) {
 TEST_F(HeldTest, WhatIsHeldForAnOwnerExpires) {
   connect();
   b_owns();
-  pass(a_, [&] { a_.plane->bury(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(2)); });
   Outcome outcome;
   ask_a(outcome);
   pass(a_, [&] { EXPECT_EQ(a_.plane->tell({"echo", "id", "say", "x"}), Errc::ok); });
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 2U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 2U);
   later(2s);
   pass(a_);
   EXPECT_EQ(outcome.error, Errc::expired);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 1U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 1U);
   later(a_.plane->config().held_wait);
   pass(a_);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 0U);
-  EXPECT_EQ(a_.plane->status().counters["tells_dropped"], 1U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["tells_dropped"], 1U);
 }
 
 // Node b owns the shard, and tells a of another owner.
@@ -133,7 +133,7 @@ TEST_F(HeldTest, HeldMessagesAreBoundedInBytes) {
   pass(a_, [&] { a_.ask({"nobody", "id", "say", big}, 1000ms, refused); });
   EXPECT_EQ(refused.error, Errc::overloaded);
   EXPECT_EQ(refused.text, "too many messages wait to be sent");
-  const auto counters = a_.plane->status().counters;
+  const auto counters = a_.plane->inspect().status().counters;
   EXPECT_LE(counters.at("held_bytes"), counters.at("held_bytes_limit"));
 }
 

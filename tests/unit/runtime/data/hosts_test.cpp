@@ -68,7 +68,7 @@ TEST_F(HostsTest, ATellThatItsEntityRefusesIsCounted) {
     node.own("refusing");
     EXPECT_EQ(node.plane->tell({"refusing", "one", "shuot", {}}), Errc::ok);
   });
-  const auto counters = node.plane->status().counters;
+  const auto counters = node.plane->inspect().status().counters;
   EXPECT_EQ(counters.at("tells_dropped"), 1U);
   EXPECT_EQ(counters.at("handler_failures"), 0U);
 }
@@ -104,11 +104,11 @@ TEST_F(HostsTest, WhatASaveTellsWaitsUntilItHasReturned) {
   pass(node, [&] { pool.run(); });
   pass(node, [&] {
     std::uint64_t entities = 0;
-    for (const ShardLoad& load : node.plane->loads("chatty")) entities += load.entities;
+    for (const ShardLoad& load : node.plane->inspect().loads("chatty")) entities += load.entities;
     EXPECT_EQ(entities, ids().size());
   });
   pass(node, [&] { pool.run(); });
-  EXPECT_GT(node.plane->status().entities, ids().size());
+  EXPECT_GT(node.plane->inspect().status().entities, ids().size());
 }
 
 // What waits for a handler was bounded in number only.
@@ -129,7 +129,8 @@ class HostsRoomTest : public HostsTest {
       node.own("echo");
       from_callback ? (void)node.plane->ask({"echo", "two", "m", {}}, 1000ms, tell) : tell({});
     });
-    EXPECT_EQ(node.plane->status().counters["tells_dropped"], 0U) << "who told them heard of it";
+    EXPECT_EQ(node.plane->inspect().status().counters["tells_dropped"], 0U)
+        << "who told them heard of it";
     return taken;
   }
 };
@@ -138,17 +139,17 @@ TEST_F(HostsRoomTest, OfThePoolIsBoundedInBytes) {
   LateExecutor pool;
   TestNode node(1, {}, &pool);
   EXPECT_EQ(fill(node, false), node.plane->config().buffered_bytes / kPayload);
-  auto counters = node.plane->status().counters;
+  auto counters = node.plane->inspect().status().counters;
   EXPECT_GT(counters["local_waiting_bytes"], 60 * kPayload);
   EXPECT_LE(counters["local_waiting_bytes"], counters["local_waiting_bytes_limit"]);
   pass(node, [&] { pool.run(); });
-  EXPECT_EQ(node.plane->status().counters["local_waiting_bytes"], 0U);
+  EXPECT_EQ(node.plane->inspect().status().counters["local_waiting_bytes"], 0U);
 }
 
 TEST_F(HostsRoomTest, OfThePassIsBoundedInBytes) {
   TestNode node(1);
   EXPECT_EQ(fill(node, true), node.plane->config().buffered_bytes / kPayload);
-  EXPECT_EQ(node.plane->status().counters["local_waiting_bytes"], 0U);
+  EXPECT_EQ(node.plane->inspect().status().counters["local_waiting_bytes"], 0U);
 }
 
 }  // namespace

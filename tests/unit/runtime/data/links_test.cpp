@@ -9,8 +9,8 @@ using LinksTest = TwoPlanesTest;
 TEST_F(LinksTest, AStrangerThatWasLetGoMayComeAgain) {
   connect();
   b_owns();
-  pass(a_, [&] { a_.plane->let_go(key_of(2)); });
-  pass(a_, [&] { a_.plane->connect(info_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().let_go(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().connect(info_of(2)); });
   later(60s);
   pass(a_);
   Outcome outcome;
@@ -20,7 +20,7 @@ TEST_F(LinksTest, AStrangerThatWasLetGoMayComeAgain) {
 }
 
 TEST_F(LinksTest, ALinkForOneAnswerGoesByItself) {
-  pass(a_, [&] { a_.plane->reach(info_of(3)); });
+  pass(a_, [&] { a_.plane->cluster().reach(info_of(3)); });
   EXPECT_TRUE(a_.plane->links().knows(key_of(3)));
   later(20s);
   pass(a_);
@@ -45,7 +45,7 @@ TEST_F(LinksTest, WhoeverAsksGetsAWayBack) {
 
 // A node that was removed while it joined greeted in vain for ever, and never heard why.
 TEST_F(LinksTest, WhoIsRefusedAsOverHearsThatItsJoinIs) {
-  pass(b_, [&] { b_.plane->bury(key_of(1)); });
+  pass(b_, [&] { b_.plane->cluster().bury(key_of(1)); });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
   ASSERT_EQ(a_.listener.control.size(), 1U);
@@ -57,34 +57,34 @@ TEST_F(LinksTest, WhoIsRefusedAsOverHearsThatItsJoinIs) {
 TEST_F(LinksTest, AReplyForAnUnknownNodeGoesThroughAnOlderMember) {
   NodeInfo older = info_of(3);
   older.incarnation = 0;
-  pass(b_, [&] { b_.plane->connect(older); });
-  pass(b_, [&] { b_.plane->asks().answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
+  pass(b_, [&] { b_.plane->cluster().connect(older); });
+  pass(b_, [&] { b_.plane->parts().asks.answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
   const std::size_t before = b_.plane->links().waiting_streams();
   later(1100ms);
   pass(b_);
   EXPECT_EQ(b_.plane->links().waiting_streams(), before + 1);
-  EXPECT_EQ(b_.plane->status().counters["early_replies"], 0U);
-  EXPECT_EQ(b_.plane->status().counters["late_answers"], 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
 }
 
 // Its ask came through another node, ahead of the news that it joined.
 TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   const auto answer = [&] {
-    pass(b_, [&] { b_.plane->asks().answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
+    pass(b_, [&] { b_.plane->parts().asks.answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
   };
   answer();
-  EXPECT_EQ(b_.plane->status().counters["late_answers"], 0U);
-  EXPECT_EQ(b_.plane->status().counters["early_replies"], 1U);
-  pass(b_, [&] { b_.plane->connect(info_of(7)); });
+  EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 1U);
+  pass(b_, [&] { b_.plane->cluster().connect(info_of(7)); });
   EXPECT_EQ(b_.plane->links().waiting_streams(), 1U);
   // Nobody waits for ever, nor for the dead.
-  pass(b_, [&] { b_.plane->bury(key_of(7)); });
+  pass(b_, [&] { b_.plane->cluster().bury(key_of(7)); });
   answer();
-  EXPECT_EQ(b_.plane->status().counters["late_answers"], 1U);
-  pass(b_, [&] { b_.plane->asks().answer(key_of(8), 5, {Errc::ok, {}, "x"}); });
+  EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 1U);
+  pass(b_, [&] { b_.plane->parts().asks.answer(key_of(8), 5, {Errc::ok, {}, "x"}); });
   later(3s);
   pass(b_);
-  EXPECT_EQ(b_.plane->status().counters["late_answers"], 2U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 2U);
 }
 
 // A table may name an owner before the membership does.
@@ -94,8 +94,8 @@ TEST_F(LinksTest, AMessageWaitsForTheLinkToItsOwner) {
   pass(a_, [&] { (void)a_.plane->links().close(key_of(2)); });
   std::vector<Outcome> outcomes(3);
   for (Outcome& outcome : outcomes) ask_a(outcome);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], outcomes.size());
-  pass(a_, [&] { a_.plane->connect(info_of(2)); });
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], outcomes.size());
+  pass(a_, [&] { a_.plane->cluster().connect(info_of(2)); });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.error, Errc::ok);
@@ -111,12 +111,12 @@ TEST_F(LinksTest, ALinkThatIsGivenUpEndsWhatItSentAndKeepsTheRest) {
   EXPECT_EQ(sent.error, Errc::unknown_outcome);
   Outcome unsent;
   ask_a(unsent, "say", 60'000ms);
-  pass(a_, [&] { a_.plane->let_go(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().let_go(key_of(2)); });
   later(11s);
   pass(a_);
   EXPECT_EQ(unsent.times, 0);
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 1U);
-  pass(a_, [&] { a_.plane->connect(info_of(2)); });
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 1U);
+  pass(a_, [&] { a_.plane->cluster().connect(info_of(2)); });
   pass(b_);  // has heard nothing either, and starts again
   connect();
   EXPECT_EQ(unsent.times, 1);
@@ -147,14 +147,14 @@ TEST_F(LinksTest, TellsThatABrokenLinkTakesAlongAreCounted) {
     (void)a_.plane->tell({"echo", "id", "say", "lost"});
     a_.plane->links().on_disconnected(key_of(2));
   });
-  EXPECT_EQ(a_.plane->status().counters.at("tells_dropped"), 1U);
+  EXPECT_EQ(a_.plane->inspect().status().counters.at("tells_dropped"), 1U);
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
   pass(a_, [&] {
     (void)a_.plane->tell({"echo", "id", "say", "lost, too"});
-    a_.plane->bury(key_of(2));
+    a_.plane->cluster().bury(key_of(2));
   });
-  EXPECT_EQ(a_.plane->status().counters.at("tells_dropped"), 2U);
+  EXPECT_EQ(a_.plane->inspect().status().counters.at("tells_dropped"), 2U);
 }
 
 TEST_F(LinksTest, WhatADeadNodeWasNotSentGoesToTheNextOwner) {
@@ -173,16 +173,16 @@ TEST_F(LinksTest, WhatADeadNodeWasNotSentGoesToTheNextOwner) {
   ask("1");
   pass(a_, [&] { EXPECT_EQ(a_.plane->tell({"echo", "id", "say", "told"}), Errc::ok); });
   ask("2");
-  pass(a_, [&] { a_.plane->bury(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(2)); });
   EXPECT_TRUE(answers.empty());
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 3U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 3U);
   ask("3");
   pass(a_, [&] {
     a_.host("echo");
     a_.own("echo", 2);
   });
   EXPECT_EQ(answers, (std::vector<std::string>{"1", "2", "3"}));
-  EXPECT_EQ(a_.plane->status().counters["held_messages"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["held_messages"], 0U);
 }
 
 TEST_F(LinksTest, AtTheEndWhatWaitsForASessionWasNotSent) {
@@ -205,7 +205,7 @@ TEST_F(LinksTest, ALinkThatOnlySendsStaysAlive) {
     pass(a_, [&] { ASSERT_EQ(a_.plane->tell({"echo", "id", "say", "x"}), Errc::ok); });
     exchange();
   }
-  EXPECT_EQ(a_.plane->status().counters["link_resets"], 0U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["link_resets"], 0U);
 }
 
 TEST_F(LinksTest, LostLinkIsUnknownOutcomeAtOnce) {
@@ -272,10 +272,10 @@ TEST_F(LinksTest, WhatEndedAsNotDeliveredIsNotSentLater) {
   pass(a_, [&] { ASSERT_EQ(a_.plane->tell({"echo", "id", "say", "x"}), Errc::ok); });
   pass(a_, [&] { a_.plane->abandon(Errc::stopped, "the end"); });
   EXPECT_EQ(outcome.error, Errc::stopped);
-  EXPECT_EQ(a_.plane->status().counters["tells_dropped"], 1U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["tells_dropped"], 1U);
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
-  EXPECT_EQ(b_.plane->status().counters["delivered"], 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters["delivered"], 0U);
 }
 
 TEST_F(LinksTest, AnAskThatWentOnToADeadNodeEndsAtOnce) {
@@ -284,7 +284,7 @@ TEST_F(LinksTest, AnAskThatWentOnToADeadNodeEndsAtOnce) {
   Outcome outcome;
   ask_a(outcome, "silence");
   exchange();
-  pass(a_, [&] { a_.plane->bury(key_of(3)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(3)); });
   const std::uint64_t slot = (std::uint64_t{1} << 24);  // the first of the plane
   pass(b_, [&] {
     (void)b_.plane->links().send(key_of(1),

@@ -61,7 +61,7 @@ TEST_F(PauseTest, WhatAClientSendsDirectlyWaitsBehindWhatWentInTheNodesName) {
     message.id = "e";
     message.method = "say";
     message.payload = "2";
-    (void)a_.plane->router().submit_direct(77, message, now_ + 1s, {}, nullptr);
+    (void)a_.plane->parts().router.submit_direct(77, message, now_ + 1s, {}, nullptr);
   });
   EXPECT_EQ(order, (std::vector<std::string>{"1", "2"}));
 }

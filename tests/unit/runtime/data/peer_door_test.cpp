@@ -45,7 +45,7 @@ TEST_F(PeerDoorTest, AnOlderIncarnationIsRefused) {
   EXPECT_EQ(greet(2, incarnation(4)), wire::Kind::reject);
   later(20s);
   EXPECT_EQ(greet(2, incarnation(4)), wire::Kind::welcome) << "a silent stranger locks nobody out";
-  pass(node_, [&] { node_.plane->connect(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
   EXPECT_EQ(greet(2, incarnation(4)), wire::Kind::reject);
   EXPECT_EQ(greet(3, incarnation(5)), wire::Kind::welcome);
   EXPECT_EQ(greet(4, incarnation(6)), wire::Kind::welcome);
@@ -87,24 +87,24 @@ TEST_F(PeerDoorTest, AHelloForAnotherIncarnationEndsNothing) {
 TEST_F(PeerDoorTest, NobodyWaitsForAStrangersGoodbye) {
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::welcome);
   pass(node_, [&] { EXPECT_TRUE(node_.plane->peers().parted()); });
-  pass(node_, [&] { node_.plane->reach(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().reach(incarnation(5)); });
   pass(node_, [&] { EXPECT_TRUE(node_.plane->peers().parted()); });
-  pass(node_, [&] { node_.plane->connect(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
   pass(node_, [&] { EXPECT_FALSE(node_.plane->peers().parted()) << "a member says goodbye"; });
 }
 
 // Two sides had counted each other out without proof and became one cluster again. The coordinator
 // was refused as a dead node, so it waited for the reports of half the members for ever.
 TEST_F(PeerDoorTest, WhoIsCountedInAgainIsNotGone) {
-  pass(node_, [&] { node_.plane->bury(incarnation(5).key); });
+  pass(node_, [&] { node_.plane->cluster().bury(incarnation(5).key); });
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::reject);
-  pass(node_, [&] { node_.plane->connect(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::welcome);
 }
 
 TEST_F(PeerDoorTest, ADeadNodeDoesNotComeBack) {
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::welcome);
-  pass(node_, [&] { node_.plane->bury(incarnation(5).key); });
+  pass(node_, [&] { node_.plane->cluster().bury(incarnation(5).key); });
   EXPECT_EQ(node_.plane->peers().size(), 0U);
   EXPECT_EQ(greet(2, incarnation(5)), wire::Kind::reject);
   EXPECT_EQ(greet(3, incarnation(6)), wire::Kind::welcome);
@@ -113,10 +113,10 @@ TEST_F(PeerDoorTest, ADeadNodeDoesNotComeBack) {
 // An order for it that was not taken back yet opened a link to it once more, and while that stood
 // the next one, whose clock was behind, was no one to talk to.
 TEST_F(PeerDoorTest, ADeadNodeThatIsWrittenToKeepsNobodyOut) {
-  pass(node_, [&] { node_.plane->connect(incarnation(5)); });
-  pass(node_, [&] { node_.plane->bury(incarnation(5).key); });
-  pass(node_, [&] { node_.plane->reach(incarnation(5)); });
-  pass(node_, [&] { node_.plane->connect(incarnation(4)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().bury(incarnation(5).key); });
+  pass(node_, [&] { node_.plane->cluster().reach(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(4)); });
   EXPECT_EQ(greet(1, incarnation(4)), wire::Kind::welcome);
   EXPECT_EQ(node_.plane->links().find_by_name("n2"), incarnation(4).key);
 }
@@ -124,16 +124,16 @@ TEST_F(PeerDoorTest, ADeadNodeThatIsWrittenToKeepsNobodyOut) {
 // A second node with the coordinator's name, refused as it should be, got all orders for it.
 TEST_F(PeerDoorTest, AStrangerOfAMembersNameTakesNothingFromIt) {
   const auto found = [&] { return node_.plane->links().find_by_name("n2"); };
-  pass(node_, [&] { node_.plane->connect(incarnation(4)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(4)); });
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::welcome) << "it may ask to join";
-  pass(node_, [&] { node_.plane->reach(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().reach(incarnation(5)); });
   EXPECT_EQ(found(), incarnation(4).key);
   EXPECT_EQ(greet(2, incarnation(4)), wire::Kind::welcome) << "the member is not over for that";
   EXPECT_EQ(greet(3, incarnation(3)), wire::Kind::reject);
-  pass(node_, [&] { node_.plane->connect(incarnation(5)); });
+  pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
   EXPECT_EQ(found(), incarnation(5).key);
   EXPECT_EQ(greet(4, incarnation(4)), wire::Kind::reject);
-  pass(node_, [&] { node_.plane->let_go(incarnation(5).key); });
+  pass(node_, [&] { node_.plane->cluster().let_go(incarnation(5).key); });
   EXPECT_EQ(found(), incarnation(4).key);
 }
 
@@ -157,7 +157,7 @@ TEST_F(PeerDoorTest, ANewNameOnAConnectionEndsTheSessionOfTheOldOne) {
 }
 
 TEST_F(PeerDoorTest, StrangersMakeRoomAndMembersAreKept) {
-  pass(node_, [&] { node_.plane->connect(info_of(2)); });
+  pass(node_, [&] { node_.plane->cluster().connect(info_of(2)); });
   EXPECT_EQ(greet(1, info_of(2)), wire::Kind::welcome);
   const Envelopes member({node_.wire.peer.front().second});
   const auto limit = static_cast<int>(PeerDoor::kSessionsMax);

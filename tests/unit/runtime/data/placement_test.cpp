@@ -105,12 +105,14 @@ TEST_F(ProxyTest, AProxyRoutesToTheOwner) {
   EXPECT_EQ(outcome.error, Errc::ok);
   EXPECT_EQ(outcome.payload, "hello");
   EXPECT_TRUE(a_.listener.hosted.empty());
-  EXPECT_EQ(a_.plane->status().entities, 0U);
+  EXPECT_EQ(a_.plane->inspect().status().entities, 0U);
 }
 
 TEST_F(PlacementTest, SettingsThatDifferFromTheClustersAreRefusedWithBoth) {
   TestNode node(1);
-  pass(node, [&] { node.plane->set_known_types({{"echo", kShards, {"ring", "web", true}}}); });
+  pass(node, [&] {
+    node.plane->cluster().set_known_types({{"echo", kShards, {"ring", "web", true}}});
+  });
   EXPECT_EQ(host(node, echo("")), Errc::config_mismatch);
   EXPECT_EQ(node.plane->differs(hosted_type(echo("")), "node 'a'"),
             "placement of type 'echo': the cluster has ring, node 'a' has least-shards; set "

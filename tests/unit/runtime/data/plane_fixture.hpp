@@ -180,15 +180,15 @@ struct TestNode {
   void own(const std::string& name, std::uint64_t number = 1) {
     const NodeKey self = plane->config().self.key;
     for (std::uint32_t i = 0; i < kShards; ++i) {
-      plane->on_region_command(self,
-                               RehomeShard{{name, ShardId{i}}, kShards, generation(number), {}});
+      plane->cluster().on_region_command(
+          self, RehomeShard{{name, ShardId{i}}, kShards, generation(number), {}});
     }
     owner(name, self, number);
   }
   void owner(const std::string& name, NodeKey node, std::uint64_t number = 1) {
     TypeTable rows{name, kShards, {}};
     rows.entries.assign(kShards, TableEntry{node, generation(number)});
-    plane->on_table({TableVersion{Term{1}, NodeKey{9}, number}, {rows}});
+    plane->cluster().on_table({TableVersion{Term{1}, NodeKey{9}, number}, {rows}});
   }
   static Generation generation(std::uint64_t number = 1) { return {Term{1}, NodeKey{9}, number}; }
 
@@ -226,8 +226,8 @@ class PlaneTest : public testing::Test {
 class TwoPlanesTest : public PlaneTest {
  protected:
   explicit TwoPlanesTest(DataConfig a = {}) : a_(1, std::move(a)), b_(2) {
-    pass(a_, [&] { a_.plane->connect(info_of(2)); });
-    pass(b_, [&] { b_.plane->connect(info_of(1)); });
+    pass(a_, [&] { a_.plane->cluster().connect(info_of(2)); });
+    pass(b_, [&] { b_.plane->cluster().connect(info_of(1)); });
   }
   void connect() {
     pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });

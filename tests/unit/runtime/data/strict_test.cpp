@@ -52,7 +52,7 @@ class StrictTest : public PlaneTest {
     return config;
   }
   void right_for(Duration time) {
-    pass(node_, [&] { node_.plane->set_strict_until(now_ + time); });
+    pass(node_, [&] { node_.plane->cluster().set_strict_until(now_ + time); });
   }
   void note(const std::string& text, Outcome& outcome, milliseconds timeout = 5s,
             std::string_view method = "note") {
@@ -71,12 +71,12 @@ TEST_F(StrictTest, WithoutARightMessagesWaitAndKeepTheirOrder) {
   note("1", first);
   note("2", second);
   EXPECT_TRUE(notes_.empty());
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 2U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 2U);
   right_for(1s);
   EXPECT_EQ(notes_, (std::vector<std::string>{"1", "2"}));
   note("3", third);
   EXPECT_EQ(third.payload, "done");
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 0U);
 }
 
 TEST_F(StrictTest, NoHandlerStartsOnceTheRightIsOver) {
@@ -146,14 +146,14 @@ TEST_F(StrictTest, WhatWaitsMovesOnWithTheShard) {
   note("x", outcome);
   const ShardName shard{"log", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->on_region_command(key_of(9),
-                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->cluster().on_region_command(
+        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
-  EXPECT_EQ(node_.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node_.plane->parts().shards.find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
   right_for(1s);
   EXPECT_TRUE(notes_.empty());
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 0U);
 }
 
 TEST_F(StrictTest, ARetiredPlaneHasNoRight) {
@@ -191,7 +191,7 @@ TEST_F(StrictForwardTest, TheAskerHearsThatTheOwnerHasNoMajorityBeforeItsOwnDead
   pass(b_);
   exchange();
   EXPECT_EQ(outcome.error, Errc::expired);
-  EXPECT_EQ(b_.plane->status().counters.at("strict_waiting"), 0U);
+  EXPECT_EQ(b_.plane->inspect().status().counters.at("strict_waiting"), 0U);
 }
 
 class StrictPoolTest : public StrictTest {
@@ -217,17 +217,17 @@ TEST_F(StrictPoolTest, WhatWaitsForTheRightEndsByItsDeadlineAndIsCounted) {
   Outcome late, kept;
   note("late", late, 1s);
   note("kept", kept, 60s);
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 2U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 2U);
   later(1s);
   pass(node_);
   EXPECT_EQ(late.times, 1);
   EXPECT_FALSE(error_info(late.error).may_have_happened) << "it has certainly not been handled";
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 1U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 1U);
   right_for(1s);
   pass(node_, [&] { executor_.run(); });
   EXPECT_EQ(notes_, (std::vector<std::string>{"kept"}));
   EXPECT_EQ(kept.payload, "done");
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 0U);
 }
 
 TEST_F(StrictPoolTest, WhatWaitsForTheRightIsBounded) {
@@ -244,7 +244,7 @@ TEST_F(StrictPoolTest, LosingTheLeaseDropsNoAcceptedMessage) {
   executor_.begin();
   later(1s);
   pass(node_, [&] { executor_.run(); });
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting_reserve"), 2U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting_reserve"), 2U);
   Outcome refused;
   note("x", refused);
   EXPECT_EQ(refused.error, Errc::overloaded);
@@ -262,10 +262,10 @@ TEST_F(StrictPoolTest, WhatWaitedBehindAHandlerKeepsItsOrderWithoutARight) {
   later(1s);
   note("3", outcomes[2]);
   pass(node_, [&] { executor_.run(); });
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 2U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 2U);
   note("4", outcomes[3]);
   pass(node_, [&] {
-    node_.plane->set_strict_until(now_ + 1s);
+    node_.plane->cluster().set_strict_until(now_ + 1s);
     node_.ask({"log", "id", "note", "5"}, 5s, outcomes[4]);
   });
   pass(node_, [&] { executor_.run(); });
@@ -282,15 +282,15 @@ TEST_F(StrictPoolTest, WhatWaitsMovesOnWithTheShard) {
   note("waits", waits);
   const ShardName shard{"log", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->on_region_command(key_of(9),
-                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
-    node_.plane->set_strict_until(now_ + 1s);
+    node_.plane->cluster().on_region_command(
+        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->cluster().set_strict_until(now_ + 1s);
   });
   pass(node_, [&] { executor_.run(); });
   EXPECT_EQ(notes_, (std::vector<std::string>{"running"}));
-  EXPECT_EQ(node_.plane->shards().find_type("log")->shards[shard.shard.value].region.state(),
+  EXPECT_EQ(node_.plane->parts().shards.find_type("log")->shards[shard.shard.value].region.state(),
             RegionState::sending);
-  EXPECT_EQ(node_.plane->status().counters.at("strict_waiting"), 0U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("strict_waiting"), 0U);
 }
 
 }  // namespace

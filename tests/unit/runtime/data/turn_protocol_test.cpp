@@ -152,7 +152,7 @@ TEST_F(TurnProtocolTest, OnlyAMovedTimerSurvivesBeingSetDuringActivation) {
   tell("start");
   run("start");
   set_timer("moved", 1s);
-  pass(node_, [&] { node_.plane->send_workers_away({"job"}); });
+  pass(node_, [&] { node_.plane->cluster().send_workers_away({"job"}); });
   run("deactivate");
   attach({});
   EXPECT_EQ(turns(), Names{"activate"});

@@ -66,8 +66,8 @@ class WorkerPartingTest : public TwoPlanesTest {
   }
   void move_to_b() {
     pass(a_, [&] {
-      a_.plane->on_region_command(key_of(9),
-                                  BeginHandoff{shard_, TestNode::generation(2), key_of(2)});
+      a_.plane->cluster().on_region_command(
+          key_of(9), BeginHandoff{shard_, TestNode::generation(2), key_of(2)});
     });
   }
   Envelopes received(std::uint32_t connection) {
@@ -95,8 +95,8 @@ class WorkerPartingTest : public TwoPlanesTest {
   }
   void begin_leave(std::vector<std::string> types) {
     pass(a_, [&] {
-      a_.plane->begin_leave();
-      a_.plane->send_workers_away(types);
+      a_.plane->cluster().begin_leave();
+      a_.plane->cluster().send_workers_away(types);
     });
   }
   std::vector<std::string> lost_lines() {
@@ -106,7 +106,9 @@ class WorkerPartingTest : public TwoPlanesTest {
     }
     return found;
   }
-  std::uint64_t counted(const std::string& name) { return a_.plane->status().counters[name]; }
+  std::uint64_t counted(const std::string& name) {
+    return a_.plane->inspect().status().counters[name];
+  }
 
   const ShardName shard_{"job", shard_of("id", kShards)};
 };
@@ -437,7 +439,7 @@ TEST_F(WorkerPartingTest, WhatComesForAMovingShardIsBoundedInBytes) {
   EXPECT_GT(counted("parked_bytes"), 4000U);
   EXPECT_LE(counted("parked_bytes"), counted("parked_bytes_limit"));
   released(kFirst, {});
-  pass(a_, [&] { a_.plane->bury(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(2)); });
   EXPECT_EQ(counted("parked_bytes"), 0U);
 }
 
@@ -548,8 +550,8 @@ TEST_F(WorkerPartingTest, WhatIsGivenUpInTheEndIsToldOfInOneLine) {
     const ShardName shard{"job", shard_of(other, kShards)};
     wire::encode(out, wire::Released{shard, {{other, "s"}}, true});
   });
-  pass(a_, [&] { a_.plane->give_up_states(); });
-  pass(a_, [&] { a_.plane->give_up_states(); });
+  pass(a_, [&] { a_.plane->cluster().give_up_states(); });
+  pass(a_, [&] { a_.plane->cluster().give_up_states(); });
   EXPECT_EQ(counted("states_lost"), 3U);
   ASSERT_EQ(lost_lines().size(), 1U);
   EXPECT_TRUE(lost_lines()[0].starts_with("worker.states_lost type=job shards=2 entities=3"));

@@ -49,7 +49,7 @@ TEST_F(WorkerTest, AskIsRelayedAndAnswered) {
   answer(got.all[0], "done");
   EXPECT_EQ(outcome.times, 1);
   EXPECT_EQ(outcome.payload, "done");
-  EXPECT_EQ(node_.plane->status().pending_asks, 0U);
+  EXPECT_EQ(node_.plane->inspect().status().pending_asks, 0U);
 }
 
 TEST_F(WorkerTest, ItsEndIsUnknownOutcomeAtOnce) {
@@ -71,7 +71,7 @@ TEST_F(WorkerTest, TellsThatItsEndTakesAlongAreCounted) {
     wire::encode_empty(bytes, wire::Kind::goodbye);
     node_.plane->front().on_frame(kWorker, false, bytes);
   });
-  EXPECT_EQ(node_.plane->status().counters.at("tells_dropped"), 1U);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("tells_dropped"), 1U);
 }
 
 TEST_F(WorkerTest, ACutConnectionIsUnknownOutcomeAtTheNextSweep) {
@@ -124,7 +124,7 @@ TEST_F(WorkerTest, WhatWaitsForCreditIsBoundedInBytes) {
       refused += node_.plane->tell({"job", "id", "do", big}) == Errc::overloaded ? 1 : 0;
     }
   });
-  auto counters = node_.plane->status().counters;
+  auto counters = node_.plane->inspect().status().counters;
   EXPECT_LE(counters["worker_waiting_bytes"], counters["worker_waiting_bytes_limit"]);
   EXPECT_GT(counters["worker_waiting_bytes"], 50'000'000U);
   EXPECT_GT(refused, 30);
@@ -132,7 +132,7 @@ TEST_F(WorkerTest, WhatWaitsForCreditIsBoundedInBytes) {
   std::string bytes;
   wire::encode(bytes, wire::Credit{1000, std::uint64_t{1} << 40});
   frame(bytes);
-  counters = node_.plane->status().counters;
+  counters = node_.plane->inspect().status().counters;
   EXPECT_EQ(counters["worker_waiting_bytes"], 0U);
 }
 
@@ -174,7 +174,7 @@ TEST_F(WorkerTest, AnotherLifeWaitsUntilTheOlderOneIsGivenBack) {
   EXPECT_EQ(releases, 1U);
   pass(node_, [&] {
     node_.own("job", 3);
-    node_.plane->bury(key_of(2));
+    node_.plane->cluster().bury(key_of(2));
   });
   Outcome again;
   ask(again, 10s);
@@ -222,8 +222,8 @@ TEST_F(WorkerTest, WhatItAnswersAfterAForcedStopDoesNotCount) {
   const Envelopes got = received();
   const ShardName shard{"job", shard_of("id", kShards)};
   pass(node_, [&] {
-    node_.plane->on_region_command(key_of(9),
-                                   BeginHandoff{shard, TestNode::generation(2), key_of(2)});
+    node_.plane->cluster().on_region_command(
+        key_of(9), BeginHandoff{shard, TestNode::generation(2), key_of(2)});
   });
   later(node_.plane->config().handoff_timeout);
   pass(node_);
@@ -242,7 +242,7 @@ TEST_F(WorkerTest, ATypeThatCameAndWentAtOnceIsNoType) {
   wire::encode(bytes, hello);
   wire::encode_empty(bytes, wire::Kind::goodbye);
   frame(bytes);
-  EXPECT_EQ(node_.plane->status().unsettled, "");
+  EXPECT_EQ(node_.plane->inspect().status().unsettled, "");
   Outcome outcome;
   ask(outcome, 60s);
   later(node_.plane->config().unknown_type_wait + 200ms);
@@ -261,7 +261,7 @@ TEST_F(WorkerTest, TimeoutOfARelayedAskEndsBothOnce) {
     EXPECT_EQ(outcome.times, 1);
     EXPECT_EQ(outcome.error, Errc::timeout);
   }
-  EXPECT_EQ(node_.plane->status().pending_asks, 0U);
+  EXPECT_EQ(node_.plane->inspect().status().pending_asks, 0U);
   (void)received();
   // The slots are sound: each ask gets its own answer.
   std::vector<Outcome> again(20);
@@ -294,7 +294,9 @@ TEST_F(WorkerTest, WhoHasAnotherNumberOfShardsThanTheClusterIsSentAway) {
   const NodeKey self = node_.plane->config().self.key;
   TypeTable rows{"other", 2 * kShards, {}};
   rows.entries.assign(rows.shard_count, TableEntry{});
-  pass(node_, [&] { node_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}}); });
+  pass(node_, [&] {
+    node_.plane->cluster().on_table({TableVersion{Term{1}, NodeKey{9}, 1}, {rows}});
+  });
   EXPECT_EQ(received().of(wire::Kind::no_session).size(), 1U);
   EXPECT_TRUE(node_.listener.hosted.empty());
   frame(bytes);  // it greets again, and hears why not
@@ -308,13 +310,15 @@ TEST_F(WorkerTest, WhoHasAnotherNumberOfShardsThanTheClusterIsSentAway) {
   pass(node_, [&] {
     EXPECT_EQ(node_.plane->host(std::move(type)), Errc::ok);
     for (std::uint32_t i = 0; i < 2 * kShards; ++i) {
-      node_.plane->on_region_command(
+      node_.plane->cluster().on_region_command(
           self, RehomeShard{{"other", ShardId{i}}, 2 * kShards, TestNode::generation(), {}});
     }
   });
   EXPECT_EQ(outcome.times, 0);
   rows.entries.assign(rows.shard_count, TableEntry{self, TestNode::generation()});
-  pass(node_, [&] { node_.plane->on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}}); });
+  pass(node_, [&] {
+    node_.plane->cluster().on_table({TableVersion{Term{1}, NodeKey{9}, 2}, {rows}});
+  });
   EXPECT_EQ(outcome.times, 1) << "what waited goes to the shard that its id is in now";
   EXPECT_EQ(outcome.error, Errc::ok);
   EXPECT_EQ(outcome.payload, "it");
@@ -324,7 +328,7 @@ TEST_F(WorkerTest, WhoHasOtherSettingsThanTheClusterIsSentAway) {
   attach();
   HostedType known{"job", kShards};
   known.placement.strategy = "weighted";
-  pass(node_, [&] { node_.plane->set_known_types({known}); });
+  pass(node_, [&] { node_.plane->cluster().set_known_types({known}); });
   EXPECT_EQ(received().of(wire::Kind::no_session).size(), 1U);
   EXPECT_TRUE(node_.listener.hosted.empty());
 }

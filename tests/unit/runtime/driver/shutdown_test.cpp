@@ -13,7 +13,7 @@ class ShutdownTest : public TwoPlanesTest {
     b_owns();
   }
   void b_sees_the_leave() {
-    pass(b_, [&] { b_.plane->part_from(key_of(1)); });
+    pass(b_, [&] { b_.plane->cluster().part_from(key_of(1)); });
   }
   // Returns how long it took.
   Duration run_until(Shutdown& shutdown, bool (Shutdown::*reached)() const, bool network = true) {

@@ -1,0 +1,64 @@
+// Answers questions about a data plane, and changes nothing of its work. Threads: within a pass.
+#pragma once
+
+#include "runtime/data/data_parts.hpp"
+#include "runtime/entity/inspection.hpp"
+
+namespace shardbus::runtime {
+
+// Figures for operators, taken at one instant.
+struct DataStatus {
+  std::uint64_t shards_owned = 0;
+  std::uint64_t entities = 0;
+  std::uint64_t sessions = 0;
+  std::uint64_t pending_asks = 0;
+  std::string unsettled;                          // why some shard cannot be reached at once
+  std::map<std::string, std::uint64_t> counters;  // totals, then gauges with their limits
+};
+
+class DataInspector {
+ public:
+  explicit DataInspector(DataParts& parts) : parts_(parts) {}
+
+  // Whether nobody relies on this node as a way any more, and what was sent from here is on its
+  // own.
+  [[nodiscard]] bool parted() const {
+    return parts_.peers.parted() && parts_.front.parted() && parts_.held.size() == 0 &&
+           !parts_.entities.moves.any_draining() && (!parts_.storage || parts_.storage->closed());
+  }
+  // Not const: it asks entities for their state.
+  [[nodiscard]] std::vector<ShardLoad> loads(const std::string& type);
+  [[nodiscard]] std::vector<TypeStats> type_stats() { return stats_by_type(parts_.entities.table); }
+  [[nodiscard]] std::vector<std::string> entity_ids(std::string_view type,
+                                                    std::optional<std::string_view> after,
+                                                    std::size_t limit) {
+    return active_ids(parts_.entities.table, type, after, limit);
+  }
+  [[nodiscard]] EntityActivity activity(const TypeInfo& type, std::string_view id) {
+    return activity_of(parts_.entities.table, type, id);
+  }
+  [[nodiscard]] RecentTraffic recent_traffic(std::size_t keys) {
+    return parts_.entities.traffic.recent(keys);
+  }
+  // See owed_messages. The count includes the tells that have found no owner.
+  [[nodiscard]] bool owes(Time began) const {
+    return owes_messages(parts_.entities.table, began, parts_.context.now);
+  }
+  [[nodiscard]] std::uint64_t owed(Time began) const {
+    return owed_messages(parts_.entities.table, began, parts_.context.now) + parts_.held.tells();
+  }
+  [[nodiscard]] bool drains() const { return parts_.entities.moves.any_draining(); }
+  [[nodiscard]] const MoveFaults& move_faults() const { return parts_.entities.faults; }
+  [[nodiscard]] milliseconds uptime() const {
+    return std::chrono::duration_cast<milliseconds>(parts_.context.now - parts_.born);
+  }
+  [[nodiscard]] DataStatus status();
+  [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
+
+ private:
+  void add_entity_counters(DataStatus& status);
+
+  DataParts& parts_;
+};
+
+}  // namespace shardbus::runtime

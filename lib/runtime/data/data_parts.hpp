@@ -1,0 +1,42 @@
+// The parts of one data plane. Each uses only those above it.
+#pragma once
+
+#include "runtime/backends/local_backend.hpp"
+#include "runtime/data/front_door.hpp"
+#include "runtime/data/partition_commands.hpp"
+#include "runtime/data/peer_door.hpp"
+#include "runtime/data/storage.hpp"
+
+namespace shardbus::runtime {
+
+struct DataParts {
+  DataContext context;
+  std::weak_ptr<NodeMessenger> node;
+  Executor* executor = nullptr;
+  Catalog catalog{context};
+  Links links{context};
+  Sessions sessions{context};
+  AskTable asks{context, links, sessions};
+  EntityRuntime entities{context, asks, node, executor != nullptr};
+  LocalBackend local{context, entities, executor};
+  RemoteBackend remote{context, catalog, sessions, entities};
+  ShardTable shards{context, catalog, links};
+  HeldQueues held{context, shards, asks};
+  Regions regions{context, links, asks, shards, entities};
+  PressureGauge gauge{context, links, shards, held, entities};
+  RoutingParts routing{links, sessions, asks, shards, held, regions, gauge};
+  Router router{context, routing};
+  PartitionRoutes partition_routes{context, routing, router};
+  PartitionOwner partition_owner{context, routing, entities, partition_routes, node};
+  Topology topology{context, catalog,         routing,
+                    router,  partition_owner, [this](NodeKey peer) { peers.close(peer); }};
+  FrontDoor front{context, catalog, routing, router, remote};
+  PeerDoor peers{context, routing, router, topology};
+  PartitionCommands partition_commands{
+      context, {shards, router, partition_routes, partition_owner, remote.workers()}};
+  std::unique_ptr<Storage> storage{};  // null without a store
+  Time born{};
+  bool left = false, abandoned = false;
+};
+
+}  // namespace shardbus::runtime
