@@ -2,6 +2,20 @@
 
 namespace shardbus::sim {
 
+RunningHandler::RunningHandler(Branch& branch, std::string_view node, std::string_view id)
+    : count_(branch.running[branch.type_of(Books::account_of(id)).name + std::string(node)]) {
+  const auto limit = branch.type_of(Books::account_of(id)).options.lifecycle.max_concurrency;
+  // After a fault, the handlers of discarded activations may still be running.
+  if (++count_ < limit || limit == 0 || !branch.lossless) return;
+  branch.ledger.count("handlers_at_limit");
+  if (count_ > limit) branch.ledger.fail(std::string(id) + " runs beyond max_concurrency");
+}
+
+MethodOptions options_of(const EntityType& type, std::string_view method) {
+  const auto found = std::ranges::find(type.methods, method, &MethodOptions::name);
+  return found == type.methods.end() ? MethodOptions{} : *found;
+}
+
 Account::Account(Branch& branch, std::string_view id)
     : branch_(branch), books_(branch.books), account_(Books::account_of(id)) {
   ++branch_.activations[account_];
@@ -16,14 +30,17 @@ Account::Answer Account::handle(Effects& effects, std::string_view method,
   books_.check_state(account_, state_, effects.revision());
   const auto [number, part] = unpack<PostingValue>(payload).value();
   if (method == "write" || method == "read") {
+    const Wait none{number, state_};
     change(effects, number);
-    return finish(number);
+    return finish(none, false);
   }
   if (method == "ring") {
     ring(effects, number);
     return {};
   }
   books_.escaped("a message", number);
+  if (method == "poison" && branch_.calls && number % 2 == 0)
+    return {Errc::rejected, "poison", std::string(pack(number))};
   if (method == "poison") return {Errc::handler_failed, "poison"};
   if (method == "credit") {
     const std::int64_t amount = books_.request(books_.posting(number).cause).amount;
@@ -48,9 +65,21 @@ Account::Wait Account::begin(Effects& effects, std::string_view payload) {
   return wait;
 }
 
-Account::Answer Account::finish(std::size_t request) {
-  const BankRequest::Ending ending = books_.request(request).ending;
+Account::Answer Account::finish(const Wait& wait, bool signalled) {
+  const BankRequest& request = books_.request(wait.request);
+  if (signalled && !request.cancelled)
+    branch_.ledger.fail("request " + std::to_string(wait.request) +
+                        " is signalled, but not cancelled");
+  if (signalled && branch_.random.chance(0.7)) {  // a handler may also ignore the signal
+    if (state_ != wait.before) books_.abandon(state_.first);
+    return {Errc::cancelled, "as signalled"};
+  }
+  const BankRequest::Ending ending = request.ending;
   if (ending == BankRequest::Ending::replies) return reply();
+  if (ending == BankRequest::Ending::rejects) {
+    return {Errc::rejected, Books::rejection_name(wait.request),
+            books_.reject(wait.request, wait.before.first)};
+  }
   branch_.ledger.count("failed_handlers");
   const bool throws = ending == BankRequest::Ending::throws;
   return {throws ? Errc::handler_failed : Errc::invalid_argument, "as requested"};
@@ -87,7 +116,8 @@ void Account::post(Effects& effects, Posting posting) {
 
 void Account::change(Effects& effects, std::size_t number) {
   const BankRequest& request = books_.request(number);
-  if (request.kind == BankRequest::Kind::read) return;
+  if (request.kind == BankRequest::Kind::read) return books_.read_runs(number);
+  if (request.early) return;
   const auto credits = static_cast<std::int64_t>(request.credits);
   post(effects, {.cause = number, .change = -request.amount * credits});
   if (request.poison) effects.tell(request.peer, "poison", {state_.first, 0});
@@ -140,6 +170,13 @@ EntityType draw_account_type(const HostedType& hosted, Branch& branch) {
   if (random.chance(0.2)) lifecycle.on_failure = OnFailure::restart;
   lifecycle.restart_backoff = milliseconds(5);
   lifecycle.restart_backoff_max = milliseconds(50);
+  if (!branch.calls) return type;
+  if (random.chance(0.3))
+    lifecycle.max_concurrency = static_cast<std::uint32_t>(random.between(1, 3));
+  for (MethodOptions& method : type.methods) {
+    method.cancellable = method.name.starts_with("slow_") && random.chance(0.8);
+    method.coalesce = method.access == MethodAccess::read_only && random.chance(0.6);
+  }
   return type;
 }
 

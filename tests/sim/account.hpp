@@ -18,11 +18,30 @@ struct Branch {
   std::vector<EntityType> types{};
   std::vector<int> activations{};  // that exist now, by account
   bool quiet = false;              // periodic reminders end
+  bool calls = false;              // the features of CALLS.md are in use
+  bool lossless = false;
+  std::map<std::string, std::uint32_t> running{};  // see RunningHandler
 
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];
   }
 };
+
+// Checks max_concurrency. It lives from the start of a handler until that ends or awaits an
+// account.
+class RunningHandler {
+ public:
+  RunningHandler(Branch& branch, std::string_view node, std::string_view id);
+  ~RunningHandler() { --count_; }
+  RunningHandler(const RunningHandler&) = delete;
+  RunningHandler& operator=(const RunningHandler&) = delete;
+
+ private:
+  std::uint32_t& count_;
+};
+
+// The defaults, if the type does not list the method.
+MethodOptions options_of(const EntityType& type, std::string_view method);
 
 inline constexpr milliseconds kAuditTimeout{500};
 
@@ -43,7 +62,7 @@ class Account {
   struct Answer {
     Errc code = Errc::ok;  // handler_failed: the handler throws
     std::string text{};
-    std::string payload{};
+    std::string payload{};  // or the details of a rejection
   };
   // The host sleeps, asks `peer` to audit `before`, and then answers with `finish`.
   struct Wait {
@@ -61,7 +80,7 @@ class Account {
   Answer handle(Effects& effects, std::string_view method, std::string_view payload);
   // The two halves of a method whose name starts with `slow_`.
   Wait begin(Effects& effects, std::string_view payload);
-  Answer finish(std::size_t request);
+  Answer finish(const Wait& wait, bool signalled);
 
   [[nodiscard]] PostingValue state() const { return state_; }
   void load(std::string_view state);

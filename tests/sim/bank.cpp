@@ -6,12 +6,13 @@
 
 namespace shardbus::sim {
 
-Bank::Bank(World& world)
+Bank::Bank(World& world, bool calls)
     : world_(world),
       accounts_(world.config().workload.entities),
-      lossless_(world.config().lossless),
-      branch_{Books(accounts_, world.ledger(), world.clock(), lossless_), world.ledger(),
-              Random(world.random().next())} {
+      branch_{Books(accounts_, world.ledger(), world.clock(), world.config().lossless),
+              world.ledger(), Random(world.random().next())} {
+  branch_.calls = calls;
+  branch_.lossless = world.config().lossless;
   branch_.activations.resize(accounts_);
   std::vector<EntityType> local;
   for (const HostedType& type : world.config().types) {
@@ -46,23 +47,26 @@ void Bank::call_later() {
     });
     // Needless passes would hide a node that forgets to wake up.
     if (!branch_.quiet || !retries_.empty()) {
-      world_.call_from(branch_.random.next(), [this](Caller& via) { call(via); });
+      const std::uint64_t pick = branch_.random.next();
+      world_.call_from(pick, [this, pick](CancellingCaller& via) { call({via, pick}); });
     }
     call_later();
   });
 }
 
-void Bank::call(Caller& via) {
+void Bank::call(Origin from) {
   Random& random = branch_.random;
   // A few at a time, or an outage would cost a flood of them.
   const auto end = retries_.begin() + std::min<std::ptrdiff_t>(std::ssize(retries_), 6);
   const std::vector<Attempt> due(retries_.begin(), end);
   retries_.erase(retries_.begin(), end);
-  for (const Attempt& attempt : due) send(via, attempt);
+  for (const Attempt& attempt : due) send(from, attempt);
   if (branch_.quiet) return;
   const std::size_t account = any_account();
   for (auto left = random.between(1, random.chance(0.05) ? 10 : 2); left > 0; --left) {
-    send(via, {branch_.books.add(draw_request(account))});
+    const std::size_t request = branch_.books.add(draw_request(account));
+    send(from, {request});
+    if (branch_.calls && random.chance(0.3)) duplicate_soon(request);
   }
 }
 
@@ -74,6 +78,10 @@ BankRequest Bank::draw_request(std::size_t account) {
   Random& random = branch_.random;
   BankRequest request{.account = account, .peer = any_account(), .waits = random.chance(0.2)};
   if (random.chance(0.08)) request.ending = static_cast<BankRequest::Ending>(random.between(1, 2));
+  if (branch_.calls && random.chance(0.1)) {
+    request.ending = BankRequest::Ending::rejects;
+    request.early = random.chance(0.5);
+  }
   if (random.chance(0.35)) return request;
   request.retried = random.chance(0.4);
   if (random.chance(0.8)) {
@@ -90,13 +98,13 @@ BankRequest Bank::draw_request(std::size_t account) {
   return request;
 }
 
-void Bank::send(Caller& via, Attempt attempt) {
+void Bank::send(Origin from, Attempt attempt) {
+  CancellingCaller& via = from.caller;
   const BankRequest& request = branch_.books.request(attempt.request);
   const std::string id = Books::id_of(request.account);
   const std::string payload(pack(PostingValue{attempt.request, 0}));
-  const bool identified = request.retried && request.kind != BankRequest::Kind::read;
   const std::string headers =
-      identified ? wire::with_operation({}, std::to_string(attempt.request)) : "";
+      request.has_operation() ? wire::with_operation({}, std::to_string(attempt.request)) : "";
   const Outgoing message{branch_.type_of(request.account).name, id, method_of(request), payload,
                          headers};
   branch_.books.attempted(attempt.request);
@@ -110,10 +118,56 @@ void Bank::send(Caller& via, Attempt attempt) {
   attempt.floor = branch_.books.revision(request.account);
   // Short timeouts strike between the handler and its commit.
   milliseconds timeout(attempt.tries > 2 ? 3000 : 2 << (2 * branch_.random.below(7)));
-  if (lossless_ && !request.retried) timeout = std::chrono::seconds(20);
+  attempt.patient = attempt.patient || !request.retried;
+  attempt.cancelled_at = kNever;
+  if (branch_.lossless && attempt.patient) timeout = std::chrono::seconds(20);
+  const bool cancels = branch_.calls && attempt.tries <= 2 && !branch_.quiet &&
+                       branch_.random.chance(request.waits ? 0.4 : 0.15);
   const std::uint64_t key = ++attempts_;
+  note(request,
+       "ask " + std::to_string(key) + " is for request " + std::to_string(attempt.request));
   open_.emplace(key, std::move(attempt));
-  via.ask(message, timeout, [this, key](const ReplyView& reply) { ended(key, reply); });
+  const std::uint64_t ask =
+      via.open_ask(message, timeout, [this, key](const ReplyView& reply) { ended(key, reply); });
+  if (cancels) cancel_soon(from.pick, key, ask);
+}
+
+// Other callers send the same read or operation, mostly while the first is still open.
+void Bank::duplicate_soon(std::size_t request) {
+  const bool reads = branch_.books.request(request).kind == BankRequest::Kind::read;
+  if (!reads && !branch_.books.request(request).retried) return;
+  for (auto left = branch_.random.between(1, reads ? 3 : 2); left > 0; --left) {
+    const std::uint64_t pick = branch_.random.next();
+    world_.after(moment(), [this, request, pick] {
+      world_.call_from(pick, [this, request, pick](CancellingCaller& via) {
+        send({via, pick}, {.request = request, .patient = true});
+      });
+    });
+  }
+}
+
+void Bank::cancel_soon(std::uint64_t pick, std::uint64_t key, std::uint64_t ask) {
+  const auto cancel = [this, key, ask](CancellingCaller& via) {
+    const auto found = open_.find(key);
+    if (found == open_.end() || found->second.via != &via) return;
+    found->second.cancelled_at = world_.now();
+    branch_.books.cancelled(found->second.request);
+    const BankRequest& request = branch_.books.request(found->second.request);
+    note(request, "ask " + std::to_string(key) + " is cancelled");
+    via.cancel(ask, branch_.type_of(request.account).name, Books::id_of(request.account));
+  };
+  world_.after(moment(), [this, key, pick, cancel] {
+    if (open_.contains(key)) world_.call_from(pick, cancel);
+  });
+}
+
+// From less than one hop to more than a handler and its commit.
+Duration Bank::moment() {
+  return std::chrono::microseconds(branch_.random.below(500U << branch_.random.below(8)));
+}
+
+void Bank::note(const BankRequest& request, const std::string& what) {
+  branch_.ledger.note(static_cast<std::uint32_t>(request.account), what);
 }
 
 void Bank::ended(std::uint64_t key, const ReplyView& reply) {
@@ -121,6 +175,12 @@ void Bank::ended(std::uint64_t key, const ReplyView& reply) {
   if (entry.empty()) return branch_.ledger.fail("an ask of the bank ended twice");
   const Attempt& attempt = entry.mapped();
   const BankRequest& request = branch_.books.request(attempt.request);
+  if (branch_.lossless && attempt.cancelled_at < world_.now())
+    branch_.ledger.fail("ask " + std::to_string(key) + " outlasted its cancellation");
+  if (reply.error == Errc::rejected) {
+    branch_.books.was_rejected(attempt.request, attempt.floor, reply);
+    return repeat_later(attempt);
+  }
   if (!reply.ok()) return failed(attempt, reply);
   const Result<std::size_t> posting = unpack<std::size_t>(reply.payload);
   if (!posting || request.ending != BankRequest::Ending::replies) {
@@ -129,10 +189,17 @@ void Bank::ended(std::uint64_t key, const ReplyView& reply) {
   if (request.kind == BankRequest::Kind::read) {
     const Reads reads = branch_.type_of(request.account).options.durability.reads;
     branch_.ledger.count(reads == Reads::leased ? "leased_reads" : "checked_reads");
+    branch_.books.read_answered(attempt.request);
     return branch_.books.was_read(request.account, attempt.floor, *posting);
   }
   branch_.books.acknowledged(attempt.request, *posting);
-  // As if the reply had been lost, and the caller had noticed much later.
+  if (request.cancelled) branch_.ledger.count("answers_despite_cancel");
+  repeat_later(attempt);
+}
+
+// As if the reply had been lost, and the caller had noticed much later.
+void Bank::repeat_later(const Attempt& attempt) {
+  const BankRequest& request = branch_.books.request(attempt.request);
   if (!request.retried || branch_.quiet || !branch_.random.chance(0.2)) return;
   world_.after(milliseconds(1 << branch_.random.below(13)),
                [this, attempt] { retries_.push_back(attempt); });
@@ -143,20 +210,27 @@ void Bank::failed(Attempt attempt, const ReplyView& reply) {
   attempt.last_error = Status(reply.error, std::string(reply.text)).message();
   const auto account = static_cast<std::uint32_t>(request.account);
   const std::string what = "request " + std::to_string(attempt.request) + ": " + attempt.last_error;
-  branch_.ledger.note(account, what);
+  note(request, what);
   const ErrorInfo& info = error_info(reply.error);
   if (!info.may_have_happened) branch_.books.denied(attempt.request, attempt.last_error);
   if (reply.error == Errc::store_unavailable) branch_.ledger.count("store_errors");
   const bool by_handler =
       reply.error == Errc::handler_failed || reply.error == Errc::invalid_argument;
-  if (by_handler && request.ending != BankRequest::Ending::replies) return;
-  if (info.retry == Retry::no && reply.error != Errc::stopped) {
+  const bool fails = request.ending == BankRequest::Ending::throws ||
+                     request.ending == BankRequest::Ending::refuses;
+  if (by_handler && fails) return;
+  if (reply.error == Errc::cancelled && attempt.cancelled_at != kNever) {
+    branch_.ledger.count("cancelled_asks");
+    attempt.patient = true;
+  } else if (reply.error == Errc::unknown_outcome && request.has_operation() &&
+             reply.text.starts_with("the first attempt")) {
+    branch_.ledger.count("repeats_sent_back");  // it joined a turn that was skipped or cancelled
+  } else if (info.retry == Retry::no && reply.error != Errc::stopped) {
     branch_.ledger.fail(account, "gave a final error to " + what);
-  } else if (request.retried) {
-    retries_.push_back(std::move(attempt));
-  } else if (lossless_ && attempt.via->calling && !is_full(reply.error)) {
+  } else if (branch_.lossless && attempt.patient && attempt.via->calling && !is_full(reply.error)) {
     branch_.ledger.fail(account, "failed without a fault, " + what);
   }
+  if (request.retried) retries_.push_back(std::move(attempt));
 }
 
 std::string Bank::unfinished() const {

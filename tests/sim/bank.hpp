@@ -13,7 +13,8 @@ namespace shardbus::sim {
 // Create it before any node starts, and destroy it after the world.
 class Bank {
  public:
-  explicit Bank(World& world);
+  // `calls`: with rejections, cancellation, coalescing and max_concurrency.
+  explicit Bank(World& world, bool calls = false);
 
   // It hosts the types that are attached.
   void add_worker();
@@ -31,20 +32,30 @@ class Bank {
     int tries = 0;
     std::uint64_t floor = 0;  // see Books::was_read
     std::string last_error{};
+    bool patient = false;  // without a fault, it has to be answered
+    Time cancelled_at = kNever;
+  };
+  struct Origin {
+    CancellingCaller& caller;
+    std::uint64_t pick;  // see World::call_from
   };
 
   void call_later();
-  void call(Caller& via);
+  void call(Origin from);
   BankRequest draw_request(std::size_t account);
   std::size_t any_account();
-  void send(Caller& via, Attempt attempt);
+  void send(Origin from, Attempt attempt);
+  void duplicate_soon(std::size_t request);
+  void cancel_soon(std::uint64_t pick, std::uint64_t key, std::uint64_t ask);
+  void repeat_later(const Attempt& attempt);
+  Duration moment();
+  void note(const BankRequest& request, const std::string& what);
   void ended(std::uint64_t key, const ReplyView& reply);
   void failed(Attempt attempt, const ReplyView& reply);
   [[nodiscard]] std::string undrained_store() const;
 
   World& world_;
   std::size_t accounts_;
-  bool lossless_;
   Branch branch_;
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;

@@ -45,7 +45,38 @@ void Books::was_read(std::size_t account, std::uint64_t floor, std::size_t posti
   fail(posting, "is a stale read: " + id_of(account) + " had revision " + std::to_string(floor));
 }
 
+void Books::read_answered(std::size_t request) {
+  std::size_t& runs = requests_[request].unclaimed_runs;
+  if (runs == 0) return ledger_.count("coalesced_reads");
+  --runs;
+}
+
+void Books::was_rejected(std::size_t number, std::uint64_t floor, const ReplyView& reply) {
+  BankRequest& request = requests_[number];
+  const std::string what = "request " + std::to_string(number) + " to " + id_of(request.account);
+  const Result<PostingValue> details = unpack<PostingValue>(reply.payload);
+  const std::size_t run = details ? details->first : 0;
+  if (reply.text != rejection_name(number) || run == 0 || run > rejections_.size() ||
+      rejections_[run - 1].request != number) {
+    return ledger_.fail(what + " has a rejection with the wrong name or details");
+  }
+  ledger_.count("rejections");
+  // A rejection reveals the state, like a read. That of an operation may be an earlier attempt's.
+  was_read(request.account, request.has_operation() ? 0 : floor, rejections_[run - 1].seen);
+  if (!request.has_operation()) return;
+  const std::size_t earlier = std::exchange(request.rejection, run);
+  if (earlier == 0) return;
+  ledger_.count("rejections_repeated");
+  if (earlier != run) ledger_.fail(what + " was repeated, and got another rejection");
+}
+
 // --- handlers ---
+
+// The details end in a zero byte, which also separates them from the name in a stored operation.
+std::string Books::reject(std::size_t request, std::size_t seen) {
+  rejections_.push_back({request, seen});
+  return std::string(pack(PostingValue{rejections_.size(), 0}));
+}
 
 void Books::check_state(std::size_t account, PostingValue state, std::uint64_t revision) {
   const Posting& head = postings_[state.first];
@@ -53,6 +84,7 @@ void Books::check_state(std::size_t account, PostingValue state, std::uint64_t r
     fail(state.first, "is the state of " + id_of(account) + " with the wrong balance or revision " +
                           std::to_string(revision));
   }
+  if (head.abandoned) fail(state.first, "was cancelled, but not rolled back");
   if (state.first != 0 && head.kind == Posting::Kind::request &&
       requests_[head.cause].ending != BankRequest::Ending::replies) {
     fail(state.first, "failed, but was not rolled back");
@@ -128,6 +160,7 @@ void Books::commit_request(std::size_t number) {
   Committed& account = accounts_[request.account];
   if (request.posting != 0) fail(number, "repeats " + text(request.posting));
   if (request.ending != BankRequest::Ending::replies) fail(number, "failed, but is committed");
+  if (postings_[number].abandoned) fail(number, "was cancelled, but is committed");
   request.posting = number;
   check_denial(request);
   for (std::size_t part = 0; part < request.credits; ++part) {

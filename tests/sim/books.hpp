@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "shardbus/message.hpp"
 #include "shardbus/store_records.hpp"
 #include "sim/events.hpp"
 #include "sim/ledger.hpp"
@@ -19,7 +20,7 @@ namespace shardbus::sim {
 // What a caller wants of an account. Messages carry only its number.
 struct BankRequest {
   enum class Kind : std::uint8_t { read, transfer, remind, cancel };
-  enum class Ending : std::uint8_t { replies, throws, rejects };  // after making its changes
+  enum class Ending : std::uint8_t { replies, throws, refuses, rejects };
   Kind kind = Kind::read;
   Ending ending = Ending::replies;
   std::size_t account = 0;
@@ -32,11 +33,17 @@ struct BankRequest {
   bool periodic = false;
   bool waits = false;    // the handler sleeps, and may ask `peer`
   bool retried = false;  // under an operation id, until its handler answers
+  bool early = false;    // the handler ends before making its changes, instead of after
 
   // Kept by the books.
   std::size_t posting = 0;   // the committed one
   std::size_t undenied = 0;  // attempts that have not ended in an error that claims no effect
   std::string last_denial{};
+  std::size_t rejection = 0;       // the first that a caller received
+  std::size_t unclaimed_runs = 0;  // runs of a read, less its replies
+  bool cancelled = false;          // at least one attempt
+
+  [[nodiscard]] bool has_operation() const { return retried && kind != Kind::read; }
 };
 
 struct Posting {
@@ -53,6 +60,7 @@ struct Posting {
   std::uint64_t revision = 0;
   Time ran_at{};
   bool committed = false;
+  bool abandoned = false;  // its handler ended because of a cancellation
 };
 
 // A posting and a value: the balance in a state, the change in an event, the part in a credit.
@@ -65,6 +73,7 @@ class Books {
       : ledger_(ledger), clock_(clock), punctual_(punctual), accounts_(accounts) {}
 
   static std::string id_of(std::size_t account) { return "e" + std::to_string(account); }
+  static std::string rejection_name(std::size_t request) { return "no_" + std::to_string(request); }
   static std::size_t account_of(std::string_view id);
 
   // --- callers ---
@@ -74,8 +83,15 @@ class Books {
   void acknowledged(std::size_t request, std::size_t posting);
   // `floor`: the account's committed revision when the read was sent.
   void was_read(std::size_t account, std::uint64_t floor, std::size_t posting);
+  void read_answered(std::size_t request);
+  void cancelled(std::size_t request) { requests_[request].cancelled = true; }
+  void was_rejected(std::size_t request, std::uint64_t floor, const ReplyView& reply);
 
   // --- handlers ---
+  void read_runs(std::size_t request) { ++requests_[request].unclaimed_runs; }
+  // Returns details that no other run has. `seen`: the posting that the handler began with.
+  std::string reject(std::size_t request, std::size_t seen);
+  void abandon(std::size_t posting) { postings_[posting].abandoned = true; }
   void check_state(std::size_t account, PostingValue state, std::uint64_t revision);
   std::size_t post(Posting posting);
   // `what` has left an account that was at `posting`.
@@ -99,6 +115,10 @@ class Books {
     std::size_t posting = 0;
     int fired = 0;
   };
+  struct Rejection {
+    std::size_t request = 0;
+    std::size_t seen = 0;
+  };
   struct Committed {
     std::size_t head = 0;
     std::map<std::size_t, std::deque<std::pair<std::size_t, std::size_t>>> owed;  // by sender
@@ -120,6 +140,7 @@ class Books {
   bool punctual_;
   std::vector<Committed> accounts_;
   std::deque<BankRequest> requests_;
+  std::vector<Rejection> rejections_;  // numbered from 1
   std::deque<Posting> postings_{Posting{.committed = true}};
 };
 

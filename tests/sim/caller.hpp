@@ -22,4 +22,12 @@ class Caller {
   bool calling = true;        // false: the workload sends nothing new through it
 };
 
+class CancellingCaller : public Caller {
+ public:
+  // As `ask`. The result names the ask in `cancel`, for as long as it is open.
+  virtual std::uint64_t open_ask(const Outgoing& message, milliseconds timeout,
+                                 ReplyCallback done) = 0;
+  virtual void cancel(std::uint64_t ask, std::string_view type, std::string_view id) = 0;
+};
+
 }  // namespace shardbus::sim

@@ -10,7 +10,9 @@
 
 namespace shardbus::sim {
 
-class SimClient final : public Caller, private client::ClientPort, private FrontWires::Peer {
+class SimClient final : public CancellingCaller,
+                        private client::ClientPort,
+                        private FrontWires::Peer {
  public:
   SimClient(PeerContext context, NodeKey key, bool smart);
 
@@ -23,6 +25,13 @@ class SimClient final : public Caller, private client::ClientPort, private Front
   Status tell(const Outgoing& message) override { return Status(plane_.tell(message)); }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
     plane_.ask(message, timeout, std::move(done));
+  }
+  std::uint64_t open_ask(const Outgoing& message, milliseconds timeout,
+                         ReplyCallback done) override {
+    return plane_.ask(message, timeout, std::move(done));
+  }
+  void cancel(std::uint64_t ask, std::string_view type, std::string_view id) override {
+    plane_.cancel(ask, type, id);
   }
   [[nodiscard]] NodeKey caller() const override { return key_; }
 

@@ -45,6 +45,12 @@ TEST(DurableSeeds, Hold) {
                            "workers_lost"}) {
     EXPECT_TRUE(report.activity.contains(what)) << what;
   }
+  for (const char* what :
+       {"rejections", "rejections_repeated", "cancelled_asks", "answers_despite_cancel",
+        "local_signals", "worker_signals", "worker_turns_aborted", "worker_refusals",
+        "coalesced_reads", "handlers_at_limit"}) {
+    EXPECT_TRUE(report.activity.contains(what)) << what;
+  }
 }
 
 TEST(DurableSeeds, HoldOnTwoNodesUnderLeaseMajority) {

@@ -5,20 +5,17 @@
 namespace shardbus::sim {
 namespace {
 
-wire::Hello durable_hello(const Branch& branch, const std::vector<HostedType>& types) {
+wire::Hello durable_hello(Branch& branch, const std::vector<HostedType>& types) {
   wire::Hello hello;
   hello.lifecycle = hello.durable = true;
+  hello.calls = branch.calls && branch.random.chance(0.85);
   for (std::size_t i = 0; i < types.size(); ++i) {
     if (!types[i].attached) continue;
     hello.types.push_back(types[i]);
     hello.behaviours[types[i].name] = behaviour_of(branch.types[i]);
+    if (branch.types[i].options.lifecycle.max_concurrency > 0) hello.calls = true;
   }
   return hello;
-}
-
-bool is_read_only(const EntityType& type, std::string_view name) {
-  const auto method = std::ranges::find(type.methods, name, &MethodOptions::name);
-  return method != type.methods.end() && method->access == MethodAccess::read_only;
 }
 
 bool survives_interruption(const wire::Invoke& invoke) {
@@ -59,6 +56,8 @@ void DurableWorker::on_envelope(const wire::Envelope& envelope) {
       return;
     case wire::Kind::cancel:
       return on_cancel(session_.decoded<wire::Cancel>(envelope));
+    case wire::Kind::abort:
+      return on_abort(session_.decoded<wire::Abort>(envelope));
     case wire::Kind::reply:
     case wire::Kind::error:
       return calls_.on_reply(envelope.reply);
@@ -90,6 +89,19 @@ void DurableWorker::on_cancel(const wire::Cancel& cancel) {
   publish(breaks_.stale_output ? 0 : cancel.activation, activation.object->reported());
 }
 
+void DurableWorker::on_abort(const wire::Abort& abort) {
+  if (!session_.has_calls()) return branch_.ledger.fail("a worker without `calls` received abort");
+  for (auto& [number, activation] : activations_) {
+    for (Turn& turn : activation.turns) {
+      if (turn.invoke.head.turn != abort.turn || activation.ended) continue;
+      if (turn.started && !method_of(turn).cancellable) return;
+      branch_.ledger.count(turn.started ? "worker_signals" : "worker_turns_aborted");
+      turn.aborted = true;
+      if (turn.withdraw) std::exchange(turn.withdraw, {})();
+    }
+  }
+}
+
 void DurableWorker::start_handlers() {
   if (!session_.leased()) return;
   for (auto& [number, activation] : activations_) {
@@ -113,7 +125,7 @@ void DurableWorker::start(Activation& activation, Turn& turn) {
   }
   if (activation.interrupted && !survives_interruption(turn.invoke))
     return report(activation, turn, TurnOutcome::skipped);
-  if (turn.deadline <= session_.context().events.now())
+  if (turn.aborted || turn.deadline <= session_.context().events.now())
     return report(activation, turn, TurnOutcome::expired);
   if (turn.envelope.kind == wire::Kind::invoke) return invoke(activation, turn);
   const auto order = session_.decoded<wire::Activate>(turn.envelope);
@@ -126,46 +138,57 @@ void DurableWorker::invoke(Activation& activation, Turn& turn) {
   if (activation.object == nullptr)
     return branch_.ledger.fail(std::string(turn.invoke.head.id) + " is invoked without activate");
   branch_.ledger.count("worker_turns");
+  turn.running.emplace(branch_, std::to_string(session_.node().value), turn.invoke.head.id);
   WorkerAccount& object = *activation.object;
   const std::vector<wire::Call>& calls = turn.invoke.calls;
   if (calls.at(0).method.starts_with("slow_")) {
-    const Account::Wait wait = object.account().begin(object, calls[0].payload);
-    turn.answers = {object.account().finish(wait.request)};
-    return session_.after(wait.sleep.value_or(milliseconds(0)),
-                          [this, &activation, &turn, wait] { audit(activation, turn, wait); });
+    turn.wait = object.account().begin(object, calls[0].payload);
+    return session_.after(turn.wait->sleep.value_or(milliseconds(0)),
+                          [this, &activation, &turn] { audit(activation, turn); });
   }
   for (const wire::Call& call : calls)
     turn.answers.push_back(object.account().handle(object, call.method, call.payload));
   session_.after(handler_length(), [this, &activation, &turn] { finish(activation, turn); });
 }
 
-void DurableWorker::audit(Activation& activation, Turn& turn, const Account::Wait& wait) {
+void DurableWorker::audit(Activation& activation, Turn& turn) {
+  const Account::Wait& wait = *turn.wait;
+  turn.running.reset();
   if (!wait.peer || activation.ended) return finish(activation, turn);
   const std::size_t peer = *wait.peer;
   const std::uint64_t floor = branch_.books.revision(peer);
   const std::string payload(pack(wait.before));
   const auto audited = [this, &activation, &turn, peer, floor](const ReplyView& reply) {
+    if (reply.error == Errc::cancelled && !turn.aborted)
+      branch_.ledger.fail("a worker's ask was cancelled, but not withdrawn");
     if (reply.ok()) {
       branch_.books.was_read(peer, floor, unpack<std::size_t>(reply.payload).value());
       branch_.ledger.count("worker_asks");
     }
     finish(activation, turn);
   };
-  calls_.from(turn.invoke)
-      .ask({branch_.type_of(peer).name, Books::id_of(peer), "audit", payload}, kAuditTimeout,
-           audited);
+  const std::string& type = branch_.type_of(peer).name;
+  const std::string id = Books::id_of(peer);
+  const std::uint64_t ask =
+      calls_.from(turn.invoke).open_ask({type, id, "audit", payload}, kAuditTimeout, audited);
+  turn.withdraw = [this, ask, type, id] { calls_.cancel(ask, type, id); };
 }
 
 void DurableWorker::finish(Activation& activation, Turn& turn) {
   session_.after({}, [this] { start_handlers(); });  // after the rest of the current frame
   if (activation.ended) return report(activation, turn, TurnOutcome::done);
+  if (turn.wait) turn.answers = {activation.object->account().finish(*turn.wait, turn.aborted)};
+  const Errc outcome = turn.answers.empty() ? Errc::ok : turn.answers[0].code;
+  const bool refused =
+      session_.has_calls() && outcome != Errc::ok && outcome != Errc::handler_failed;
   for (std::size_t i = 0; i < turn.answers.size(); ++i) {
     const auto& [code, text, payload] = turn.answers[i];
     const wire::Correlation& to = turn.invoke.calls[i].correlation;
-    if (!to.none()) session_.send(wire::Reply{to, static_cast<std::uint16_t>(code), text, payload});
+    if (!to.none() || refused)
+      session_.send(wire::Reply{to, static_cast<std::uint16_t>(code), text, payload});
   }
-  const bool succeeded = turn.answers.empty() || turn.answers[0].code == Errc::ok;
-  succeeded ? succeed(activation, turn) : fail(activation, turn);
+  if (outcome == Errc::ok) return succeed(activation, turn);
+  refused ? refuse(activation, turn) : fail(activation, turn);
 }
 
 void DurableWorker::succeed(Activation& activation, Turn& turn) {
@@ -182,10 +205,16 @@ void DurableWorker::succeed(Activation& activation, Turn& turn) {
   });
 }
 
+void DurableWorker::refuse(Activation& activation, Turn& turn) {
+  branch_.ledger.count("worker_refusals");
+  if (!activation.object->changed()) return report(activation, turn, TurnOutcome::done);
+  activation.interrupted = true;
+  report(activation, turn, TurnOutcome::refused);
+}
+
 void DurableWorker::fail(Activation& activation, Turn& turn) {
-  const EntityType& type = branch_.type_of(Books::account_of(turn.invoke.head.id));
-  const bool restarts = type.options.lifecycle.on_failure == OnFailure::restart;
-  if (restarts || !is_read_only(type, turn.invoke.calls[0].method)) activation.interrupted = true;
+  const bool restarts = type_of(turn).options.lifecycle.on_failure == OnFailure::restart;
+  if (restarts || method_of(turn).access != MethodAccess::read_only) activation.interrupted = true;
   report(activation, turn, TurnOutcome::failed, turn.answers[0].text);
 }
 
@@ -207,6 +236,14 @@ void DurableWorker::publish(std::uint64_t activation, PostingValue state) {
   branch_.ledger.count("worker_tells");
   (void)calls_.from(activation)
       .tell({branch_.type_of(peer).name, Books::id_of(peer), "audit", payload});
+}
+
+const EntityType& DurableWorker::type_of(const Turn& turn) const {
+  return branch_.type_of(Books::account_of(turn.invoke.head.id));
+}
+
+MethodOptions DurableWorker::method_of(const Turn& turn) const {
+  return options_of(type_of(turn), turn.invoke.calls.at(0).method);
 }
 
 Duration DurableWorker::handler_length() {

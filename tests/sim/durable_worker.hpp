@@ -32,6 +32,10 @@ class DurableWorker final : public WorkerSession::Host {
     wire::Invoke invoke;      // only the head, for the other kinds
     Time deadline = kNever;
     bool started = false;
+    bool aborted = false;
+    std::optional<RunningHandler> running;
+    std::optional<Account::Wait> wait;
+    std::function<void()> withdraw;  // the ask that it awaits
     std::vector<Account::Answer> answers;
   };
   struct Activation {
@@ -45,15 +49,19 @@ class DurableWorker final : public WorkerSession::Host {
   Turn& queue(const wire::Envelope& envelope);
   void on_invoke(const wire::Envelope& envelope);
   void on_cancel(const wire::Cancel& cancel);
+  void on_abort(const wire::Abort& abort);
   void start(Activation& activation, Turn& turn);
   void invoke(Activation& activation, Turn& turn);
-  void audit(Activation& activation, Turn& turn, const Account::Wait& wait);
+  void audit(Activation& activation, Turn& turn);
   void finish(Activation& activation, Turn& turn);
   void succeed(Activation& activation, Turn& turn);
+  void refuse(Activation& activation, Turn& turn);
   void fail(Activation& activation, Turn& turn);
   void report(Activation& activation, Turn& turn, TurnOutcome outcome,
               std::optional<std::string_view> data = {});
   void publish(std::uint64_t activation, PostingValue state);
+  [[nodiscard]] const EntityType& type_of(const Turn& turn) const;
+  [[nodiscard]] MethodOptions method_of(const Turn& turn) const;
   Duration handler_length();
 
   Branch& branch_;

@@ -122,6 +122,10 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return turn_text<wire::Deactivate>("deactivate", envelope);
     case wire::Kind::link:
       return link_text(envelope);
+    case wire::Kind::withdraw:
+      return "withdraw";
+    case wire::Kind::abort:
+      return "abort";
     case wire::Kind::ping:
       return "ping";
     case wire::Kind::hello:

@@ -39,6 +39,7 @@ class LocalAccount final : public Entity {
   LocalAccount(Branch& branch, std::string_view id) : branch_(branch), account_(branch, id) {}
 
   void handle(Delivery& delivery) override {
+    const RunningHandler running(branch_, delivery.context->node(), delivery.context->id());
     LocalEffects effects(branch_, *delivery.context);
     answer(delivery, account_.handle(effects, delivery.method, delivery.payload));
   }
@@ -53,7 +54,13 @@ class LocalAccount final : public Entity {
     const Context& context = *delivery.context;
     LocalEffects effects(branch_, context);
     const Account::Wait wait = account_.begin(effects, delivery.payload);
-    if (wait.sleep) co_await context.sleep(*wait.sleep);
+    const EntityType& type = branch_.type_of(Books::account_of(context.id()));
+    const bool cancellable = options_of(type, delivery.method).cancellable;
+    const std::stop_token stop = cancellable ? context.stop_token() : std::stop_token();
+    {
+      const RunningHandler running(branch_, context.node(), context.id());
+      if (wait.sleep) co_await context.sleep(*wait.sleep);
+    }
     if (wait.peer) {
       const std::uint64_t floor = branch_.books.revision(*wait.peer);
       auto ask =
@@ -64,7 +71,8 @@ class LocalAccount final : public Entity {
         branch_.ledger.count("asks_between_accounts");
       }
     }
-    answer(delivery, account_.finish(wait.request));
+    if (stop.stop_requested()) branch_.ledger.count("local_signals");
+    answer(delivery, account_.finish(wait, stop.stop_requested()));
   }
 
   Task<> run_activation_hook(Context& context) override { return hook(context); }
@@ -85,10 +93,13 @@ class LocalAccount final : public Entity {
   }
 
  private:
-  static void answer(Delivery& delivery, const Account::Answer& answer) {
+  void answer(Delivery& delivery, const Account::Answer& answer) {
     if (answer.code == Errc::handler_failed) throw std::runtime_error(answer.text);
     if (answer.code != Errc::ok) {
-      (void)delivery.port.fail(answer.code, answer.text);
+      const Status refusal(answer.code, answer.text, answer.payload);
+      // A handler may throw the other two, or answer with them.
+      if (answer.code != Errc::invalid_argument && branch_.random.chance(0.5)) refusal.check();
+      (void)delivery.port.answer(ReplyView::of(refusal));
     } else if (delivery.port.valid() && !answer.payload.empty()) {
       (void)delivery.port.answer({Errc::ok, {}, answer.payload});
     }

@@ -96,14 +96,22 @@ class Notes final : public runtime::DataListener {
 };
 
 // Of whatever runs on the node; says `stopped` once the plane is gone.
-class SimMessenger final : public runtime::NodeMessenger, public Caller {
+class SimMessenger final : public runtime::NodeMessenger, public CancellingCaller {
  public:
   Status tell(const Outgoing& message) override {
     return Status(plane == nullptr ? Errc::stopped : plane->tell(message));
   }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
+    open_ask(message, timeout, std::move(done));
+  }
+  std::uint64_t open_ask(const Outgoing& message, milliseconds timeout,
+                         ReplyCallback done) override {
     if (plane != nullptr) return plane->ask(message, timeout, std::move(done));
     done({Errc::stopped, {}, {}});
+    return 0;
+  }
+  void cancel(std::uint64_t ask, std::string_view type, std::string_view id) override {
+    plane->cancel(ask, type, id);
   }
   Result<std::string> ask_and_wait(const Outgoing&, milliseconds) override {
     return Status(Errc::would_deadlock);

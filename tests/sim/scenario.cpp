@@ -28,6 +28,7 @@ constexpr std::uint64_t kPeerFaultsSalt = 0xfa0175;
 constexpr std::uint64_t kLifecycleSalt = 0x11fec7c;
 constexpr std::uint64_t kDurableSalt = 0xd07ab1e;
 constexpr std::uint64_t kBankWorkersSalt = 0xba2c3027;
+constexpr std::uint64_t kCallsSalt = 0xca115;
 constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
 constexpr std::uint64_t kFloodSalt = 0xf100d;
 constexpr std::uint64_t kLookupSalt = 0x100c0b;
@@ -49,7 +50,8 @@ class Scenario {
     if (world_.config().workload.features.large_states)
       network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
     world_.network().configure(network);
-    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_);
+    const bool calls = !options_.plain && Random(options_.seed ^ kCallsSalt).chance(0.7);
+    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_, calls);
   }
 
   ScenarioResult run() {

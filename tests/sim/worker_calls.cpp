@@ -23,7 +23,7 @@ Caller& WorkerCalls::from(std::uint64_t activation) {
   return *this;
 }
 
-Caller& WorkerCalls::from(const wire::Invoke& turn) {
+CancellingCaller& WorkerCalls::from(const wire::Invoke& turn) {
   const wire::TurnHead& head = turn.head;
   wire::CallChain chain = wire::parse_chain(wire::parse_headers(turn.calls.at(0).headers).chain);
   chain.push_back({std::string(head.type), std::string(head.id), head.turn});
@@ -40,12 +40,22 @@ Status WorkerCalls::tell(const Outgoing& message) {
 }
 
 void WorkerCalls::ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+  open_ask(message, timeout, std::move(done));
+}
+
+std::uint64_t WorkerCalls::open_ask(const Outgoing& message, milliseconds timeout,
+                                    ReplyCallback done) {
   wire::Message ask = wire::message_of(message, wire::Kind::ask, wire::kFlagGreeted,
                                        static_cast<std::uint32_t>(timeout.count()));
   ask.headers = ask_headers_;
   ask.correlation.opaque =
       open_.emplace(std::string(pack(++last_ask_)), std::move(done)).first->first;
   session_.send(ask);
+  return last_ask_;
+}
+
+void WorkerCalls::cancel(std::uint64_t ask, std::string_view type, std::string_view id) {
+  session_.send(wire::Withdraw{{pack(ask), kNoNode, 0}, type, id});
 }
 
 void WorkerCalls::on_reply(const wire::Reply& reply) {

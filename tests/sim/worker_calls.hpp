@@ -9,21 +9,24 @@
 
 namespace shardbus::sim {
 
-class WorkerCalls final : private Caller {
+class WorkerCalls final : private CancellingCaller {
  public:
   explicit WorkerCalls(WorkerSession& session);
 
   // Asks `callee` on behalf of a running turn. `done` is dropped if the session ends.
   void await(const wire::Invoke& turn, std::uint32_t callee, std::function<void()> done);
   // Both name the sender of the next messages: a turn, or an activation outside its turns.
-  Caller& from(const wire::Invoke& turn);
+  CancellingCaller& from(const wire::Invoke& turn);
   Caller& from(std::uint64_t activation);
+  void cancel(std::uint64_t ask, std::string_view type, std::string_view id) override;
   void on_reply(const wire::Reply& reply);
   void on_session_end();
 
  private:
   Status tell(const Outgoing& message) override;
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
+  std::uint64_t open_ask(const Outgoing& message, milliseconds timeout,
+                         ReplyCallback done) override;
   [[nodiscard]] NodeKey caller() const override { return session_.key(); }
 
   WorkerSession& session_;

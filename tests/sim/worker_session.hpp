@@ -6,6 +6,7 @@
 
 #include "sim/counter.hpp"
 #include "sim/peer_context.hpp"
+#include "wire/calls_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::sim {
@@ -52,6 +53,7 @@ class WorkerSession final : private FrontWires::Peer {
   // Names the session as a caller in the ledger.
   [[nodiscard]] NodeKey key() const { return NodeKey{socket_}; }
   [[nodiscard]] NodeKey node() const { return welcome_.node.key; }
+  [[nodiscard]] bool has_calls() const { return welcome_.calls; }
   [[nodiscard]] bool leased() const { return context_.events.now() < lease_end_; }
   [[nodiscard]] bool established() const { return ready_ && context_.front.established(socket_); }
   // Since when it has been serving its node; kNever if it is not, or is leaving.

@@ -52,7 +52,7 @@ class World : private WireEvents {
   // Nodes host these instead of the counters, and only `call_from` sends.
   void replace_workload(std::vector<EntityType> types);
   // In a pass of one node or client, unless that cannot send now.
-  void call_from(std::uint64_t pick, const std::function<void(Caller&)>& what);
+  void call_from(std::uint64_t pick, const std::function<void(CancellingCaller&)>& what);
 
   // --- faults and commands ---
   void start(int machine, bool bootstrap);  // a new incarnation; joins through the others

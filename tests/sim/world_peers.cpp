@@ -54,7 +54,7 @@ void World::call_later(SimClient& client) {
   });
 }
 
-void World::call_from(std::uint64_t pick, const std::function<void(Caller&)>& what) {
+void World::call_from(std::uint64_t pick, const std::function<void(CancellingCaller&)>& what) {
   pick %= clients_.size() + nodes_.size();
   if (pick < clients_.size()) {
     SimClient& client = *clients_[pick];
