@@ -169,7 +169,9 @@ class Player:
         if "error" in expected:
             names = expected["error"]
             assert result.get("error") in ([names] if isinstance(names, str) else names), result
-            assert REGISTRY.get(result["error"], {}).items() <= result.items()
+            # A language's own cancellation shares its name with the node's error, but has no code.
+            if result["error"] != "cancelled" or "code" in result:
+                assert REGISTRY.get(result["error"], {}).items() <= result.items()
             text = expected.get("text", "")
             assert self._variables.get(text, text) in result["text"]
             return

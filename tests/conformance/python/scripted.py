@@ -56,35 +56,34 @@ class Scripted:
 
     async def _perform(self, do, name=None, steps=None, **step):
         ctx = self.ctx
-        match do:
-            case "add":
-                (ctx.emit if ctx.type.endswith("_events") else self.apply)(step["amount"])
-            case "get":
-                return self.total
-            case "say":
-                write({"event": "said", "name": name})
-            case "wait":
-                await _wait(name)
-            case "reject":
-                raise shardbus.Rejected(name, step.get("details"))
-            case "return_rejection":
-                return shardbus.Rejected(name, step.get("details"))
-            case "refuse":
-                raise shardbus.Refusal(shardbus.InvalidArgument("refused on purpose"))
-            case "caller":
-                return ctx.caller and [ctx.caller.type, ctx.caller.id]
-            case "message_id":
-                return [ctx.message_id, ctx.message_id]
-            case "timer" | "reminder":
-                getattr(ctx, f"set_{do}")(name, step["ms"] / 1000, "run", steps)
-            case "tell":
-                ctx.entity(step["type"], step["id"]).tell(step["method"], steps)
-            case "ask":
-                to = ctx.entity(step["type"], step["id"])
-                asks = (to.ask_async(step["method"], steps, 600) for _ in range(step["count"]))
-                return (await asyncio.gather(*asks))[0]
-            case _:
-                raise ValueError(f"unknown step {do}")
+        if do == "add":
+            (ctx.emit if ctx.type.endswith("_events") else self.apply)(step["amount"])
+        elif do == "get":
+            return self.total
+        elif do == "say":
+            write({"event": "said", "name": name})
+        elif do == "wait":
+            await _wait(name)
+        elif do == "reject":
+            raise shardbus.Rejected(name, step.get("details"))
+        elif do == "return_rejection":
+            return shardbus.Rejected(name, step.get("details"))
+        elif do == "refuse":
+            raise shardbus.Refusal(shardbus.InvalidArgument("refused on purpose"))
+        elif do == "caller":
+            return ctx.caller and [ctx.caller.type, ctx.caller.id]
+        elif do == "message_id":
+            return [ctx.message_id, ctx.message_id]
+        elif do in ("timer", "reminder"):
+            getattr(ctx, f"set_{do}")(name, step["ms"] / 1000, "run", steps)
+        elif do == "tell":
+            ctx.entity(step["type"], step["id"]).tell(step["method"], steps)
+        elif do == "ask":
+            to = ctx.entity(step["type"], step["id"])
+            asks = (to.ask_async(step["method"], steps, 600) for _ in range(step["count"]))
+            return (await asyncio.gather(*asks))[0]
+        else:
+            raise ValueError(f"unknown step {do}")
         return None
 
 
