@@ -63,7 +63,8 @@ class TransferTest : protected Objects, public TwoPlanesTest {
     return outcome->payload.empty() ? 0 : std::stoul(outcome->payload);
   }
   void command(TestNode& node, const ControlMessage& message) {
-    pass(node, [&] { node.plane->on_region_command(node.plane->config().self.key, message); });
+    pass(node,
+         [&] { node.plane->cluster().on_region_command(node.plane->config().self.key, message); });
   }
   void connect_without_the_feature() {
     pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
@@ -96,7 +97,8 @@ class TransferTest : protected Objects, public TwoPlanesTest {
     });
   }
   bool a_is(RegionState state) {
-    return a_.plane->shards().find_type("blob")->shards[shard_.shard.value].region.state() == state;
+    return a_.plane->parts().shards.find_type("blob")->shards[shard_.shard.value].region.state() ==
+           state;
   }
 
   const ShardName shard_{"blob", shard_of("id", kShards)};
@@ -145,7 +147,7 @@ TEST_F(TransferTest, TheNextOwnerDiesDuringTheTransfer) {
   connect();
   begin();
   move(a_, b_);
-  pass(a_, [&] { a_.plane->bury(key_of(2)); });
+  pass(a_, [&] { a_.plane->cluster().bury(key_of(2)); });
   command(a_, BeginHandoff{shard_, move_, key_of(2)});  // the coordinator has not heard yet
   EXPECT_EQ(ask(a_), kSize);
 }
@@ -192,13 +194,13 @@ TEST_F(TransferTest, ANodeWithoutTheFeatureGetsNoLargeState) {
   EXPECT_EQ(ask(a_), kSize);
   begin();  // a repeated command is refused without another save
   EXPECT_EQ(answers(RegionAnswerKind::refused), 2);
-  EXPECT_EQ(a_.plane->status().counters["moves_refused"], 1U);
+  EXPECT_EQ(a_.plane->inspect().status().counters["moves_refused"], 1U);
 }
 
 TEST_F(TransferTest, AWorkerWithoutTheFeatureGetsNoLargeState) {
   TestNode proxy(2);
   pass(proxy, [&] {
-    proxy.plane->connect(info_of(1));
+    proxy.plane->cluster().connect(info_of(1));
     proxy.plane->links().on_connected(key_of(1));
     wire::Hello hello;
     hello.role = wire::Role::worker;

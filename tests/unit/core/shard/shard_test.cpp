@@ -79,11 +79,19 @@ TEST(EntityRules, TheBackoffDoublesUpToItsLimit) {
 }
 
 TEST(EntityRules, AStopWaitsForTurnsAndComesBeforeMessages) {
-  EXPECT_EQ(next_step({.phase = Phase::active, .busy = true, .must_stop = true}), Step::wait);
-  EXPECT_EQ(next_step({.phase = Phase::active, .has_message = true, .must_stop = true}),
-            Step::deactivate);
-  EXPECT_EQ(next_step({.phase = Phase::stopping, .has_message = true}), Step::wait);
-  EXPECT_EQ(next_step({.draining = true, .restorable = true}), Step::wait);
+  Life life;
+  EntityState state;
+  EntityState::begin(life, Phase::active);
+  state.on_turn_opened(MethodAccess::exclusive);
+  state.request_stop(EntityState::Stop::before_next, StopReason::requested);
+  EXPECT_EQ(state.next(life, {}, kStart), Step::wait);
+  state.on_turn_closed(MethodAccess::exclusive);
+  EXPECT_EQ(state.next(life, {.has_message = true}, kStart), Step::deactivate);
+  state.on_stopping(life);
+  EXPECT_EQ(state.next(life, {.has_message = true}, kStart), Step::wait);
+  EntityState::end(life, &state);
+  state.set_has_timers(true);
+  EXPECT_EQ(state.next(life, {.draining = true}, kStart), Step::wait);
 }
 
 TEST(TimerTable, APeriodicTimerHasOneTickQueuedAndDoesNotDrift) {
