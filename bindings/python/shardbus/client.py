@@ -212,15 +212,19 @@ class Caller:
         if inbox is None or inbox.loop is not loop:
             inbox = self._inbox = Inbox(loop)
         type_name, entity_id = address
-        limit, group = self._ask_limits.get(loop), (type_name, method)
+        limit = self._ask_limits.get(loop)
         outcome, handle = loop.create_future(), AskHandle()
-        done = functools.partial(inbox.post, _end_awaited_ask, outcome, limit, group)
+
+        def done(*answer: Any) -> None:
+            inbox.post(_end_awaited_ask, outcome, limit, group, *answer)
+
         try:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
                              done=done, handle=handle)
             older = None if operation is None else packing.pack_as_0_2(value)
             call = self._stamped(call, True)
+            group = (type_name, method, len((call.headers or {}).get("$chain", ())))
             if limit is not None:
                 if call.deadline != deadline:
                     timeout = round(max(0.0, call.deadline - clock.now()), 3)

@@ -163,8 +163,8 @@ class Worker(Caller):
 
     def _ask_capacity(self) -> int:
         welcome = self._session.welcome
-        if self._session.has_calls:  # such a node renews credit however many asks are open
-            return sys.maxsize
+        if welcome and self._session.has_calls:  # such a node excuses 16 windows of long asks
+            return 15 * welcome.credit[0]
         return welcome.credit[0] // 2 if welcome else 0
 
     # --- from any thread ---
