@@ -8,6 +8,7 @@
 #include "base/delay.hpp"
 #include "base/model/changes.hpp"
 #include "transport/inbox.hpp"
+#include "transport/now.hpp"
 
 namespace shardbus::transport {
 
@@ -23,15 +24,18 @@ bool ask_cancellably(Passes& passes, Plane plane, const Outgoing& message, milli
   };
   if (passes.inbox_crowded()) return false;
   auto start = [&passes, plane, owned = owned_message(message), from_entity = message.from_entity,
-                stop = *message.stop, timeout, done = std::move(done)](auto&&...) mutable {
+                stop = *message.stop, deadline = now() + timeout,
+                done = std::move(done)](auto&&...) mutable {
     const auto open = std::make_shared<Open>();
     Outgoing sent = view_of(owned);
     sent.from_entity = from_entity;
-    if (stop.stop_requested()) sent = {kDelayType, "", "cancelled", {}};  // reaches no entity
+    const auto left = std::chrono::ceil<milliseconds>(deadline - now());
+    if (stop.stop_requested() || left.count() <= 0)
+      sent = {kDelayType, "", "unsent", {}};  // reaches no entity
     open->type = sent.type;
     open->id = sent.id;
     open->slot = plane().ask(
-        sent, timeout,
+        sent, std::max(left, milliseconds(1)),
         [open, done = std::move(done)](const ReplyView& reply) mutable { done(reply); });
     open->watch.emplace(stop, [&passes, plane, weak = std::weak_ptr(open)] {
       passes.post([plane, weak] {
