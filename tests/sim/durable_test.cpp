@@ -67,7 +67,9 @@ TEST(DurableSeeds, CatchARemovedEpochCheck) {
 }
 
 TEST(DurableSeeds, CatchAReplyBeforeItsCommit) {
-  EXPECT_THAT(run_seeds(durable_seeds(20, "reply-before-commit"), {}).broken,
+  RunOptions options = durable_seeds(20, "reply-before-commit");
+  options.scenario.plain = true;  // on nodes; workers have their own test
+  EXPECT_THAT(run_seeds(options, {}).broken,
               testing::HasSubstr("released a reply before its commit"));
 }
 
