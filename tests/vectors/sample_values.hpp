@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/hash.hpp"
+#include "wire/calls_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"

@@ -255,6 +255,16 @@ void add_pressure(Samples& samples) {
   samples.add("pressure: none", encoded(wire::PressureReport{}));
 }
 
+void add_calls(Samples& samples) {
+  samples.file("calls");
+  const wire::Correlation ask{"\x07", kNoNode, 0};
+  samples.add(
+      "error: a rejection",
+      encoded(wire::Reply{ask, static_cast<std::uint16_t>(Errc::rejected), "seat_taken", "\x0c"}));
+  samples.add("withdraw", encoded(wire::Withdraw{ask, "show", "rock"}));
+  samples.add("abort", encoded(wire::Abort{9}));
+}
+
 void add_transfer(Samples& samples) {
   samples.file("transfer");
   wire::Hello hello;
@@ -331,6 +341,7 @@ std::vector<ValidSample> valid_samples() {
   add_lifecycle(samples);
   add_durable(samples);
   add_transfer(samples);
+  add_calls(samples);
   add_pressure(samples);
   return all;
 }

@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/model/changes.hpp"
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
 #include "vectors/samples.hpp"
@@ -120,6 +121,15 @@ TEST(Vectors, ValidOnesAreDecodedAndEncodedAgain) {
     EXPECT_EQ(hex(again), hex(sample.canonical)) << sample.name;
     EXPECT_TRUE(rest.empty()) << sample.name;
   }
+}
+
+// Stores keep these bytes. Another form would need another code.
+TEST(Vectors, AStoredRejectionKeepsItsForm) {
+  const OwnedReply stored{Errc{44}, std::string("seat_taken\0\x91\0", 13)};
+  EXPECT_EQ(stored.view().error, Errc::rejected);
+  EXPECT_EQ(stored.view().text, "seat_taken");
+  EXPECT_EQ(stored.view().payload, std::string_view("\x91\0", 2));
+  EXPECT_EQ(OwnedReply::of(stored.view()).data, stored.data);
 }
 
 TEST(Vectors, EveryKindHasOne) {

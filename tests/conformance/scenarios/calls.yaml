@@ -61,7 +61,7 @@ timeout:
     - {ask: echo, payload: not the late reply, value: not the late reply}
 
 cancellation:
-  not_for_caller: {cpp: a C++ ask cannot be cancelled}
+  not_for_caller: {cpp: the C++ runner cannot cancel}
   steps:
     - {ask: sleep, payload: 1000, cancel_after_ms: 20, error: cancelled}
     - {ask: echo, id: other, payload: not the late reply, value: not the late reply}

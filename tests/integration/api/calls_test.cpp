@@ -138,7 +138,7 @@ TEST_P(Calling, ARejectionKeepsItsNameAndDetailsThroughNestedAsksAndIsNoFailure)
   for (const char* name : {"handler_failures", "errors_answered", "restarts", "tells_dropped"})
     EXPECT_EQ(counter(name), 0U) << name;
   EXPECT_EQ(warnings_, 0);
-  EXPECT_THROW((void)Rejected("two\nlines"), std::invalid_argument);
+  EXPECT_THROW(throw Rejected("two\nlines"), std::invalid_argument);
 }
 
 TEST_P(Calling, NoneOfAThousandCancelledAsksStarts) {
