@@ -41,6 +41,8 @@ shardbus_seeds(durable_splits --splits --durable --seeds 30)
 shardbus_seeds(splits_two_sides --splits --seed 1130 --seeds 1)
 # In this one a node learns an owner from the other side, under a higher term than its own side's.
 shardbus_seeds(splits_foreign_route --splits --durable --plain --seed 2987 --seeds 1)
+# In this one a node rejoins, and its worker attaches to another.
+shardbus_seeds(rejoin_without_worker --durable --seed 248850481601 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

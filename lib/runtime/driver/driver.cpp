@@ -318,6 +318,8 @@ void Driver::rejoin(Time now, std::uint64_t seed) {
   self.incarnation = incarnations_.after(self.incarnation, in_cluster());
   self.key = node_key(self.name, self.incarnation);
   config_.seed = seed;
+  // Its workers lose their sessions, and may attach elsewhere.
+  std::erase_if(config_.hosts, [](const HostedType& type) { return type.attached; });
   port_.renew(self);
   synced_ = {};
   removed_ = false;

@@ -263,6 +263,7 @@ void NodeCore::renew(const NodeInfo& self) {
     for (EntityType& type : hosted) (void)link_->plane().host(std::move(type));
     old->retire("the node lost its place in the cluster");
     link_->plane().count_on(*old);
+    link_->plane().parts().catalog.announce();  // behind any list that the old plane has queued
   });
 }
 
