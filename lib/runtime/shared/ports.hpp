@@ -54,9 +54,9 @@ class DataListener {
   virtual void on_hosted_types(std::vector<HostedType> types) = 0;
   virtual void on_admin(AdminCall call) = 0;
   virtual void log(LogLevel level, std::string_view event, std::string text) = 0;
-  // An activation or deactivation, while DataPlane::trace_entities_until asks for them.
+  // An activation or deactivation, while ClusterCommands::trace_entities_until asks for them.
   virtual void on_entity_event(const ClusterEvent& /*event*/) {}
-  // The answer to DataPlane::report_busy.
+  // The answer to ClusterCommands::report_busy.
   virtual void on_busy(const BusyReport& /*report*/) {}
   // Whether the control loop has looked at the clock lately. If not, this process may have stood
   // still and lost its place without knowing: until it has judged that, nothing is handled.
