@@ -127,6 +127,7 @@ void World::renew(Node& node, const NodeInfo& self) {
   checker_.gone(now(), node);
   const std::unique_ptr<Process> old = std::move(node.process);
   const NodeKey key = node.info.key;
+  node.attached.clear();  // the sessions of its workers end
   begin_life(node, self);
   trace(node, "goes on as a new incarnation");
   node.process->pass(here(node), [&] {

@@ -99,6 +99,14 @@ TEST_F(DriverTest, ANodeThatHasLeftSpeaksForNoSideOfTheCluster) {
   EXPECT_EQ(members_told(), 0U);
 }
 
+TEST_F(DriverTest, ANewIncarnationDoesNotAnnounceTheTypesOfItsFormerWorkers) {
+  meet_seed();
+  driver_.on_hosted_types(now_, {{"own", kShards}, {"remote", kShards, {}, true}});
+  driver_.rejoin(now_, 1);
+  ASSERT_EQ(driver_.hosts().size(), 1U);
+  EXPECT_EQ(driver_.hosts()[0].name, "own");
+}
+
 TEST_F(DriverTest, OnlyConnectedNodesAreProbed) {
   meet_seed();
   driver_.on_link_lost(now_, key_of(3));
