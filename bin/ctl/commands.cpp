@@ -161,6 +161,12 @@ void add_tell(CLI::App& app, const Globals& globals) {
 
 // The built-in types look at a payload before they do anything with it.
 [[noreturn]] void refuse_ask(const EntityArguments& given, const shardbus::Status& error) {
+  if (error.code() == shardbus::Errc::rejected) {
+    const auto details = msgpack_to_json(error.details());
+    if (details && !details->is_null())
+      fail({error.code(),
+            error.text() + " " + details->dump(-1, ' ', false, Json::error_handler_t::replace)});
+  }
   const bool builtin = given.type == "counter" || given.type == "kv" || given.type == "echo";
   if (error.code() != shardbus::Errc::decode_failed || !builtin) fail(error);
   fail(Exit::failed, error.message() + "; it had no effect");

@@ -83,6 +83,11 @@ def test_a_repeat_gets_the_same_rejection(world, name, kind, change):
     assert SEEN[name] == [1, "raise"]
 
 
+def test_shardbusctl_prints_a_rejection_with_its_details(world, name):
+    done = world["owner"].ctl("ask", "plain", name, "evens", "7")
+    assert done.returncode == 1 and "rejected: odd 7" in done.stderr
+
+
 @both
 @pytest.mark.parametrize("how", ["raise", "fail"])
 def test_a_rejection_that_changed_nothing_keeps_the_object(world, name, quiet, kind, how):
