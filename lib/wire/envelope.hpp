@@ -168,6 +168,7 @@ struct Hello {
   bool transfer = false;                          // the feature, TRANSFER.md
   bool pressure = false;                          // the feature, PRESSURE.md
   bool calls = false;                             // the feature, CALLS.md
+  bool patches = false;
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -193,6 +194,7 @@ struct Welcome {
   bool transfer = false;
   bool pressure = false;
   bool calls = false;
+  bool patches = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

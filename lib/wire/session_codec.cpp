@@ -22,12 +22,13 @@ template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
   out.str("features");
   out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U) +
-            (from.calls ? 1U : 0U));
+            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U));
   out.str("lifecycle");
   if (from.durable) out.str("durable");
   if (from.transfer) out.str("transfer");
   if (from.pressure) out.str("pressure");
   if (from.calls) out.str("calls");
+  if (from.patches) out.str("patches");
 }
 
 template <class Handshake>
@@ -39,11 +40,13 @@ void read_features(Cursor& in, Handshake& out) {
     out.transfer = out.transfer || feature == "transfer";
     out.pressure = out.pressure || feature == "pressure";
     out.calls = out.calls || feature == "calls";
+    out.patches = out.patches || feature == "patches";
   }
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
   out.pressure = out.pressure && out.lifecycle;
   out.calls = out.calls && out.lifecycle;
+  out.patches = out.patches && out.durable;
 }
 
 void read_side(Cursor& in, ClusterSide& out) {

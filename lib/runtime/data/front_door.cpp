@@ -316,6 +316,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
   session->calls = hello.calls;
+  session->patches = hello.patches;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->takes_reports = hello.pressure;
@@ -360,6 +361,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
   answer.calls = session.calls;
+  answer.patches = session.patches;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
   answer.pressure = session.takes_reports;

@@ -17,7 +17,7 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, const Catalog& catalog, 
       leases_(entities_, links, link_, table_),
       loader_(read_parts()),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
-                           outbox_, reminders_}) {
+                           outbox_, reminders_, loader_}) {
   add_databases();
 }
 
@@ -135,6 +135,7 @@ void DurableRuntime::open(Turn& turn) {
   if (turn.activates) {
     record.spoiled = false;
     record.activation = turn.number;
+    if (record.patches) record.patches->merge(record.stored.state);
   }
   turn.state.reset();
   turn.durable = std::make_unique<DurableTurn>();

@@ -49,6 +49,7 @@ void DurableTable::evict() {
                (stored.state.data && stored.state.data->size() > kSmallState)) {
       stored = {stored.revision};
       record->shed = true;
+      if (record->patches) record->patches->shed();
     }
   }
   idle_.clear();

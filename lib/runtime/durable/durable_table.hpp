@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
 
@@ -57,7 +58,12 @@ struct Record : std::enable_shared_from_this<Record> {
   Record(DurableShard& of, std::string_view entity) : shard(of), id(entity) {}
   // Events are not kept after an activation, so the next one reads them again.
   [[nodiscard]] bool can_recover() const {
-    return !shed && stored.state.revision + stored.events.size() == stored.revision;
+    const std::size_t later = stored.events.size() + (patches ? patches->unmerged() : 0);
+    return !shed && stored.state.revision + later == stored.revision;
+  }
+  PatchLog& patch_log() {
+    if (patches == nullptr) patches = std::make_unique<PatchLog>();
+    return *patches;
   }
   // Null unless the entity has messages or turns.
   [[nodiscard]] Work* work() const;
@@ -75,6 +81,7 @@ struct Record : std::enable_shared_from_this<Record> {
   bool spoiled = false;  // the active object has changes that must not be stored
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
+  std::unique_ptr<PatchLog> patches;
 };
 
 // One shard's part of a commit.

@@ -1,4 +1,5 @@
 #include "runtime/durable/loader.hpp"
+#include "wire/patch.hpp"
 
 namespace shardbus::runtime {
 
@@ -35,6 +36,25 @@ bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
 
 void Loader::load(Record& record) {
   if (!std::exchange(record.loading, true)) add(record, {record.weak_from_this()});
+}
+
+void Loader::examine_journal(Record& record) {
+  using Journal = PatchLog::Journal;
+  if (record.patches->journal != Journal::unknown) return;
+  record.patches->journal = Journal::asked;
+  const std::uint32_t database = record.shard.database;
+  auto done = [weak = record.weak_from_this(), database](Result<std::vector<store::Event>> events) {
+    const std::shared_ptr<Record> alive = weak.lock();
+    if (alive == nullptr) return;
+    Journal& journal = alive->patches->journal;
+    if (!events || alive->shard.database != database) {
+      journal = Journal::unknown;
+    } else {
+      journal = events->empty() ? Journal::usable : Journal::has_history;
+    }
+  };
+  parts_.link.database(database)->events(key_of(record), 0, 1,
+                                         parts_.link.then(database, std::move(done)));
 }
 
 void Loader::add(const Record& record, Request request) {
@@ -131,6 +151,8 @@ void Loader::send_loads(std::uint32_t database) {
 void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   record.loading = false;
   parts_.table.may_evict(record);
+  if (!stored.events.empty() && wire::is_patch(stored.events[0].data))
+    record.patch_log().load(stored);
   if (const std::string damage = damage_of(stored); !damage.empty())
     return refuse_damaged(record, damage);
   if (record.loaded && stored.revision != record.stored.revision) {

@@ -23,6 +23,8 @@ class Loader {
   // See DurablePort.
   bool prepare(Record& record, Work& work, const Letter* letter);
   void load(Record& record);
+  // Finds out, once, whether the entity's patches may go into its journal.
+  void examine_journal(Record& record);
 
   void step();
   [[nodiscard]] Time next_deadline() const;

@@ -1,4 +1,5 @@
 #include "runtime/durable/turn_recorder.hpp"
+#include "wire/patch.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,6 +16,10 @@ bool is_intact_refusal(const Turn& turn, const TurnResult& result) {
          result.outcome == TurnOutcome::done && !turn.shard->local() && turn.letters.size() == 1 &&
          !result.changes.alters_entity() && result.changes.bytes() == 0 &&
          result.changes.replies.empty() && turn.durable->timers.empty();
+}
+
+bool has_patch(const Changes& changes) {
+  return std::ranges::any_of(changes.events, wire::is_patch);
 }
 
 }  // namespace
@@ -70,7 +75,7 @@ void TurnRecorder::take_own_replies(Turn& turn, Changes& changes) {
   });
 }
 
-std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Turn& turn,
+std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& turn,
                                                   const TurnResult& result) const {
   const Changes& changes = result.changes;
   if (result.outcome == TurnOutcome::failed) return OwnedReply{Errc::handler_failed, result.error};
@@ -82,6 +87,12 @@ std::optional<OwnedReply> TurnRecorder::objection(const Record& record, const Tu
     return OwnedReply{Errc::too_large,
                       "the handler's changes have " + std::to_string(changes.bytes()) +
                           " bytes and were discarded; the limit is 256 MiB, so split the entity"};
+  }
+  if (!changes.erase && has_patch(changes) &&
+      (turn.durable->stores_events || !record.can_recover() ||
+       !record.patch_log().fits(record.stored.state, changes))) {
+    return OwnedReply{Errc::handler_failed,
+                      "the handler's `$patch` does not fit the stored state, and was discarded"};
   }
   if (!changes.reminders.empty() && !Reminders::fit(record, changes.reminders)) {
     return OwnedReply{Errc::too_large,
@@ -131,6 +142,12 @@ void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
 
 void TurnRecorder::write_entity(Record& record, Changes& changes) {
   const Behaviour& behaviour = record.shard.entities.kind.behaviour;
+  if (!changes.erase && has_patch(changes)) {
+    if (record.stored.state.data->size() > PatchLog::kSmallState)
+      parts_.loader.examine_journal(record);
+    // The members that hash by bytes are those that cannot read a patch.
+    record.patches->add(record.stored, changes, context_.fingerprints == FingerprintBy::value);
+  }
   store::EntityWrite& write = parts_.table.write(record, 0);
   UsageShare& usage = record.shard.open->usage;
   for (std::string& event : changes.events) {
@@ -147,11 +164,14 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   write.state = record.stored.state = {write.revision, changes.version, std::move(*changes.state)};
   const bool trims =
       behaviour.persistence == Persistence::events && behaviour.durability.keep_events >= 0;
-  if (!changes.erase && !trims) return;
-  const auto kept =
-      static_cast<std::uint64_t>(changes.erase ? 0 : behaviour.durability.keep_events);
-  write.remove_events_to =
-      std::max(write.remove_events_to, write.revision - std::min(write.revision, kept));
+  std::uint64_t obsolete = record.patches ? record.patches->end() : 0;
+  if (changes.erase || trims) {
+    const auto kept =
+        static_cast<std::uint64_t>(changes.erase ? 0 : behaviour.durability.keep_events);
+    obsolete = std::max(obsolete, write.revision - std::min(write.revision, kept));
+  }
+  if (obsolete <= write.remove_events_to) return;
+  write.remove_events_to = obsolete;
   std::erase_if(write.events,
                 [&](const auto& event) { return event.revision <= write.remove_events_to; });
 }

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/loader.hpp"
 #include "runtime/durable/reminders.hpp"
 #include "runtime/entity/activations.hpp"
 
@@ -18,6 +19,7 @@ class TurnRecorder {
     Calls& calls;
     Outbox& outbox;
     Reminders& reminders;
+    Loader& loader;
   };
   TurnRecorder(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
@@ -26,7 +28,7 @@ class TurnRecorder {
 
  private:
   void take_own_replies(Turn& turn, Changes& changes);
-  [[nodiscard]] std::optional<OwnedReply> objection(const Record& record, const Turn& turn,
+  [[nodiscard]] std::optional<OwnedReply> objection(Record& record, const Turn& turn,
                                                     const TurnResult& result) const;
   void roll_back(Record& record, Turn& turn, TurnResult& result, const OwnedReply& error);
   void apply(Record& record, Turn& turn, Changes& changes);

@@ -56,6 +56,7 @@ struct FrontSession {
   bool durable = false;
   bool transfer = false;
   bool calls = false;
+  bool patches = false;
   bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};

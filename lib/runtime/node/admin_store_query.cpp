@@ -4,6 +4,7 @@
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "shardbus/store.hpp"
+#include "wire/patch.hpp"
 
 namespace shardbus {
 namespace {
@@ -149,6 +150,7 @@ void query_entity(Store& store, const StoreQuery& query, Store::Done<std::string
                                            Result<std::vector<store::StoredEntity>> found) mutable {
     if (!found) return done(found.error());
     store::StoredEntity& entity = found->front();
+    wire::merge_stored_patches(entity);
     if (!entity.fault) return done(entity.fault);
     entity.events.resize(std::min<std::size_t>(entity.events.size(), limit));
     done(pack_records(entity));
