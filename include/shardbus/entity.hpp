@@ -26,6 +26,7 @@
 #include "shardbus/typed/event_kinds.hpp"
 #include "shardbus/typed/hooks.hpp"
 #include "shardbus/typed/state.hpp"
+#include "shardbus/values/patcher.hpp"
 
 namespace shardbus {
 
@@ -55,6 +56,10 @@ class SHARDBUS_EXPORT Entity {
   // Sees what Context::emit has packed, before it is applied and stored. It may change the bytes,
   // or throw to refuse the event. The default does nothing.
   virtual void label_emitted_event(EmittedType type, std::string& event);
+  // Tried before `save` in a commit, for a state with Maps. `out` is empty.
+  virtual detail::SavedAs save_as_patch(std::string& /*out*/) {
+    return detail::SavedAs::unsupported;
+  }
 };
 
 struct EntityType {
@@ -83,7 +88,7 @@ struct TypedBehaviour {
 };
 
 template <class T>
-class TypedEntity final : public Entity {
+class TypedEntity : public Entity {
  public:
   TypedEntity(std::shared_ptr<const TypedBehaviour<T>> type, const Context& context)
       : type_(std::move(type)), entity_(make(context)) {}
@@ -148,6 +153,9 @@ class TypedEntity final : public Entity {
     if constexpr (HasStoredEvent<T>) probed_event_kinds<T>().label(type, event, type_->strict);
   }
 
+ protected:
+  [[nodiscard]] const T& object() const { return entity_; }
+
  private:
   template <class Use>
   Status read(std::string_view bytes, bool strict, Use use) {
@@ -168,6 +176,19 @@ class TypedEntity final : public Entity {
   }
   std::shared_ptr<const TypedBehaviour<T>> type_;
   T entity_;
+};
+
+// Apart, so that only the entities with a Map pay for a Patcher.
+template <class T>
+class PatchedEntity final : public TypedEntity<T> {
+ public:
+  using TypedEntity<T>::TypedEntity;
+  SavedAs save_as_patch(std::string& out) override {
+    return patcher_.save(this->object().state, out);
+  }
+
+ private:
+  Patcher patcher_;
 };
 
 // Notes in `type` what T can store, and what it would lose.
@@ -213,6 +234,10 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
   auto shared = std::make_shared<const detail::TypedBehaviour<T>>(detail::TypedBehaviour<T>{
       {detail::bind_method<T>(methods)...}, type.saves, type.options.strict_state});
   type.create = [shared](const Context& context) -> std::unique_ptr<Entity> {
+    if constexpr (detail::DeclaresState<T>) {
+      static const bool kPatched = detail::has_map_field(detail::shape_of<decltype(T::state)>());
+      if (kPatched) return std::make_unique<detail::PatchedEntity<T>>(shared, context);
+    }
     return std::make_unique<detail::TypedEntity<T>>(shared, context);
   };
   for (const detail::Dispatch<T>& method : shared->methods) {

@@ -6,6 +6,7 @@
 #include "shardbus/client.hpp"             // IWYU pragma: export
 #include "shardbus/entity.hpp"             // IWYU pragma: export
 #include "shardbus/entity_ref.hpp"         // IWYU pragma: export
+#include "shardbus/map.hpp"                // IWYU pragma: export
 #include "shardbus/node.hpp"               // IWYU pragma: export
 #include "shardbus/offline_placement.hpp"  // IWYU pragma: export
 #include "shardbus/options.hpp"            // IWYU pragma: export

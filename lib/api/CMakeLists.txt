@@ -3,7 +3,8 @@ shardbus_module(api HOT reply_port.cpp
   client.cpp codec.cpp entity.cpp node.cpp trace.cpp traffic.cpp
   admin_client.cpp control.cpp events.cpp retried_ask.cpp retry.cpp security.cpp tell_wait.cpp)
 shardbus_module(api_values SOURCES values/decimal.cpp values/event_kinds.cpp values/fit.cpp
-  values/sets.cpp values/shape.cpp values/stored.cpp values/storing.cpp values/strict_keys.cpp
+  values/sets.cpp values/shape.cpp values/stored.cpp values/storing.cpp
+  values/patcher.cpp values/strict_keys.cpp
   values/times.cpp values/tree.cpp values/uuid.cpp values/variant.cpp)
 shardbus_module(api_hotkeys SOURCES offline_placement.cpp
   hotkeys/caching_messenger.cpp hotkeys/copies.cpp hotkeys/copy_calls.cpp hotkeys/read_cache.cpp

@@ -195,10 +195,15 @@ void refill(const msgpack::object& object, T& into) {
     if (object.type != msgpack::type::MAP) throw msgpack::type_error();
     into.clear();
     for (const auto& [key, value] : object.via.map) {
-      value.convert(into.emplace_hint(into.end(), std::piecewise_construct,
-                                      std::forward_as_tuple(decoded<typename T::key_type>(key)),
-                                      std::tuple<>())
-                        ->second);
+      if constexpr (InstanceOf<T, Map>) {
+        into.insert_or_assign(decoded<typename T::key_type>(key),
+                              decoded<typename T::mapped_type>(value));
+      } else {
+        value.convert(into.emplace_hint(into.end(), std::piecewise_construct,
+                                        std::forward_as_tuple(decoded<typename T::key_type>(key)),
+                                        std::tuple<>())
+                          ->second);
+      }
     }
   } else {
     if (object.type != msgpack::type::ARRAY) throw msgpack::type_error();

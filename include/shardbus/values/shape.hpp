@@ -51,6 +51,8 @@ struct SHARDBUS_EXPORT Shape {
   // Decodes the object and packs the result. Null if the type cannot be constructed.
   void (*recode)(const msgpack::object&, msgpack::sbuffer&) = nullptr;
   bool is_view = false;
+  bool is_pointer = false;
+  bool tracks_changes = false;  // it is a Map
   bool omits_members = false;
   bool may_hide_members = false;  // they cannot be counted
 };
@@ -226,6 +228,8 @@ Shape describe([[maybe_unused]] const T* sample) {
   using Kind = Shape::Kind;
   constexpr std::string_view kType = cpp_name<T>();
   Shape shape(kType);
+  shape.is_pointer = Pointer<T>;
+  shape.tracks_changes = InstanceOf<T, Map>;
   if constexpr (Named<T>) shape.name = stored_name<T>();
   if constexpr (HasOwnAdaptor<T>) {
     describe_leaf<T>(shape);

@@ -6,6 +6,11 @@
 #include <type_traits>
 #include <variant>
 
+namespace shardbus {
+template <class Key, class Value>
+class Map;
+}  // namespace shardbus
+
 namespace shardbus::detail {
 
 template <class T, template <class...> class Template>
@@ -26,7 +31,7 @@ concept AnySet =
     InstanceOf<T, std::set, std::multiset, std::unordered_set, std::unordered_multiset>;
 template <class T>
 concept AnyMap =
-    InstanceOf<T, std::map, std::multimap, std::unordered_map, std::unordered_multimap>;
+    InstanceOf<T, std::map, std::multimap, std::unordered_map, std::unordered_multimap, Map>;
 
 template <class T>
 concept PacksItself = requires(const T& value, msgpack::packer<msgpack::sbuffer>& packer) {

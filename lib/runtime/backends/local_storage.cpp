@@ -43,7 +43,11 @@ void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn
   if (turn.stores_events && (changes.events.empty() || every == 0 || behind < every)) return;
   std::string saved;
   const detail::StoredScope stored;
-  if (!entity.save(saved)) {
+  using detail::SavedAs;
+  const SavedAs form = turn.stores_events ? SavedAs::unsupported : entity.save_as_patch(saved);
+  if (form == SavedAs::unchanged) return;
+  if (form == SavedAs::patch) return changes.events.push_back(std::move(saved));
+  if (form == SavedAs::unsupported && !entity.save(saved)) {
     if (!turn.stores_events && (last.data || behind > 0)) changes.state = nullptr;
     return;
   }
