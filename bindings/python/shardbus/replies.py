@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import re
+from typing import Any
 
 from . import checks, wire
 from .error_table import DecodeFailed, HandlerFailed, InvalidArgument, Rejected, TooLarge
@@ -25,24 +26,7 @@ def describe(error: object) -> str:
         return type(error).__name__
 
 
-def encode_reply(address: wire.Correlation, value: object, limit: int) -> bytes:
-    """Returns a REPLY, or an ERROR if the value is too large. Raises if it cannot be encoded."""
-    payload = packing.pack(value)
-    if len(payload) <= limit:
-        return wire.reply(address, payload)
-    return encode_error(address, too_large(len(payload), limit))
-
-
-def too_large(size: int, limit: int) -> ShardbusError:
-    return HandlerFailed(f"the handler ran, but its reply of {size} bytes exceeds the limit of "
-                         f"{limit} bytes; return less data per ask")
-
-
-def encode_error(address: wire.Correlation, error: object) -> bytes:
-    return encode_answer(address, answer_of(error))
-
-
-def encode_answer(address: wire.Correlation, answer: Answer) -> bytes:
+def encode_answer(address: Any, answer: Answer) -> bytes:
     code, data = answer
     if code == Rejected.code:
         name, _, details = data.partition(b"\0")

@@ -471,7 +471,7 @@ def test_no_handler_begins_while_the_node_stands_still():
             frozen.start()
             wait_until(lambda: not worker.link.session.leased(clock.now()))
             Gate.go.set()
-            wait_until(lambda: len(worker._protocol.shards.mailboxes.stalled) == 2)
+            wait_until(lambda: len(worker._protocol.shards.stalled) == 2)
             assert Gate.order == []
             thaw.set()
             frozen.join()

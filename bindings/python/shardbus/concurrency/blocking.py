@@ -62,7 +62,7 @@ class Event(threading.Event):
         while not IN_HANDLER.get():
             if wait(min(POLL_SECONDS, end - time.monotonic())) or time.monotonic() >= end:
                 return self.is_set()
-            if relay.jobs:
+            if any(user.has_queue or user.tasks for user in relay.users):
                 break
         if self.targets and not relay.warned:
             relay.warned = True

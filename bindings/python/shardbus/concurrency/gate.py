@@ -46,6 +46,8 @@ class Gate:
         error: BaseException | None = None
         while True:
             ticket = self._request()
+            if ticket is not None and asyncio._get_running_loop() is None:
+                ticket.result()  # a handler thread is driving the coroutine
             while ticket is not None and not ticket.done():
                 try:
                     yield from asyncio.wrap_future(ticket)

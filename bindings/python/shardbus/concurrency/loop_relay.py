@@ -26,16 +26,12 @@ RELAYS: weakref.WeakKeyDictionary[Any, LoopRelay] = weakref.WeakKeyDictionary()
 
 class LoopRelay:
     def __init__(self) -> None:
-        self.jobs: set[object] = set()  # queued or running on the loop, of all its workers
+        self.users: weakref.WeakSet[Any] = weakref.WeakSet()  # the HandlerLoop of each worker
         self.warned = False
         self._turns: collections.deque[threading.Event] = collections.deque()
         self._temporary: set[int] = set()
         self._blocked = 0
         self._escaped: BaseException | None = None
-
-    @staticmethod
-    def of(loop: asyncio.AbstractEventLoop) -> LoopRelay:
-        return RELAYS.setdefault(loop, LoopRelay())
 
     def block(self, loop: Any, wait: Callable[[], bool]) -> bool:
         """Calls `wait` from a task of `loop`; the loop keeps running if that is possible."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import logging
 import threading
 import time
@@ -17,6 +18,8 @@ STALL_SECONDS = 0.1
 SINGLE_THREAD_STALL_SECONDS = 1.0  # such programs may rely on their one thread, so wait longer
 OVERFLOW_IDLE_SECONDS = 5.0
 
+Item = Hashable
+
 _local = threading.local()
 
 
@@ -29,24 +32,8 @@ def leave_pool() -> None:
     _local.pool = None
 
 
-class Item:
-    __slots__ = ("function", "argument", "key")
-
-    def __init__(self, function: Callable[[Any], None], argument: Any, key: Hashable) -> None:
-        self.function = function
-        self.argument = argument
-        self.key = key
-
-    def run(self) -> None:
-        argument, self.argument = self.argument, None  # it may refer back to this item
-        try:
-            self.function(argument)
-        except BaseException:
-            LOG.exception("a handler thread failed")
-
-
 class Pool:
-    """Runs functions in order of submission on `threads` daemon threads.
+    """Passes items to `run` in order of submission on `threads` daemon threads.
 
     Python does not wait for daemon threads at exit, so a stuck handler cannot hold the process.
     Temporary threads are added only to prevent a deadlock or loss of state:
@@ -60,14 +47,16 @@ class Pool:
     The worker queues at most one item per entity.
     """
 
-    def __init__(self, threads: int, name: str) -> None:
-        self._size = threads
+    def __init__(self, threads: int, name: str,
+                 run: Callable[[Any], None] = lambda item: item()) -> None:
+        self._run = run
+        self.size = threads
         self._name = name
         self._lock = threading.RLock()  # guards everything below
         self._changed = threading.Condition(self._lock)
         self._idle = 0
         self._waking = False  # an idle thread was notified and has not run yet
-        self._queue: collections.OrderedDict[Item, None] = collections.OrderedDict()
+        self._queue: collections.OrderedDict[Item, Hashable] = collections.OrderedDict()
         self._urgent: collections.OrderedDict[Item, None] = collections.OrderedDict()
         self._by_key: dict[Hashable, Item] = {}
         self._awaited: collections.Counter[Hashable] = collections.Counter()
@@ -81,29 +70,23 @@ class Pool:
         self._overflow_until = 0.0
         self._watching = self._stopped = False
 
-    @property
-    def size(self) -> int:
-        return self._size
-
     def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Raises RuntimeError after `stop`."""
         future: Future[Any] = Future()
-        if self.post(_fulfil, (future, function, arguments), None, False) is None:
+        if not self.post(functools.partial(_fulfil, (future, function, arguments)), None, False):
             raise RuntimeError("stopped")
         return future
 
-    def post(self, function: Callable[[Any], None], argument: Any, key: Hashable,
-             urgent: bool) -> Item | None:
-        """Queues a call without the cost of a future. Returns None after `stop`."""
-        item = Item(function, argument, key)
+    def post(self, item: Item, key: Hashable, urgent: bool) -> bool:
+        """Queues an item of the entity `key`. Returns false after `stop`."""
         with self._lock:
             if self._stopped:
-                return None
-            self._queue[item] = None
+                return False
+            self._queue[item] = key
             self._by_key[key] = item
             if urgent:
                 self._urgent[item] = None
-            if self._started < self._size and self._spawn(str(self._started), self._work):
+            if self._started < self.size and self._spawn(str(self._started), self._work):
                 self._started += 1
             if self._idle and not self._waking:
                 self._wake_one()
@@ -111,13 +94,13 @@ class Pool:
                 self._add_threads()
             if not self._watching and self._saturated():
                 self._watching = self._spawn("watch", self._watch)
-        return item
+        return True
 
     def discard(self, item: Item) -> None:
         """Removes an item from the queue, if it is still there."""
         with self._lock:
             if item in self._queue:
-                self._take(item).argument = None
+                self._take(item)
 
     @contextlib.contextmanager
     def waiting_for(self, keys: Sequence[Hashable]) -> Iterator[None]:
@@ -141,7 +124,7 @@ class Pool:
         with self._lock:
             if self._saturated():
                 room = MAX_EXTRA_THREADS - self._rescuers
-                for _ in range(min(len(self._urgent), self._size, room)):
+                for _ in range(min(len(self._urgent), self.size, room)):
                     self._rescuers += self._spawn("urgent", self._work_urgent)
 
     def cover_for(self, thread: int) -> None:
@@ -171,7 +154,7 @@ class Pool:
         return True
 
     def _saturated(self) -> bool:
-        return len(self._queue) > self._size + len(self._covered) - len(self._busy)
+        return len(self._queue) > self.size + len(self._covered) - len(self._busy)
 
     def _wake_one(self) -> None:
         """That thread wakes the next, so one thread handles a whole batch unless it blocks."""
@@ -193,11 +176,11 @@ class Pool:
         return None
 
     def _take(self, item: Item) -> Item:
-        del self._queue[item]
+        key = self._queue.pop(item)
         if self._urgent:
             self._urgent.pop(item, None)
-        if self._by_key.get(item.key) is item:
-            del self._by_key[item.key]
+        if self._by_key.get(key) is item:
+            del self._by_key[key]
         self._taken += 1
         return item
 
@@ -224,6 +207,12 @@ class Pool:
 
     # --- thread bodies ---
 
+    def _perform(self, item: Item) -> None:
+        try:
+            self._run(item)
+        except BaseException:
+            LOG.exception("a handler thread failed")
+
     def _work(self, covers: int | None = None) -> None:
         thread = threading.get_ident()
         while True:
@@ -238,10 +227,11 @@ class Pool:
                 if item is None:
                     return
                 self._busy.add(thread)
-            item.run()
+            self._perform(item)
+            del item  # an idle thread must not keep it alive
 
     def _work_extra(self, item: Item) -> None:
-        item.run()
+        self._perform(item)
         with self._lock:
             self._extra -= 1
             self._add_threads()
@@ -253,7 +243,7 @@ class Pool:
                     self._rescuers -= 1
                     return
                 item = self._take(next(iter(self._urgent)))
-            item.run()
+            self._perform(item)
 
     def _watch(self) -> None:
         taken, first_urgent = -1, None
@@ -264,12 +254,12 @@ class Pool:
                     return
                 if first_urgent in self._urgent:
                     self.rescue()
-                if taken == self._taken and self._extra < self._blocked and self._size > 1:
-                    self._overflow = 2 * self._extra + self._size
+                if taken == self._taken and self._extra < self._blocked and self.size > 1:
+                    self._overflow = 2 * self._extra + self.size
                     self._overflow_until = time.monotonic() + OVERFLOW_IDLE_SECONDS
                     self._add_threads()
                 taken, first_urgent = self._taken, next(iter(self._urgent), None)
-            time.sleep(STALL_SECONDS if self._size > 1 else SINGLE_THREAD_STALL_SECONDS)
+            time.sleep(STALL_SECONDS if self.size > 1 else SINGLE_THREAD_STALL_SECONDS)
 
 
 def _fulfil(work: tuple[Future[Any], Callable[..., Any], tuple[Any, ...]]) -> None:

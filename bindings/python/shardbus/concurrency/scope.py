@@ -31,14 +31,13 @@ CHILD_TASK: contextvars.ContextVar[weakref.ref[Any] | None] = contextvars.Contex
 class Scope:
     """Exists only with the `lifecycle` feature."""
 
-    __slots__ = ("context", "number", "activation", "gate", "runner", "deadline", "headers",
-                 "sender", "port", "is_invoke", "aborted", "signal", "message_id", "refused_tells")
+    __slots__ = ("context", "number", "gate", "runner", "deadline", "headers", "sender", "port",
+                 "is_invoke", "signal", "message_id")
 
     durable = False  # if true, replies are held until the turn ends
 
     context: Context
     number: int  # of the turn
-    activation: int
     gate: Gate | None  # only for classes whose handlers may overlap
     runner: object  # the handler's task or thread id while it runs, otherwise None
     deadline: float
@@ -46,13 +45,8 @@ class Scope:
     sender: int | None
     port: ReplyPort | None  # if the handler takes one
     is_invoke: bool
-    aborted: bool  # nobody waits for its replies any more
     signal: CancelSignal | None  # only for a cancellable method
     message_id: str | None  # once the handler has asked for it
-    refused_tells: tuple[bytes, ...]  # ERROR envelopes, which let the node count them
-
-    def handler_starts(self) -> None:
-        """Called with the gate held, once the entity is active."""
 
     def holds(self, call: Call, caller: object) -> bool:
         """True if the turn keeps this tell for its outbox."""
@@ -69,7 +63,7 @@ class Scope:
                 raise StaleOwner(f"{context.type} {context.id!r} was discarded while this handler "
                                  "ran; finish handlers within the node's handoff_timeout, or "
                                  "look for lease.lost in its log")
-            headers["$act"] = self.activation
+            headers["$act"] = context._activation
             origin = Origin(context.epoch, self.durable)
         if waits and self._handler_waits_here():
             port = self.port

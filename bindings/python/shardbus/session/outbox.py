@@ -37,7 +37,7 @@ class Outbox:
         self._answers = answers
         self._counters = counters
         self._peer = peer
-        self._pack = wire.packer()
+        self.pack = wire.packer()
         self._granted = self._spent = (0, 0)
 
     def session_opened(self, credit: tuple[int, int]) -> None:
@@ -50,8 +50,10 @@ class Outbox:
         self.epoch += 1
         self.tells.lose(self._peer(), why)
         self.asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
+        sizes = [len(item) for item in self.waiting if isinstance(item, bytes)]
         self._drop_waiting(bytes)
-        self._answers.clear()
+        self._answers.change(-len(sizes), -sum(sizes))
+        self._answers.confirm(self._answers.overdrawn)
 
     def grant(self, credit: tuple[int, int]) -> None:
         self._granted = (max(self._granted[0], credit[0]), max(self._granted[1], credit[1]))
@@ -80,7 +82,7 @@ class Outbox:
         """
         if self.waiting:
             return 0
-        asks, pack, ready, tells = self.asks, self._pack, self.ready, self.tells.total
+        asks, pack, ready, tells = self.asks, self.pack, self.ready, self.tells.total
         count, size = self._spent
         most_count, most_size = self._granted
         most_payload, payload_bytes = welcome.payload_bytes, 0
@@ -120,7 +122,7 @@ class Outbox:
 
     def queue_answer(self, envelope: bytes) -> None:
         self.waiting.append(envelope)
-        self._answers.queued(len(envelope))
+        self._answers.change(1, len(envelope))
 
     def answer_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
@@ -147,7 +149,7 @@ class Outbox:
                     self.ready.append(item)
                 elif not self._spend(item):
                     return
-                self._answers.sent(len(item))
+                self._answers.change(-1, -len(item))
             self.waiting.popleft()
             self.flushed += 1
 
@@ -173,7 +175,6 @@ class Outbox:
                  for item in self.waiting if not isinstance(item, bytes)]
         self.waiting.clear()
         self.tell_bytes = 0
-        self._answers.clear()
         return [item if isinstance(item, Call) else item.call for item in items if item]
 
     def deny_unsent(self, reason: str) -> None:
@@ -219,7 +220,7 @@ class Outbox:
                 self.asks.fail(correlation, Expired())
                 return True
         if not self._spend(wire.ask(correlation, name, entity_id, method, payload, left, headers,
-                                    wire.FLAG_GREETED, generation, self._pack)):
+                                    wire.FLAG_GREETED, generation, self.pack)):
             return False
         self.asks.mark_sent(correlation, self.tells.total)
         return True
@@ -233,7 +234,7 @@ class Outbox:
                 return True
             headers = _without_activation(call)
         if not self._spend(wire.tell(name, entity_id, method, payload, headers, wire.FLAG_GREETED,
-                                     generation, self._pack)):
+                                     generation, self.pack)):
             return False
         self.tells.add(batch)
         return True

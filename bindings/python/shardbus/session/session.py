@@ -108,7 +108,7 @@ class Session:
         self._only_confirming = False  # after that goodbye, nothing but tells is outstanding
         self._giving_back = False
         # Of a worker: until then nobody else has its entities, should the node stand still.
-        self._lease_until = math.inf
+        self.lease_until = math.inf
         # Those without an answer, as (time, tells sent before it, bytes overdrawn before it).
         self._pings: collections.deque = collections.deque()
         self._hello_at = self._patience_ends = 0.0
@@ -141,6 +141,11 @@ class Session:
         return self.outbox.may_withdraw
 
     @property
+    def payload_limit(self) -> int:
+        welcome = self.welcome
+        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
+
+    @property
     def refused(self) -> bool:
         """True if every address has rejected us permanently since the last session."""
         return self._rejections.final
@@ -160,8 +165,7 @@ class Session:
             raise Stopped()
         if not accepted and self.waiting >= self.settings.max_waiting:
             raise Overloaded(f"{self.waiting} messages wait for the node already")
-        most = self.welcome.payload_bytes if self.welcome else wire.PAYLOAD_BYTES
-        if len(call.payload) > most:
+        if len(call.payload) > (most := self.payload_limit):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
         if not self.outbox.add(call, now, self._welcome_if_sending()):
             self.flush(now)
@@ -190,7 +194,7 @@ class Session:
 
     def leased(self, now: float) -> bool:
         """Whether a worker may begin a handler. Any thread may ask."""
-        return now < self._lease_until
+        return now < self.lease_until
 
     def give_back(self) -> bool:
         """Asks the node to take all of a worker's entities back. False: it has none of them."""
@@ -371,7 +375,7 @@ class Session:
         self._pings.clear()
         # The node was there after our HELLO left; when it spoke, nobody can tell.
         greeted = self._hello_at - HELLO_INTERVAL
-        self._lease_until = greeted + self._lease if self._lease else math.inf
+        self.lease_until = greeted + self._lease if self._lease else math.inf
         self.outbox.may_withdraw = welcome.calls
         self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
@@ -461,7 +465,7 @@ class Session:
         self._tells.confirm(tells)
         self.answers.confirm(overdrawn)
         if sent is not None and self._lease:
-            self._lease_until = sent + self._lease
+            self.lease_until = sent + self._lease
             self.handler.lease_renewed()
 
     def _watch(self, now: float, slept: float) -> None:

@@ -227,7 +227,7 @@ class EntityClass:
         self.scope = hints.scope_of(cls)
         self.state = state_access(cls, self.scope, self.durability)
         self._bindings: dict[str, Binding] = {}
-        self.plans: dict[str, Any] = {}  # by handler: how an active entity runs it
+        self.places: dict[str, Any] = {}  # by handler: where an active entity runs it
         self._is_async: dict[str, bool] = {}
         self._takes_reason: dict[str, bool] = {}
         marks = marks_in(cls)

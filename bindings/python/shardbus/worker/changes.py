@@ -6,7 +6,6 @@ from typing import Any
 
 from .. import wire
 from ..error_table import TooLarge
-from ..replies import Answer, encode_answer
 
 CHANGES_BYTES = 256 << 20
 _ITEM_OVERHEAD = 64
@@ -43,7 +42,3 @@ class Changes:
             return None
         return wire.pack((version, self.state, self.events, self.erase, self.tells, self.reminders,
                           self.replies))
-
-
-def envelope_of(port: Port, answer: Answer) -> bytes:
-    return encode_answer(list(port), answer) if answer[0] else wire.pack((3, 0, port, answer[1]))

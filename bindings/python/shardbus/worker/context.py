@@ -11,8 +11,9 @@ from .. import behaviour, checks, replies, tracing, wire
 from ..client.client import Entity, EntityId, Hosted, TypedEntity, make_call
 from ..concurrency import blocking
 from ..concurrency.scope import SCOPE, Scope
-from ..error_table import ConfigMismatch, InvalidArgument, NoReply, Rejected
+from ..error_table import ConfigMismatch, HandlerFailed, InvalidArgument, NoReply, Rejected
 from ..errors import ShardbusError
+from ..values import packing
 from . import message_identity
 
 if TYPE_CHECKING:
@@ -59,7 +60,16 @@ class ReplyPort:
         if isinstance(value, Rejected):
             self.fail(value)
         elif self._open:
-            self._context._reply(self._address, value)
+            self._send(packing.pack(value))
+
+    def _send(self, payload: bytes) -> None:
+        limit = self._context._worker._session.payload_limit
+        if len(payload) > limit:
+            self.fail(HandlerFailed(
+                f"the handler ran, but its reply of {len(payload)} bytes exceeds the limit of "
+                f"{limit} bytes; return less data per ask"))
+        else:
+            self._context._answer(self._address, (0, payload))
             self._open, self._answered = False, True
 
     def fail(self, error: ShardbusError) -> None:
@@ -280,16 +290,12 @@ class Context:
                                             delay_ms, period_ms, method, payload))
 
     def _send_effect(self, envelope: bytes) -> None:
-        self._worker._send_effect(envelope, self.epoch)
-
-    def _reply(self, address: wire.Correlation, value: object) -> None:
-        if address is not None and self._discarded:
-            self._worker._drop_answers(1)
-        elif address is not None:
-            welcome = self._worker._session.welcome
-            limit = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
-            self._worker.answer(replies.encode_reply(address, value, limit), self.epoch)
+        self._worker._protocol.post_effect(envelope, self.epoch)
 
     def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
-        if address is not None and not self._discarded:
-            self._worker.answer(replies.encode_error(address, error), self.epoch)
+        if address is not None:
+            self._answer(address, replies.answer_of(error))
+
+    def _answer(self, address: Any, answer: replies.Answer) -> None:
+        self._worker._protocol.post_answer(replies.encode_answer(address, answer),
+                                           None if self._discarded else self.epoch)

@@ -1,35 +1,30 @@
-"""The jobs of a durable entity: recovery, and saving after each handler and hook."""
+"""The life of a durable entity: recovery, and saving after its hooks."""
 
 from __future__ import annotations
 
 import contextvars
-import functools
 import logging
-import sys
-from collections.abc import Sequence
-from typing import Any, cast
+from typing import Any
 
-from .. import replies, wire
-from ..concurrency.scope import SCOPE, Scope
+from .. import replies
 from ..values.packing import unpack
-from .activation import Activation
+from .activation import Activation, Plan
 from .binding import EntityClass
 from .durable_context import SAVE_METHOD, DurableContext
-from .durable_invocation import DurableBatchInvocation, DurableInvocation, save
 from .durable_turn import DurableTurn
-from .job import ANY, THREAD, Job, Step
+from .executor import LINK, LOOP, THREAD
 from .journal import Journal
 from .reports import FAILED, INACTIVE, Failure
+from .turn import Turn
 
 LOG = logging.getLogger("shardbus")
 
-_SAVE_STEPS: list[Step] = [(ANY, save)]
-
 
 class DurableActivation(Activation):
+    """Its object never starts empty: without stored data, every turn is reported as inactive."""
+
     __slots__ = ("_inactive",)
 
-    _FORMS = (DurableInvocation, DurableBatchInvocation)
     context: DurableContext
 
     def __init__(self, kind: EntityClass, context: DurableContext,
@@ -38,70 +33,45 @@ class DurableActivation(Activation):
         context._journal = Journal(kind, 0, 0)
         self._inactive = Failure(INACTIVE, "the node sent no stored data")
 
-    def activate(self, scope: Scope | None = None) -> Job:
-        if self._state is None:
-            return self._finished(self._inactive if self.entity is None else None, scope)
-        steps = self._recovery_steps()
-        if self.kind.on_activate:
-            steps += _SAVE_STEPS
-        return Job(self, steps, self._start_failed, False, scope)
+    def plan(self, turn: Turn) -> Plan:
+        if self.entity is None and turn.reason is None:
+            return LINK if self._state is None else THREAD, self.start
+        if turn.is_invoke and turn.calls[0].method == SAVE_METHOD:
+            return LOOP if self.place("save") is LOOP else LINK, self._save
+        return super().plan(turn)
 
-    def _plan_invocation(self, calls: Sequence[wire.TurnCall], deadline: float,
-                         scope: Scope | None) -> Job:
-        if self.entity is None:  # it must never start empty
-            return self._finished(self._inactive, scope)
-        if calls[0].method == SAVE_METHOD:
-            return Job(self, list(_SAVE_STEPS), self._save_failed, False, scope)
-        return super()._plan_invocation(calls, deadline, scope)
+    async def start(self, turn: Any) -> Failure | None:
+        if self._state is None or turn.is_invoke:
+            return self._inactive if self.entity is None else None
+        revision, state_revision, version, state, events, *_ = unpack(self._state)
+        self._state, self.context._rolled_back = None, False
+        journal = self.context._journal = Journal(self.kind, revision, state_revision)
+        entity = self._construct()
+        if state is not None:
+            await turn.move_to(self.place("load"))
+            await turn.result_of(journal.load(entity, version, state))
+            await turn.move_to(THREAD)
+        journal.replay(entity, events)
+        await self._activate(turn, entity)
+        return await self._save(turn) if self.kind.on_activate else None
 
-    def deactivate(self, reason: str = "moved", scope: Scope | None = None) -> Job:
-        if self.entity is None or not (self.kind.on_deactivate or self.context._late):
-            return self._finished(None, scope)
-        steps: list[Step] = [(self._place(name), functools.partial(self._stop_hook, name, reason))
-                             for name in self.kind.on_deactivate]
-        steps += [(ANY, lambda _: None)] if self.context._rolled_back else _SAVE_STEPS
-        return Job(self, steps, self._save_failed, reason == "moved", scope)
+    def _saves(self, turn: Turn) -> bool:
+        return bool(self.context._late) and self.place("save") is LOOP
 
-    def _finished(self, result: Failure | None, scope: Scope | None) -> Job:
-        return Job(self, [(ANY, lambda _: result)], self._save_failed, False, scope)
+    async def _last_state(self, turn: DurableTurn) -> Failure | None:
+        usable = self.entity is not None and not self.context._rolled_back
+        changed = self.kind.on_deactivate or self.context._late
+        return await self._save(turn) if usable and changed else None
 
-    def _recovery_steps(self) -> list[Step]:
-        context = self.context
-        entity: Any = None
-        stored: list[Any] = []
+    async def _save(self, turn: DurableTurn) -> Failure | None:
+        result = turn.save()
+        return result if result is None or isinstance(result, Failure) else await result
 
-        def construct(_: object) -> None:
-            nonlocal entity
-            revision, state_revision, *stored[:] = unpack(self._state or b"")
-            self._state, context._rolled_back = None, False
-            context._journal = Journal(self.kind, revision, state_revision)
-            entity = self._construct()
-
-        def load(_: object) -> Any:
-            version, state = stored[:2]
-            return None if state is None else context._journal.load(entity, version, state)
-
-        def replay(_: object) -> None:
-            context._journal.replay(entity, stored[2])
-
-        def hook(name: str, _: object) -> Any:
-            return getattr(entity, name)()
-
-        hooks = [(self._place(name), functools.partial(hook, name))
-                 for name in self.kind.on_activate]
-        return [(THREAD, construct), (self._place("load"), load), (THREAD, replay), *hooks,
-                (ANY, lambda _: self._publish(entity))]
-
-    def _hook_failed(self, name: str) -> None:
-        super()._hook_failed(name)
-        cast(DurableTurn, SCOPE.get()).spoil(replies.describe(sys.exc_info()[1]))
-
-    def _start_failed(self, _: Job, error: BaseException) -> Failure:
+    def failed(self, turn: Turn, error: BaseException) -> Failure:
+        if turn.is_invoke or turn.reason:
+            LOG.error("%s: save failed, its changes are discarded: %r", self, error, exc_info=error)
+            return Failure(FAILED, replies.describe(error))
         LOG.error("%s: recovery failed: %r", self, error, exc_info=error)
         self.entity = self._state = None
         self._inactive = Failure(INACTIVE, replies.describe(error))
         return self._inactive
-
-    def _save_failed(self, _: Job, error: BaseException) -> Failure:
-        LOG.error("%s: save failed, its changes are discarded: %r", self, error, exc_info=error)
-        return Failure(FAILED, replies.describe(error))

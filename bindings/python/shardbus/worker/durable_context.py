@@ -13,10 +13,8 @@ from ..call import Call, Origin
 from ..client.client import Caller, EntityId
 from ..concurrency.scope import SCOPE, Scope
 from ..error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
-from ..errors import ShardbusError
 from ..replies import Answer
-from ..values import packing
-from .changes import Port, envelope_of
+from .changes import Port
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
 
 if TYPE_CHECKING:
@@ -121,7 +119,7 @@ class DurableContext(Context):
             return False
         self._refuse_in_apply("tell")
         self._worker._own_link()  # raises in a forked child, whose turn is never committed
-        if len(call.payload) > (limit := self._payload_limit()):
+        if len(call.payload) > (limit := self._worker._session.payload_limit):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
         with self._lock:
             turn = self._turn()
@@ -154,18 +152,6 @@ class DurableContext(Context):
             elif not self._rolled_back:
                 super()._send_effect(envelope)
 
-    def _reply(self, address: wire.Correlation, value: object) -> None:
-        if address is not None:
-            payload, limit = packing.pack(value), self._payload_limit()
-            if len(payload) <= limit:
-                self._answer(address, (0, payload))
-            else:
-                self._fail(address, replies.too_large(len(payload), limit))
-
-    def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
-        if address is not None:
-            self._answer(address, replies.answer_of(error))
-
     def _answer(self, address: Any, answer: Answer) -> None:
         port = (address[0], address[1])
         with self._lock:
@@ -178,13 +164,11 @@ class DurableContext(Context):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
-            elif self._discarded:
-                self._worker._drop_answers(1)
             else:
                 if self._rolled_back and reveals_state:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
-                self._worker.answer(envelope_of(port, answer), self.epoch)
+                super()._answer(port, answer)
 
     def _answer_after_save(self, port: Port, answer: Answer) -> None:
         """A reply from outside a handler may reveal changes that are not committed yet."""
@@ -198,7 +182,8 @@ class DurableContext(Context):
 
     def _fail_late_answers(self) -> None:
         while self._late:
-            self._worker.answer(envelope_of(self._late.pop()[0], _STOPPED), self.epoch)
+            stopped = replies.encode_answer(self._late.pop()[0], _STOPPED)
+            self._worker._protocol.post_answer(stopped, self.epoch)
 
     def _keep(self, port: ReplyPort) -> ReplyPort:
         with self._lock:
@@ -215,10 +200,6 @@ class DurableContext(Context):
 
     def _flush_reports(self) -> None:
         self._worker.link.call(self._worker._protocol.turns.flush)
-
-    def _payload_limit(self) -> int:
-        welcome = self._worker._session.welcome
-        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
 
 
 class _EntityCaller(Scope):

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
 
-from .. import wire
+from .. import replies, wire
 from ..call import Call
 from ..error_table import HandlerFailed, InvalidArgument, NoReply, Rejected
+from ..errors import Refusal
 from ..replies import Answer
 from ..session.session import Session
-from .changes import Changes, Port, envelope_of
+from .changes import Changes, Port
+from .context import ReplyPort
 from .durable_context import DurableContext
+from .invocation import awaitable
 from .reports import DONE, FAILED, INACTIVE, REFUSED, Failure
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:
-    from .turn_delivery import TurnDelivery
+    from .delivery import Delivery
 
 _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
@@ -26,15 +30,15 @@ class DurableTurn(Turn):
     durable = True
     context: DurableContext
 
-    def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
+    def __init__(self, owner: Delivery, slot: Slot, request: wire.TurnRequest, size: int,
                  arrival: int, now: float) -> None:
         Turn.__init__(self, owner, slot, request, size, arrival, now)
         calls = request.calls
         self.changes = Changes()
-        self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have started
+        self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have ports
         self.writes = not calls or calls[0].method not in slot.activation.kind.read_only
         self.concurrent &= not self.writes
-        self.sealed = False  # the entity's state is final for this job
+        self.sealed = False  # the entity's state is final for this run
         self.failure: Failure | None = None  # set although nothing may have been raised
         self.declined = False  # it was rejected or cancelled
         self._single = len(calls) == 1 and calls[0].method not in slot.activation.kind.batch_limits
@@ -45,10 +49,19 @@ class DurableTurn(Turn):
         with self.context._lock:
             self.context._open[self] = None
             self.sealed = False
+        if len(self.calls) > 1:  # a failure must answer those of later runs too
+            self._expect_answers()
+        return True
+
+    def open_ports(self) -> Sequence[ReplyPort]:
+        self._expect_answers()
+        return super().open_ports()
+
+    def _expect_answers(self) -> None:
+        with self.context._lock:
             for call in self.calls:
                 if type(port := call.correlation) is list:
                     self.answers.setdefault((port[0], port[1]))
-        return True
 
     def holds(self, call: Call, caller: object) -> bool:
         return self.context._hold_tell(call, caller)
@@ -69,7 +82,7 @@ class DurableTurn(Turn):
 
     @property
     def held_answers(self) -> int:
-        return sum(map(bool, self.answers.values())) + len(self.changes.replies)
+        return sum(map(bool, (self.reply, *self.answers.values()))) + len(self.changes.replies)
 
     def call_failed(self, answer: Answer) -> None:
         if self._single:
@@ -89,7 +102,7 @@ class DurableTurn(Turn):
         self.spoil(text, REFUSED)
         self.seal()
         failure = self.failure or Failure(REFUSED, text)
-        if (failure.outcome != REFUSED or self.started or len(self.calls) > self._taken
+        if (failure.outcome != REFUSED or self.started or len(self.calls) > len(self.taken)
                 or (self.writes and not (self.declined and self._is_unchanged()))):
             return failure
         self.failure = failure
@@ -106,17 +119,49 @@ class DurableTurn(Turn):
                 for port, answer in late:
                     self.hold_answer(port, answer)
 
+    def refused_by(self, error: BaseException) -> Failure | None:
+        self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
+        return self.refuse(str(error))
+
+    def save(self) -> Any:
+        """Returns None, a Failure or an awaitable.
+
+        It runs where the handler ended, since a change of thread costs more than most handlers.
+        """
+        port = self.port
+        if port is not None and port._refusal is not None:  # a tell has no answer that shows it
+            self.call_failed(replies.answer_of(port._refusal))
+        elif port is not None and port.valid:
+            self.context._keep(port)
+        self.seal()
+        if self.failure is not None:
+            if self.is_invoke or self.reason is not None:
+                return self.refuse(self.failure.text)
+            raise RuntimeError(self.failure.text)  # which discards the new object
+        journal, changes = self.context._journal, self.changes
+        # A snapshot must follow the last event of its turn, which may run several times.
+        if self.writes and not changes.erase and (changes.state or journal.needs_state()):
+            state = self.subject.kind.state.save(self.subject.entity)
+            if awaitable(state):
+                return self._save_awaited(state)
+            journal.save(state, changes)
+        return None
+
+    async def _save_awaited(self, state: Any) -> None:
+        self.context._journal.save(await self.result_of(state), self.changes)
+
     def done(self, result: Failure | bytes | None) -> None:
         self.sealed = True
-        if isinstance(result, Failure):
-            self.calls = ()
-            if self.writes:
-                self.context._rolled_back = True
-                self.slot.failed |= result.outcome in (FAILED, REFUSED)
         Turn.done(self, result)
 
+    def _note(self, failure: Failure) -> None:
+        super()._note(failure)
+        self.calls = ()
+        if self.writes:
+            self.context._rolled_back = True
+            self.slot.failed |= failure.outcome in (FAILED, REFUSED)
+
     def close(self, outcome: int, session: Session) -> bytes | None:
-        """Sends what must precede the report, and returns the report's data."""
         context, changes, data = self.context, self.changes, self.data
         with context._lock:
             if context._rolled_back:
@@ -132,17 +177,21 @@ class DurableTurn(Turn):
         if context._discarded:
             return data
         if outcome == DONE and self.failure is None:
-            data = changes.encode(self.slot.activation.kind.durability.version)
+            data = changes.encode(self.subject.kind.durability.version)
             context._journal.revision += changes.erase
             context._interrupted |= changes.erase or changes.passivates
             for effect in changes.effects:
                 session.send(effect)
+            if self.reply is not None and session.state == "open":
+                session.outbox.answer_now(session.outbox.pack(self.reply))
         else:
+            if self.reply is not None:
+                answers.setdefault(tuple(self.reply[2]))
             failed = (HandlerFailed.code, data or (self.failure.data if self.failure else b""))
             answers = {port: answer if answer and answer[0] else failed
                        for port, answer in answers.items() if outcome != INACTIVE}
             answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
         for port, answer in answers.items():
             if answer is not None and session.state == "open":
-                session.outbox.answer_now(envelope_of(port, answer))
+                session.outbox.answer_now(replies.encode_answer(port, answer))
         return data

@@ -15,8 +15,7 @@ from .. import tracing
 from ..concurrency import blocking
 from ..concurrency.gate import Gate
 from ..concurrency.inbox import Inbox
-from ..concurrency.loop_driver import raises_on_ctrl_c
-from ..concurrency.loop_relay import LoopRelay
+from ..concurrency.loop_relay import RELAYS, LoopRelay
 from ..concurrency.scope import CHILD_TASK, SCOPE, held_gate
 from ..error_table import HandlerFailed
 
@@ -76,18 +75,14 @@ class HandlerLoop(Inbox):
         self._factory = factory if isinstance(factory, _TaskFactory) else _TaskFactory(factory)
         self._factory.users += 1
         self.loop.set_task_factory(self._factory)
-        self.jobs = LoopRelay.of(self.loop).jobs
+        self.has_queue = False  # turns wait for a task
         self.tasks: set[asyncio.Task[None]] = set()  # running handlers; `close` cancels them
+        RELAYS.setdefault(self.loop, LoopRelay()).users.add(self)
         self._closed: asyncio.Future[None] = self.loop.create_future()
         self._thread: threading.Thread | None = None
         if loop is None:
             self._thread = threading.Thread(target=self._run, name="shardbus-loop", daemon=True)
             self._thread.start()
-
-    @staticmethod
-    def is_interrupt(error: BaseException) -> bool:
-        """True if `error` may be a Ctrl-C that happened to arrive while a handler was running."""
-        return isinstance(error, KeyboardInterrupt) and raises_on_ctrl_c()
 
     def close(self) -> None:
         self.post(self._detach)

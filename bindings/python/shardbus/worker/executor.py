@@ -5,203 +5,127 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextvars
+import enum
 import sys
 import threading
 import types
 import weakref
-from collections.abc import Coroutine, Generator
-from typing import Any
+from collections.abc import Generator
+from typing import TYPE_CHECKING, Any
 
-from ..concurrency.gate import Gate
-from ..concurrency.pool import Item, Pool
+from ..concurrency.pool import Pool
 from ..session.link import Link
 from .event_loop import HandlerLoop
-from .job import LOOP, THREAD, Job, Ticket, awaitable
 
-BATCH = 256  # jobs per task, so that I/O and timers are not starved
+if TYPE_CHECKING:
+    from .turn import Turn
+
+
+class Place(enum.Enum):
+    THREAD = enum.auto()
+    LOOP = enum.auto()
+    LINK = enum.auto()  # for work that needs neither
+
+
+THREAD, LOOP, LINK = Place  # faster to look up
+MOVING, _ENDED = object(), object()
+BATCH = 256  # turns per iteration of the loop, so that I/O and timers are not starved
 # Without reference counts, no two results are equal, so no task is used twice.
 _references = getattr(sys, "getrefcount", lambda _: object())
 
+Steps = Generator[Any, None, Any]
+
 
 class Executor:
-    """Knows nothing of messages or their order. All public methods are thread-safe.
+    """Drives each turn's coroutine in its own context variables. Public methods are thread-safe.
 
-    Most coroutines never suspend, and a task costs more than they do. So one task runs job after
-    job, until one of them suspends, blocks or keeps the task. Each remaining job then gets its own.
+    The coroutine yields MOVING to go on at its turn's new `place`.
+
+    Most coroutines never suspend, and a task costs more than they do. So a task runs turn after
+    turn, until one of them suspends, blocks or keeps the task. New tasks then take the rest.
     """
 
-    def __init__(self, pool: Pool, loop: HandlerLoop, link: Link) -> None:
-        self._pool = pool
+    def __init__(self, threads: int, loop: HandlerLoop, link: Link) -> None:
+        self.pool = Pool(threads, "shardbus-entity", self._run_here)
         self._loop = loop
         self._link = link
-        self.cover_for = pool.cover_for
-        self.withdraw = pool.discard  # frees the queue entry of a job that will not be admitted
-        self._closed = self._scheduled = False
-        self._for_loop: collections.deque[Job] = collections.deque()
+        self._closed = False
+        self._budget = 0  # turns that may still start in this iteration
+        self._for_loop: collections.deque[Turn] = collections.deque()
 
-    def run(self, job: Job, ticket: Ticket) -> Item | None:
-        """Schedules a job. Returns its entry in the thread queue, if it has one."""
-        job.ticket = ticket
-        place = job.steps[0][0]
-        if place is THREAD:
-            return self._to_thread(job)
-        if place is LOOP:
-            self._to_loop(job)
+    def run(self, turn: Turn) -> None:
+        if turn.place is LOOP:
+            self._for_loop.append(turn)
+            if not self._loop.has_queue:
+                self._loop.has_queue = True
+                self._loop.run(self._add_tasks, 1)
+        elif turn.place is THREAD:
+            self.pool.post(turn, turn.subject.key, turn.urgent)
         else:
-            job.variables.run(self._run_sync, job)
-        return None
+            self._run_here(turn)
 
     def close(self) -> None:
         """Cancels running coroutines. Threads cannot be interrupted and are abandoned."""
         self._closed = True
-        self._pool.stop()
+        self.pool.stop()
         self._loop.close()
 
-    # --- on threads ---
+    def _run_here(self, turn: Turn) -> None:
+        steps, variables = turn.enter(threading.get_ident())
+        if variables.run(next, steps, _ENDED) is MOVING:
+            self._move(turn, steps, variables)
 
-    def _to_thread(self, job: Job) -> Item | None:
-        return self._pool.post(self._run_on_thread, job, job.subject.key, job.urgent)
+    def _move(self, turn: Turn, steps: Steps, variables: contextvars.Context) -> None:
+        turn.paused, turn.runner = (steps, variables), MOVING
+        self.run(turn)
 
-    def _run_on_thread(self, job: Job) -> None:
-        gate = job.scope.gate if job.scope else None
-        if gate is not None:
-            gate.acquire()
-        try:
-            job.variables.run(self._run_sync, job)
-        finally:
-            if gate is not None:
-                gate.release()
-
-    def _run_sync(self, job: Job) -> None:
-        if not job.may_run(threading.get_ident()):
+    def _add_tasks(self, count: int) -> None:
+        """Runs again once its tasks have ended or let go of the loop, until the queue is empty."""
+        loop = self._loop
+        loop.has_queue = False  # before looking, so that another thread's turn is not missed
+        if self._closed or not self._for_loop:
             return
-        steps = job.steps
-        try:
-            while steps and steps[0][0] is not LOOP and not awaitable(job.value):
-                job.value = steps.pop(0)[1](job)
-            while steps and job.subject.pinned:
-                if awaitable(job.value):
-                    job.value = asyncio.run(asyncio.wait_for(job.value, None))
-                job.value = steps.pop(0)[1](job)
-        except BaseException as error:
-            job.fail(error)
-            return
-        if steps:
-            job.variables = contextvars.copy_context()  # this thread is still inside the original
-            self._to_loop(job)
-        else:
-            job.ticket.done(job.value)
+        loop.has_queue, self._budget = True, BATCH
+        self._link.invited = loop.driving_loop
+        for _ in range(count := min(count, len(self._for_loop), BATCH)):
+            # Not through the task factory: an eager task would start inside the link's step.
+            asyncio.Task(self._run_turns(), loop=loop.loop)
+        loop.loop.call_soon(lambda: self._add_tasks(8 * count if self._budget else count))
 
-    # --- on the loop ---
-
-    def _to_loop(self, job: Job) -> None:
-        self._loop.jobs.add(job)
-        self._for_loop.append(job)
-        if not self._scheduled:
-            self._scheduled = True
-            self._loop.run(self._start_batch)
-
-    def _start_batch(self) -> None:
-        loop = self._loop.loop
-        batch: collections.deque[Job] = collections.deque()
-        self._link.invited = self._loop.driving_loop
-        # Not through the task factory: an eager task would start inside the link's step.
-        asyncio.Task(self._run_batch(batch), loop=loop)
-        loop.call_soon(self._after_batch, batch)
-
-    async def _run_batch(self, batch: collections.deque[Job]) -> None:
+    async def _run_turns(self) -> None:
         task: Any = asyncio.current_task(self._loop.loop)
-        batch += [self._for_loop.popleft() for _ in range(min(len(self._for_loop), BATCH))]
-        alone = (_references(task), weakref.getweakrefcount(task))
-        while batch and not self._closed:
-            job = batch.popleft()
-            steps, variables = self._steps_of(job), job.variables
-            try:
-                awaited = variables.run(steps.send, None)
-            except StopIteration:
+        self._loop.tasks.add(task)
+        queue, alone = self._for_loop, (_references(task), weakref.getweakrefcount(task))
+        try:
+            while queue and self._budget and not self._closed:
+                self._budget -= 1
+                turn = queue.popleft()
+                steps, variables = turn.enter(task)
+                awaited = variables.run(next, steps, _ENDED)
+                if awaited is not _ENDED:
+                    return await self._resume(turn, steps, variables, awaited)
                 if (task._must_cancel or task._callbacks
                         or (_references(task), weakref.getweakrefcount(task)) != alone):
                     return
-            else:
-                await _resume(steps, variables, awaited)
-                return
-
-    def _after_batch(self, batch: collections.deque[Job]) -> None:
-        """Runs once the batch's task has ended or let go of the loop."""
-        if batch:
-            self._spawn(list(batch))
-            batch.clear()
-        self._scheduled = False
-        while self._closed and self._for_loop:
-            self._loop.jobs.discard(self._for_loop.popleft())
-        if self._for_loop:
-            self._scheduled = True
-            self._start_batch()
-
-    def _spawn(self, jobs: list[Job]) -> None:
-        if self._closed:
-            self._loop.jobs.difference_update(jobs)
-        elif jobs:
-            for job in jobs:
-                job.has_task = False
-                job.variables.run(asyncio.Task, self._steps_of(job), loop=self._loop.loop)
-            # A task may be cancelled before it starts, as asyncio.run does at its end.
-            self._loop.loop.call_soon(lambda: self._spawn([j for j in jobs if not j.has_task]))
-
-    def _steps_of(self, job: Job) -> Coroutine[Any, Any, None]:
-        gate = job.scope.gate if job.scope else None
-        return self._run_async(job) if gate is None else self._run_guarded(job, gate)
-
-    async def _run_guarded(self, job: Job, gate: Gate) -> None:
-        job.has_task = True
-        try:
-            await gate.guard(self._run_async(job))
-        except asyncio.CancelledError:  # while it waited for the gate, so it has not started
-            self._spawn([job])
-
-    async def _run_async(self, job: Job) -> None:
-        task, steps = asyncio.current_task(self._loop.loop), job.steps
-        assert task is not None
-        job.has_task = True
-        self._loop.tasks.add(task)
-        try:
-            if self._closed or not job.may_run(task):
-                return
-            while steps:
-                if job.value is not None and awaitable(job.value):
-                    job.value = await job.value
-                if steps[0][0] is THREAD:
-                    break
-                job.value = steps.pop(0)[1](job)
-        except GeneratorExit:
-            raise
-        except BaseException as error:
-            job.fail(error)
-            if self._loop.is_interrupt(error):
-                raise
-            return
+        except asyncio.CancelledError:  # while it waited for its gate, so it has not begun
+            self.run(turn)
         finally:
             self._loop.tasks.discard(task)
-            self._loop.jobs.discard(job)
-        if steps:
-            job.variables = contextvars.copy_context()
-            self._to_thread(job)
-        else:
-            job.ticket.done(job.value)
 
-
-@types.coroutine
-def _resume(steps: Coroutine[Any, Any, None], variables: contextvars.Context,
-            awaited: Any) -> Generator[Any, None, None]:
-    """Awaits the rest of a coroutine that has suspended, within its own context variables."""
-    while True:
-        thrown = None
-        try:
-            yield awaited
-        except BaseException as error:
-            thrown = error
-        try:
-            awaited = (variables.run(steps.send, None) if thrown is None
-                       else variables.run(steps.throw, thrown))
-        except StopIteration:
-            return
+    @types.coroutine
+    def _resume(self, turn: Turn, steps: Steps, variables: contextvars.Context,
+                awaited: Any) -> Generator[Any, None, None]:
+        while awaited is not MOVING:
+            thrown = None
+            try:
+                yield awaited
+            except BaseException as error:
+                thrown = error
+            try:
+                awaited = (variables.run(next, steps, _ENDED) if thrown is None
+                           else variables.run(steps.throw, thrown))
+            except StopIteration:
+                return
+            if awaited is _ENDED:
+                return
+        self._move(turn, steps, variables)

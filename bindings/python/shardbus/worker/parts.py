@@ -50,8 +50,7 @@ class Parts:
 
     def send_excess(self, turn: int, data: bytes) -> bytes:
         """Sends at once, since a durable turn's report must keep its place. Returns the rest."""
-        welcome = self._session.welcome
-        limit, start = welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES, 0
+        limit, start = self._session.payload_limit, 0
         while len(data) - start > limit:
             self._send(turn, data[start:start + limit])
             start += limit

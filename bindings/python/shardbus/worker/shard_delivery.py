@@ -1,23 +1,24 @@
-"""Runs the messages, restores and releases of protocol 1.0 (PROTOCOL.md section 10.3).
+"""Runs the messages, restores and releases of protocol 1.0 (PROTOCOL.md section 10.3) as turns.
 
 Everything here runs on the link's thread.
 """
 
 from __future__ import annotations
 
+import copy
 import logging
 import math
-from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any
 
 from .. import clock, wire
 from ..error_table import NoSuchType, StaleOwner, Timeout
-from ..errors import ShardbusError
 from ..hashing import shard_of
-from .activation import Activation
+from ..session.session import Session
+from .delivery import Delivery
 from .executor import Executor
-from .mailboxes import Delivery, Mailbox, Mailboxes
-from .move import Move
+from .reports import DONE, EXPIRED, Reports
+from .turn import Slot, Turn
 
 if TYPE_CHECKING:
     from .worker_protocol import WorkerProtocol
@@ -27,158 +28,156 @@ LOG = logging.getLogger("shardbus")
 SLOW_RELEASE_SECONDS = 0.5
 
 
-def _names(boxes: Iterable[Mailbox]) -> str:
-    return ", ".join(str(box.activation) for box in boxes)
+def _names(slots: Iterable[Slot]) -> str:
+    return ", ".join(str(slot.activation) for slot in slots)
 
 
-class ShardDelivery:
+class Move:
+    """Hands the states of one shard to the node, each as soon as its entity has come to rest.
+
+    One that never does cannot hold back the others: the node waits for the rest, but not for ever.
+    """
+
+    def __init__(self, session: Session, post: Any, release: wire.Release, count: int) -> None:
+        self._session = session
+        self._release = release
+        self.left = count  # entities
+        self.states = Reports(self.send, post)
+        self.report_at = clock.now() + SLOW_RELEASE_SECONDS
+
+    def send(self, states: list[Any], *messages: list[bytes]) -> None:
+        body = (self._release.type, self._release.shard, states, self.left > 0, *messages)
+        self._session.answer_free(wire.envelope(wire.Kind.RELEASED, *body), clock.now())
+
+
+class ShardDelivery(Delivery):
     def __init__(self, protocol: WorkerProtocol, executor: Executor) -> None:
-        self._protocol = protocol
-        self._worker = protocol.worker
-        self._session = protocol.session
-        self._classes = protocol.classes
-        self.mailboxes = Mailboxes(executor, self, self._worker.link.call)
-        self.busy = self.mailboxes.busy
-        self._entities: dict[tuple[str, bytes], Mailbox] = {}
-        self._shards: dict[tuple[str, int], list[Mailbox]] = {}
-
-    # --- from the protocol ---
+        super().__init__(protocol, executor)
+        self._entities: dict[tuple[str, bytes], Slot] = {}
+        self._shards: dict[tuple[str, int], list[Slot]] = {}
+        self._moves: dict[Slot, Move] = {}
 
     def session_lost(self) -> None:
-        stuck = _names(box for box in self.mailboxes.busy if box.move is not None)
-        if stuck:
+        if self._moves:
             LOG.warning("the session ended during a handoff; these entities were still busy and "
-                        "lose their state: %s", stuck)
+                        "lose their state: %s", _names(self._moves))
         self._entities.clear()
         self._shards.clear()
-        self.mailboxes.drop_all()
+        while self._moves:
+            self._moves.popitem()[1].states.take()
+        self.drop_all()
 
     def resume(self) -> None:
-        self.mailboxes.resume()
-        self._report_slow_releases()
-
-    def received(self, value: object, size: int, arrival: int) -> None:
-        if isinstance(value, wire.Message):
-            self._deliver(value, size, arrival)
-        elif isinstance(value, wire.Restore) and value.type in self._classes:
-            self.mailboxes.put(self._mailbox(value.type, value.id), value.state)
-        elif isinstance(value, wire.Release):
-            self._release(value)
-
-    # --- from the mailboxes ---
-
-    def may_start(self, work: Delivery | bytes, now: float) -> bool:
-        # Tells go on: the node may be withholding credit until they are handled.
-        if (not self._session.answers.has_room() and isinstance(work, Delivery)
-                and work.message.kind == wire.Kind.ASK):
-            return False
-        return self._session.leased(now)
-
-    def handled(self, delivery: Delivery) -> None:
-        self._protocol.credit.finished(delivery.size)
-
-    def expired(self, delivery: Delivery) -> None:
-        # The same code as the node's own timer gives, whichever reaches the caller first.
-        self._refuse(delivery, Timeout("the deadline passed before the handler started"))
-
-    def moving(self, box: Mailbox) -> None:
-        # All at once or not at all: the next host gets messages in the order of their return.
-        first = next(box.unfinished(), None)
-        if first is not None and (not self._protocol.leaving
-                                  or first.number > self._protocol.finish_up_to):
-            self._return_what_fits(box)
-
-    def idle(self) -> None:
-        self._protocol.idle()
-
-    # --- as the worker stops ---
-
-    def unfinished(self) -> Iterator[int]:
-        return (delivery.number for box in self.busy for delivery in box.unfinished())
-
-    def busy_activations(self) -> Iterator[Activation]:
-        return (box.activation for box in self.busy)
-
-    def return_unstarted(self) -> None:
-        for box in list(self.mailboxes.busy):
-            for delivery in self.mailboxes.take_unstarted(box):
-                self._return(delivery, box.move)
-            self.mailboxes.advance(box)
-
-    def drop_all(self) -> None:
-        self.mailboxes.drop_all()
-
-    # --- internals ---
-
-    def _mailbox(self, type_name: str, entity_id: bytes) -> Mailbox:
-        box = self._entities.get((type_name, entity_id))
-        if box is None:
-            kind = self._classes[type_name]
-            box = Mailbox(self._protocol.new_activation(type_name, entity_id))
-            self._entities[type_name, entity_id] = box
-            shard = shard_of(entity_id, kind.shard_count)
-            self._shards.setdefault((type_name, shard), []).append(box)
-        return box
-
-    def _deliver(self, message: wire.Message, size: int, arrival: int) -> None:
-        deadline = math.inf
-        if message.time_left_ms and message.kind == wire.Kind.ASK:
-            deadline = clock.now() + message.time_left_ms / 1000
-        delivery = Delivery(message, size, deadline, arrival)
-        if message.type in self._classes:
-            self.mailboxes.put(self._mailbox(message.type, message.id), delivery)
-        else:
-            self._refuse(delivery, NoSuchType(message.type))
-
-    def _refuse(self, delivery: Delivery, error: ShardbusError) -> None:
-        message = delivery.message
-        if message.kind == wire.Kind.ASK:
-            self._worker.answer(wire.error(message.correlation, error.code, error.text),
-                                self._protocol.epoch)
-        self.handled(delivery)
-
-    def _release(self, release: wire.Release) -> None:
-        boxes = self._shards.pop((release.type, release.shard), [])
-        move = Move(self._worker, release, self._protocol.epoch, len(boxes))
-        for box in boxes:
-            del self._entities[release.type, box.activation.context.id_bytes]
-            box.move = move
-            if not self._protocol.leaving:
-                box.report_at = clock.now() + SLOW_RELEASE_SECONDS
-            self.moving(box)
-            self.mailboxes.advance(box)
-
-    def _return_what_fits(self, box: Mailbox) -> None:
-        """A message too large for RELEASED is handled here, and so are those before it."""
-        unstarted = self.mailboxes.take_unstarted(box)
-        kept = max((count for count, delivery in enumerate(unstarted, 1)
-                    if delivery.size >= wire.PAYLOAD_BYTES), default=0)
-        box.queue.extend(unstarted[:kept])
-        for delivery in unstarted[kept:]:
-            self._return(delivery, box.move)
-
-    def _return(self, delivery: Delivery, move: Move | None) -> None:
-        message, left = delivery.message, delivery.deadline - clock.now()
-        if left <= 0:
-            self.expired(delivery)
-        elif move is not None and delivery.size < wire.PAYLOAD_BYTES:
-            if left != math.inf:
-                message = message._replace(time_left_ms=max(1, int(left * 1000)))
-            move.give_back([wire.again(message)])
-            self.handled(delivery)
-        else:
-            if message.kind == wire.Kind.TELL:
-                LOG.warning("the worker stops: a tell for %s %r is dropped", message.type,
-                            message.id)
-            self._refuse(delivery, StaleOwner("the worker stops"))
-
-    def _report_slow_releases(self) -> None:
         """The node does not tell a worker when it gives up on a release, so warn beforehand."""
-        now = clock.now()
-        slow = [box for box in self.mailboxes.busy
-                if now >= box.report_at and box.turn is not None and box.turn.claim.locked()]
-        for box in slow:
-            box.report_at = math.inf
-        if slow:
+        super().resume()
+        slow = [slot for slot, move in self._moves.items() if clock.now() >= move.report_at
+                and slot.running and slot.starting not in self.unclaimed]
+        for slot in slow:
+            self._moves[slot].report_at = math.inf
+        if slow and not self._protocol.leaving:
             LOG.warning("a handoff is waiting for these entities, which lose their state unless "
                         "they finish within the node's handoff_timeout: %s", _names(slow))
+
+    def received(self, value: Any, size: int, arrival: int) -> None:
+        if isinstance(value, wire.Message):
+            port, left = value.correlation, value.time_left_ms
+            if value.kind == wire.Kind.TELL:
+                port, left = None, 0
+            if value.type in self._protocol.classes:
+                call = wire.TurnCall(port, value.method, left, value.headers, value.payload)
+                self._put(self._slot(value.type, value.id), size, arrival, calls=[call])
+                return
+            if port is not None:
+                self._session.answer(wire.error(port, NoSuchType.code, value.type), clock.now())
+            self._protocol.credit.finished(size)
+        elif isinstance(value, wire.Restore) and value.type in self._protocol.classes:
+            self._put(self._slot(value.type, value.id), 0, arrival, state=value.state)
+        elif isinstance(value, wire.Release):
+            slots = self._shards.pop((value.type, value.shard), [])
+            move = Move(self._session, self.post, value, len(slots))
+            if not slots:
+                move.send([])
+            for slot in slots:
+                del self._entities[value.type, slot.activation.context.id_bytes]
+                self._moves[slot] = move
+                self._put(slot, size, arrival, reason="moved")
+
+    def return_unstarted(self) -> None:
+        for slot in list(self.busy):
+            self._return_from(slot, math.inf)
+            self._advance(slot)
+
+    def may_start(self, turn: Turn, now: float) -> bool:
+        return super().may_start(turn, now) or (not turn.is_invoke and turn.slot in self._moves)
+
+    def _slot(self, type_name: str, entity_id: bytes) -> Slot:
+        slot = self._entities.get((type_name, entity_id))
+        if slot is None:
+            slot = Slot(0, self._protocol.new_activation(type_name, entity_id))
+            self._entities[type_name, entity_id] = slot
+            shard = shard_of(entity_id, slot.activation.kind.shard_count)
+            self._shards.setdefault((type_name, shard), []).append(slot)
+        return slot
+
+    def _put(self, slot: Slot, size: int, arrival: int, **work: Any) -> None:
+        request = wire.TurnRequest(0, 0, "", b"", **work)
+        self.busy[slot] = None
+        slot.put(Turn(self, slot, request, size, arrival, clock.now()))
+        self._advance(slot)
+
+    def _advance(self, slot: Slot) -> None:
+        # All at once or not at all: the next host gets messages in the order of their return.
+        first = next(slot.invokes(), None) if slot in self._moves else None
+        if first and (not self._protocol.leaving or first.arrival > self._protocol.finish_up_to):
+            self._return_from(slot, wire.PAYLOAD_BYTES)
+        super()._advance(slot)
+
+    def _start(self, turn: Turn) -> None:
+        if turn.state is not None and turn.slot in self._moves:
+            turn.subject.restore(turn.state)  # it can move on without being loaded
+        else:
+            super()._start(turn)
+
+    def _report(self, turn: Turn, outcome: int) -> None:
+        context = turn.context
+        if context._discarded:
+            self._protocol.answers_dropped(turn.held_answers)
+        elif turn.is_invoke:
+            if outcome == EXPIRED:  # with the code of the node's own timer, whichever comes first
+                context._fail(turn.calls[0].correlation,
+                              Timeout("the deadline passed before the handler started"))
+            turn.close(outcome, self._session)
+            self._protocol.credit.finished(turn.size)
+        elif turn.reason is not None:
+            move = self._moves.pop(turn.slot)
+            if outcome == DONE and turn.data is not None:
+                move.states.add((context.id_bytes, turn.data), wire.ID_BYTES + len(turn.data))
+            move.left -= 1
+            if not move.left:
+                move.send(move.states.take())
+
+    def _return_from(self, slot: Slot, too_large: float) -> None:
+        """A message too large for RELEASED is handled here, and so are those before it."""
+        if slot.starting is not None and self._withdraw(slot.starting):
+            slot.queue[0] = copy.copy(slot.queue[0])  # the executor may still come to the original
+        turns = slot.take_all()
+        last_kept = max((turn.arrival for turn in turns if turn.size >= too_large), default=0)
+        for turn in turns:
+            if turn.is_invoke and turn.arrival > last_kept:
+                self._return(turn, self._moves.get(slot))
+            else:
+                slot.put(turn)
+
+    def _return(self, turn: Turn, move: Move | None) -> None:
+        port, method, _, headers, payload = call = turn.calls[0]
+        context, left = turn.context, turn.deadline_of(call) - clock.now()
+        if left > 0 and move is not None and turn.size < wire.PAYLOAD_BYTES:
+            move.send([], [wire.again(wire.Message(
+                wire.Kind.TELL if port is None else wire.Kind.ASK, port, context.type,
+                context.id_bytes, method, 0 if left == math.inf else math.ceil(left * 1000),
+                headers, payload))])
+        elif port is None:
+            LOG.warning("the worker stops: a tell for %s is dropped", turn.subject)
+        elif left > 0:
+            context._fail(port, StaleOwner("the worker stops"))
+        self._report(turn, DONE if left > 0 else EXPIRED)

@@ -1,24 +1,32 @@
-"""A turn of the `lifecycle` feature, and the turns that one activation has."""
+"""A turn, and the turns that one activation has."""
 
 from __future__ import annotations
 
+import asyncio
 import collections
+import contextvars
 import math
-import threading
-from typing import TYPE_CHECKING
+import types
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
 from .. import clock, wire
 from ..concurrency.cancel_signal import CancelSignal
 from ..concurrency.gate import Gate
-from ..concurrency.pool import Item
-from ..concurrency.scope import Scope
-from .activation import Activation
-from .invocation import too_late
-from .job import Job
+from ..concurrency.loop_driver import raises_on_ctrl_c
+from ..concurrency.scope import SCOPE, Scope
+from ..session.session import Session
+from ..values.packing import pack
+from .activation import Activation, isolated
+from .context import ReplyPort
+from .executor import LOOP, MOVING, THREAD, Place, Steps
+from .invocation import awaitable, invoke, too_late
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 
 if TYPE_CHECKING:
-    from .turn_delivery import TurnDelivery
+    from .delivery import Delivery
+
+SMALL_REPLY_BYTES = 256  # a larger one counts against the backlog of answers at once
 
 
 class Slot:
@@ -33,7 +41,7 @@ class Slot:
         self.gate = Gate() if activation.kind.overlaps else None
         self.queue: collections.deque[Turn] = collections.deque()
         self.overtakers = 0  # concurrent turns in the queue
-        self.running: set[Turn] = set()  # with a job in the executor
+        self.running: set[Turn] = set()  # in the executor
         self.starting: Turn | None = None  # the one of them whose handler has not been called
         self.failed = False  # a handler raised, and the type restarts on failure
         self.dormant = False  # its object only waits for the outcome of a move
@@ -64,6 +72,9 @@ class Slot:
         self.overtakers = 0
         return turns
 
+    def invokes(self) -> Iterator[Turn]:
+        return (turn for turn in (*self.running, *self.queue) if turn.is_invoke)
+
     def stop_running(self, turn: Turn) -> None:
         self.running.remove(turn)
         if self.starting is turn:
@@ -71,93 +82,86 @@ class Slot:
 
 
 class Turn(Scope):
-    """Runs as one job, or as several if it has more calls than its handler takes at once.
+    """All that a worker keeps for one request of the node.
 
-    `admit`, `handler_starts` and `done` are called by the executor, the rest on the link's thread.
+    It runs once, or several times if it has more calls than its handler takes at once. It belongs
+    to the executor from `enter` to `done`, and otherwise to the link's thread.
     """
 
-    __slots__ = ("_owner", "slot", "size", "arrival", "received", "calls", "_state", "reason",
-                 "concurrent", "claim", "started", "outcome", "data", "entry",
-                 "_earliest", "_taken", "dormancy", "state_limit")
+    __slots__ = ("_owner", "slot", "subject", "size", "arrival", "received", "calls", "state",
+                 "reason", "concurrent", "started", "outcome", "data", "_earliest", "taken",
+                 "dormancy", "state_limit", "place", "_work", "urgent", "paused", "ports", "reply",
+                 "aborted", "refused_tells")
 
-    def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
+    def __init__(self, owner: Delivery, slot: Slot, request: wire.TurnRequest, size: int,
                  arrival: int, now: float) -> None:
         self._owner = owner
         self.slot = slot
+        self.subject = subject = slot.activation
         self.size = size
         self.arrival = arrival
         self.received = now
-        (self.number, self.activation, _, _, concurrent, self.calls, self._state,
-         self.reason, self.dormancy, self.state_limit) = request
-        self.context = slot.activation.context
+        (self.number, _, _, _, concurrent, self.calls, self.state, self.reason, self.dormancy,
+         self.state_limit) = request
+        self.context = subject.context
         self.gate = slot.gate
         # A class without such marks was not written for overlap, whatever the node assumes.
         self.concurrent = concurrent and slot.gate is not None
-        self.is_invoke = bool(self.calls)
-        self.aborted, self.refused_tells = False, ()
-        cancellable = slot.activation.kind.cancellable
+        self.is_invoke = len(self.calls) > 0
+        self.urgent = self.reason == "moved"  # it must run even if all handler threads are stuck
+        self.aborted = False  # nobody waits for its replies any more
+        self.refused_tells: tuple[bytes, ...] = ()  # ERROR envelopes, which let the node count them
+        cancellable = subject.kind.cancellable
         self.signal = (CancelSignal() if cancellable and self.calls
                        and self.calls[0].method in cancellable else None)
-        self.claim = threading.Lock()  # starting a job and withdrawing it compete for this
-        self.started = False  # whether one of its jobs has finished
+        self.started = False  # whether it has run once
         self.outcome = EXPIRED  # until then
         self.data: bytes | None = None
-        self.entry: Item | None = None  # in the queue of the handler threads
+        self.reply: tuple[Any, ...] | None = None  # an envelope that leaves with the report
+        self.ports: Sequence[ReplyPort] = ()
+        self.paused: tuple[Steps, contextvars.Context] | None = None  # on its way to `place`
         self.runner = self.headers = self.sender = self.port = None
-        self.deadline = self._earliest = math.inf  # among the calls of the current job
-        self._taken = 0  # calls in the current job
 
-    def drop_expired(self, now: float) -> None:
-        """If nothing is left of a turn, its outcome says so. Otherwise each call is answered."""
+    def deadline_of(self, call: wire.TurnCall) -> float:
+        return self.received + (call.time_left_ms or math.inf) / 1000
+
+    def drop_expired(self, now: float) -> bool:
+        """Answers each late call. False if none is left, which the outcome tells the node."""
         if self.aborted and not self.started:
-            self.calls = ()
-        waited = (now - self.received) * 1000
-        for call in self.calls:
-            if 0 < call.time_left_ms <= waited:
-                self._drop_late(waited)
-                return
-
-    def _drop_late(self, waited: float) -> None:
-        late = [0 < call.time_left_ms <= waited for call in self.calls]
-        kept = []
-        if self.started or not all(late):
-            for call, expired in zip(self.calls, late):
-                if expired:
+            return False
+        kept = [call for call in self.calls if now < self.deadline_of(call)]
+        if len(kept) < len(self.calls) and (kept or self.started):
+            for call in self.calls:
+                if now >= self.deadline_of(call):
                     self.context._fail(call.correlation, too_late(
                         [call], "the deadline passed before the handler started"))
-                else:
-                    kept.append(call)
-        self.calls = kept
+            self.calls = kept
+        return bool(kept)
 
-    def next_job(self, now: float) -> Job:
-        activation = self.slot.activation
-        if self.reason is not None:
-            activation.state_limit = self.state_limit or wire.PAYLOAD_BYTES
-            return activation.deactivate(self.reason, self)
-        if not self.is_invoke:
-            if self._state is not None:
-                activation.restore(self._state)
-            if self.dormancy == wire.KEEP:
-                return activation.load(self)
-            if self.dormancy == wire.RESUME:
-                return activation.resume(self)
-            return activation.activate(self)
-        calls = self.calls
-        if len(calls) == 1:
-            left = calls[0].time_left_ms or math.inf
-            self.deadline = self.received + left / 1000
-            self._earliest = self.deadline if self.deadline > now else math.inf
-        else:
-            calls = calls[:activation.kind.batch_limits.get(calls[0].method, 1)]
-            ends = [self.received + (call.time_left_ms or math.inf) / 1000 for call in calls]
-            self.deadline = max(ends)
-            self._earliest = min((end for end in ends if end > now), default=math.inf)
-        self._taken, self.headers, self.message_id = len(calls), calls[0].headers, None
-        return activation.invoke(calls, self.deadline, self)
+    def plan(self) -> None:
+        """Chooses the calls of the next run, and where it begins."""
+        subject, calls, place = self.subject, self.calls, None
+        self.deadline = self._earliest = math.inf
+        self.message_id = self._work = None
+        if calls:
+            address, method, left, self.headers, _ = calls[0]
+            self.context._sender = self.sender = address[0] if type(address) is list else None
+            place = subject.kind.places.get(method)
+            if len(calls) > 1:
+                calls = calls[:subject.kind.batch_limits.get(method, 1)]
+                self.deadline = max(map(self.deadline_of, calls))
+                self._earliest = min(map(self.deadline_of, calls))
+            elif left:
+                self.deadline = self._earliest = self.received + left / 1000
+        elif self.state is not None:
+            subject.restore(self.state)
+        if place is None or subject.entity is None or subject.pinned:
+            place, self._work = subject.plan(self)
+        self.taken, self.place = calls, place
 
     def abort(self) -> None:
         self.aborted = True
-        self._earliest = -math.inf  # so that a job which waits for a thread is not admitted
+        self._earliest = -math.inf  # so that it is not admitted if it waits for a thread
         if self.signal is not None:
             self.signal.set()
 
@@ -171,31 +175,126 @@ class Turn(Scope):
 
     def may_return(self) -> bool:
         """Whether a leaving worker may pass it on. A handler may be waiting for a chained call."""
-        return self.is_invoke and not self.started and "$chain" not in (self.calls[0].headers or ())
+        return (self.is_invoke and not self.started and self.context._activation is not None
+                and "$chain" not in (self.calls[0].headers or ()))
+
+    def close(self, outcome: int, session: Session) -> bytes | None:
+        """Sends what must precede the report, and returns the report's data."""
+        if self.reply is not None and not self.context._discarded:
+            session.answer(session.outbox.pack(self.reply), clock.now())
+        return self.data
+
+    @property
+    def held_answers(self) -> int:
+        return int(self.reply is not None)
+
+    # --- in the executor ---
+
+    def enter(self, runner: object) -> tuple[Steps, contextvars.Context]:
+        """Returns the coroutine that this task or thread is to drive, and its context variables."""
+        self.runner, paused, subject = runner, self.paused, self.subject
+        if paused is not None:
+            self.paused = None
+            return paused
+        variables = isolated(subject.variables) if subject.mutable else subject.variables.copy()
+        if self.context._activation is not None:
+            variables.run(SCOPE.set, self)
+        steps = invoke(self) if self._work is None else self._perform(self._work)
+        if self.gate is not None and self.place in (LOOP, THREAD):
+            return self.gate.guard(steps), variables  # type: ignore[return-value, unused-ignore]
+        return steps.__await__(), variables
+
+    async def _perform(self, work: Callable[[Turn], Any]) -> None:
+        if self.admit():
+            try:
+                result = await work(self)
+            except BaseException as error:
+                self.fail(error, self.subject.failed)
+            else:
+                self.done(result)
 
     def admit(self) -> bool:
-        """Checks everything again, since the job may have waited for a thread."""
-        now = clock.now()
-        if now < self._earliest and not self.must_skip() and self._owner.may_start(self, now):
-            return self.claim.acquire(False)
-        self._owner.post(lambda: self._owner.not_admitted(self))
+        """Checks everything again, since the turn may have waited for a thread."""
+        now, owner = clock.now(), self._owner
+        skipped = (self.context._interrupted or self.slot.failed) and self.must_skip()
+        if now < self._earliest and not skipped and owner.may_start(self, now):
+            return owner.unclaimed.pop(self, False)
+        self.runner = None
+        owner.post(types.MethodType(owner.not_admitted, self))
         return False
+
+    @types.coroutine
+    def move_to(self, place: Place) -> Steps:
+        if place is not self.place:
+            self.place = place
+            yield MOVING
+
+    async def result_of(self, value: Any) -> Any:
+        """Awaits what the entity's code has returned, if it is awaitable."""
+        if not awaitable(value):
+            return value
+        if self.subject.pinned:
+            await self.move_to(THREAD)
+            return asyncio.run(asyncio.wait_for(value, None))
+        await self.move_to(LOOP)
+        return await value
 
     def handler_starts(self) -> None:
         self._owner.post(lambda: self._owner.handler_started(self))
 
+    def open_ports(self) -> Sequence[ReplyPort]:
+        """They are made on demand, since most handlers only return a value."""
+        if not self.ports:
+            self.ports = [ReplyPort(self.context, call.correlation) for call in self.taken]
+        return self.ports
+
+    def answer(self, value: object) -> None:
+        address = self.taken[0][0]
+        if address is not None:
+            payload = pack(value)
+            if len(payload) <= SMALL_REPLY_BYTES and len(self.calls) == 1:
+                self.reply = (3, 0, address, payload)
+            else:
+                self.open_ports()[0]._send(payload)
+
+    def save(self) -> Any:
+        """Only a durable turn has something to do here, and in the next two methods."""
+
+    def spoil(self, text: str) -> None:
+        """Something has failed, although nothing may be raised."""
+
+    def refused_by(self, error: BaseException) -> Failure | None:
+        return None
+
+    def is_interrupted_by(self, error: BaseException) -> bool:
+        """True if the coroutine is being closed, or if Ctrl-C happened to arrive in it."""
+        if isinstance(error, GeneratorExit):
+            return not isinstance(self.runner, int)
+        return isinstance(error, KeyboardInterrupt) and raises_on_ctrl_c()
+
+    def fail(self, error: BaseException, judge: Callable[..., Failure | None], *facts: Any) -> None:
+        result, interrupted = None, self.is_interrupted_by(error)
+        if not (interrupted and isinstance(error, GeneratorExit)):
+            try:
+                result = judge(self, error, *facts)
+            finally:
+                self.done(result)
+        if interrupted:
+            raise error
+
     def done(self, result: Failure | bytes | None) -> None:
-        self.runner = self.port = self._state = None
-        self.started, self.calls = True, self.calls[self._taken:]
-        if isinstance(result, Failure):
-            self.outcome, self.data = result.outcome, result.data
-            if result.outcome == INACTIVE:
-                self.calls = ()
-            elif result.outcome == FAILED and self.slot.activation.kind.restarts:
-                self.slot.failed = True
+        self.runner = self.port = self.state = None
+        self.started, self.calls = True, self.calls[len(self.taken):]
+        self.taken = self.ports = ()
+        if result is not None and isinstance(result, Failure):
+            self._note(result)
         elif self.outcome != FAILED:
             self.outcome, self.data = DONE, result
-        self._owner.post(self._finish)
+        self._owner.post(types.MethodType(self._owner.finished, self))
 
-    def _finish(self) -> None:
-        self._owner.job_finished(self)
+    def _note(self, failure: Failure) -> None:
+        self.outcome, self.data = failure.outcome, failure.data
+        if failure.outcome == INACTIVE:
+            self.calls = ()
+        elif failure.outcome == FAILED and self.subject.kind.restarts:
+            self.slot.failed = True

@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import functools
 import os
 import signal
 import sys
 import threading
 from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
 
-from .. import behaviour, checks, clock, wire
+from .. import behaviour, checks, wire
 from ..concurrency import blocking
 from ..concurrency.ask_limit import AskLimit
 from .binding import EntityClass
@@ -160,7 +159,7 @@ class Worker(Caller):
         self._session = WorkerSession(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
-        self._pool = Pool(checks.whole("threads", threads, 1, MAX_THREADS), "shardbus-entity")
+        self._threads = checks.whole("threads", threads, 1, MAX_THREADS)
         self._executor: Optional[Executor] = None
         self._serving_on: Optional[HandlerLoop] = None
 
@@ -174,7 +173,7 @@ class Worker(Caller):
     def _launch(self, loop: Optional[HandlerLoop]) -> None:
         self._check_unused()
         handler_loop = loop or HandlerLoop(None)
-        self._executor = Executor(self._pool, handler_loop, self.link)
+        self._executor = Executor(self._threads, handler_loop, self.link)
         self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
         self._protocol = self._session.handler = WorkerProtocol(
             self, self._classes, self._executor, handler_variables(), self._backlog)
@@ -210,7 +209,7 @@ class Worker(Caller):
             self.link.call(lambda: self._protocol.leave(parted))
             if not parted.wait(timeout * FINISH_SHARE):
                 self.link.call(self._protocol.return_unstarted)
-                self.link.call(self._pool.rescue)
+                self.link.call(self._executor.pool.rescue)
                 if not self._wait_for_states(parted, timeout * (1 - FINISH_SHARE)):
                     self.link.call(self._protocol.abandon)
             self.link.stop()
@@ -264,27 +263,3 @@ class Worker(Caller):
 
     def __exit__(self, *_: object) -> None:
         self.stop()
-
-    def answer(self, envelope: bytes, epoch: int) -> None:
-        """Sends a reply or error of the session `epoch`."""
-        self._session.answers.posted(len(envelope))
-        self.link.call(functools.partial(Worker._send_answer, self, envelope, epoch))
-
-    def _send_answer(self, envelope: bytes, epoch: int) -> None:
-        if epoch == self._protocol.epoch:
-            self._session.answer(envelope, clock.now())
-        else:
-            self._protocol.answers_dropped(1)
-        self._session.answers.arrived(len(envelope))
-
-    def _drop_answers(self, count: int) -> None:
-        self.link.call(lambda: self._protocol.answers_dropped(count))
-
-    def _send_effect(self, envelope: bytes, epoch: int) -> None:
-        self.link.call(lambda: epoch == self._protocol.epoch and self._session.send(envelope))
-
-    def command(self, envelope: bytes, epoch: int) -> None:
-        if epoch == self._protocol.epoch:
-            # Behind the answers of the messages that were handled before.
-            self.link.call(lambda: epoch == self._protocol.epoch
-                           and self.link.session.answer_free(envelope, clock.now()))

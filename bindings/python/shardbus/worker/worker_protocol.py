@@ -1,6 +1,6 @@
 """What a worker's session does with and without the `lifecycle` feature: credit and leaving.
 
-Everything here runs on the link's thread.
+Everything here runs on the link's thread, except the `post` methods.
 """
 
 from __future__ import annotations
@@ -137,6 +137,23 @@ class WorkerProtocol(Handler):
         else:
             self.shards.received(value, size, self._arrived)
 
+    # --- from entities ---
+
+    def post_answer(self, envelope: bytes, epoch: int | None) -> None:
+        """Sends a reply or error, unless the session `epoch` has ended."""
+        def send() -> None:
+            if epoch == self.epoch:
+                self.session.answer(envelope, clock.now())
+            else:
+                self.answers_dropped(1)
+            self.session.answers.change(0, -len(envelope))
+
+        self.session.answers.change(0, len(envelope))  # the link may lag behind the handlers
+        self.worker.link.call(send)
+
+    def post_effect(self, envelope: bytes, epoch: int) -> None:
+        self.worker.link.call(lambda: self.session.send(envelope) if epoch == self.epoch else None)
+
     # --- from both modes ---
 
     @property
@@ -186,7 +203,7 @@ class WorkerProtocol(Handler):
             mode.return_unstarted()
 
     def abandon(self) -> None:
-        names = [str(busy) for mode in self._modes for busy in mode.busy_activations()]
+        names = [str(slot.activation) for mode in self._modes for slot in mode.busy]
         LOG.warning("the worker stops before it has given everything back; handlers run in: %s",
                     ", ".join(names) or "none")
         for mode in self._modes:

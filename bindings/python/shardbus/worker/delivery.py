@@ -1,0 +1,138 @@
+"""Decides when each turn starts. All of it runs on the link's thread, except `may_start`."""
+
+from __future__ import annotations
+
+import abc
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from .. import clock
+from .executor import Executor
+from .reports import FAILED, REFUSED, SKIPPED
+from .turn import Slot, Turn
+
+if TYPE_CHECKING:
+    from .worker_protocol import WorkerProtocol
+
+
+class Delivery(abc.ABC):
+    """Starts an entity's turns in order and only within the lease, and reports each one once."""
+
+    def __init__(self, protocol: WorkerProtocol, executor: Executor) -> None:
+        self._protocol = protocol
+        self._session = protocol.session
+        self._executor = executor
+        self.post = protocol.worker.link.call
+        self.busy: dict[Slot, None] = {}  # those that a stopping worker waits for
+        self.stalled: dict[Slot, None] = {}  # waiting for the lease, or for room for replies
+        # Starting a turn and withdrawing it compete for its entry, since `pop` is atomic.
+        self.unclaimed: dict[Turn, bool] = {}
+
+    @abc.abstractmethod
+    def _report(self, turn: Turn, outcome: int) -> None: ...
+
+    # --- from the protocol ---
+
+    def resume(self) -> None:
+        stalled, self.stalled = self.stalled, {}
+        for slot in stalled:
+            self._advance(slot)
+
+    def unfinished(self) -> Iterator[int]:
+        return (turn.arrival for slot in self.busy for turn in slot.invokes())
+
+    def drop_all(self) -> None:
+        """Discards all work that has not started. Running handlers finish."""
+        for slot in list(self.busy):
+            self._discard(slot)
+
+    # --- from turns ---
+
+    def may_start(self, turn: Turn, now: float) -> bool:
+        # Tells go on: the node may be withholding credit until they are handled.
+        if self._session.answers.full and any(call.correlation is not None for call in turn.calls):
+            return False
+        return now < self._session.lease_until or turn.reason == "moved"
+
+    def not_admitted(self, turn: Turn) -> None:
+        if self._withdraw(turn):
+            self._advance(turn.slot)
+
+    def handler_started(self, turn: Turn) -> None:
+        if turn.slot.starting is turn:
+            turn.slot.starting = None
+            self._advance(turn.slot)
+
+    def finished(self, turn: Turn) -> None:
+        slot = turn.slot
+        slot.stop_running(turn)
+        if turn.calls:
+            slot.put_back(turn)
+        else:
+            self._report(turn, turn.outcome)
+        if slot.failed and turn.outcome in (FAILED, REFUSED):
+            turn.context._interrupted = True  # only now: the failure precedes the skipped turns
+        self._advance(slot)
+
+    # --- internals ---
+
+    def _discard(self, slot: Slot) -> None:
+        slot.activation.context._discarded = True
+        for turn in slot.running:
+            if turn.signal is not None:
+                turn.signal.set()
+            if turn.reason is not None and isinstance(thread := turn.runner, int):
+                self._executor.pool.cover_for(thread)  # the hook may never end
+        self._interrupt(slot)
+
+    def _interrupt(self, slot: Slot) -> None:
+        slot.activation.context._interrupted = True
+        self._advance(slot)
+
+    def _advance(self, slot: Slot) -> None:
+        context = slot.activation.context
+        if context._interrupted:
+            self._skip_unstarted(slot)
+        while slot.queue and (turn := slot.take()) is not None:
+            now = clock.now()
+            if turn.arrival > self._protocol.finish_up_to and turn.may_return():
+                slot.put_back(turn)
+                context._interrupted = True
+                self._skip_unstarted(slot)
+            elif turn.is_invoke and not turn.drop_expired(now):
+                self._report(turn, turn.outcome)
+            elif self.may_start(turn, now):
+                self._start(turn)
+            else:
+                slot.put_back(turn)
+                self.stalled[slot] = None
+                return
+        if not slot.running:
+            self.busy.pop(slot, None)
+            if not self.busy:
+                self._protocol.idle()
+
+    def _start(self, turn: Turn) -> None:
+        turn.slot.running.add(turn)
+        turn.slot.starting = turn
+        self.unclaimed[turn] = True
+        turn.plan()
+        self._executor.run(turn)
+
+    def _withdraw(self, turn: Turn) -> bool:
+        """Moves a turn from the executor back to its queue, unless it has begun."""
+        if not self.unclaimed.pop(turn, False):
+            return False
+        self._executor.pool.discard(turn)
+        turn.slot.stop_running(turn)
+        turn.slot.put_back(turn)
+        return True
+
+    def _skip_unstarted(self, slot: Slot) -> None:
+        if slot.starting is not None and slot.starting.must_skip():
+            self._withdraw(slot.starting)
+        for turn in slot.take_all():
+            if turn.must_skip():
+                self._report(turn, turn.outcome if turn.started else SKIPPED)
+            else:
+                slot.put(turn)
