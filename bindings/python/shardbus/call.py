@@ -26,9 +26,12 @@ class Origin(NamedTuple):
 class AskHandle:
     """Follows an ask through its attempts and routes, so that its caller can cancel it."""
 
-    cancelled = False  # set by any thread; from then on, no attempt is sent
-    outbox: Outbox | None = None  # that has the newest attempt, under `correlation`
-    correlation = 0
+    __slots__ = ("cancelled", "outbox", "correlation")
+    correlation: int
+
+    def __init__(self) -> None:
+        self.cancelled = False  # set by any thread; from then on, no attempt is sent
+        self.outbox: Outbox | None = None  # that has the newest attempt, under `correlation`
 
 
 class Call(NamedTuple):

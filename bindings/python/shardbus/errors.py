@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any
 
 _BY_CODE: dict[int, type[ShardbusError]] = {}
@@ -63,8 +64,8 @@ def error_from_code(code: int, text: str = "") -> ShardbusError:
     return kind(text) if kind else ShardbusError(text, code=code)
 
 
-class _OutcomeOfCall:
-    """Marks the errors of a block, so that a handler cannot pass them off as its own."""
+class _OutcomeOfCall(contextlib.ContextDecorator):
+    """Marks the errors of a block or function, so that a handler cannot pass them off as its own."""
 
     def __enter__(self) -> None:
         pass

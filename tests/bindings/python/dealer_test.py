@@ -1,5 +1,7 @@
 """How long a socket may keep others waiting: its turn, and its end."""
 
+from types import SimpleNamespace
+
 import pytest
 import zmq
 from shardbus import clock
@@ -46,7 +48,7 @@ class Slow:
 
 def test_a_socket_that_never_runs_dry_has_a_turn_of_ten_milliseconds(monkeypatch):
     session = Slow(monkeypatch)
-    one = dealer.Dealer(None, None, session, None)
+    one = dealer.Dealer(None, SimpleNamespace(used=set()), session, None)
     one._socket, one._monitor = Endless(), Endless()
     one.receive({one._socket: zmq.POLLIN})
     first = session.received
@@ -57,7 +59,7 @@ def test_a_socket_that_never_runs_dry_has_a_turn_of_ten_milliseconds(monkeypatch
 
 def test_what_a_broken_connection_left_behind_is_read_before_the_session_ends(monkeypatch):
     session = Slow(monkeypatch)
-    one = dealer.Dealer(None, None, session, None)
+    one = dealer.Dealer(None, SimpleNamespace(used=set()), session, None)
     one._socket, one._monitor = Endless(left=100), Endless()
     monkeypatch.setattr(one, "_take_events", lambda: True)
     one.receive({one._monitor: zmq.POLLIN})

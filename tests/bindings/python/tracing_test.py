@@ -13,7 +13,7 @@ from daemons import PATIENCE, SOURCE, environment
 from durable_cluster import Cluster
 from shardbus import tracing, wire
 from shardbus.client import client
-from shardbus.session import session, worker_session
+from shardbus.session import session
 
 sys.path.insert(0, pypi.opentelemetry())
 from opentelemetry import trace  # noqa: E402
@@ -125,13 +125,15 @@ def cluster(tmp_path_factory):
 @pytest.fixture(scope="module")
 def old_protocol():
     """Its worker offers no features, so it gets plain messages instead of turns."""
-    def hello(self):
-        fields = msgpack.unpackb(session.Session._hello(self))[3]
+    def hello(self, usual=session.Session._hello):
+        fields = msgpack.unpackb(usual(self))[3]
+        if fields["role"] != "worker":
+            return usual(self)
         return wire.envelope(wire.Kind.HELLO, {**fields, "features": []})
 
     with Cluster([], [Leaf, Relay]) as running:
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(worker_session.WorkerSession, "_hello", hello)
+            patch.setattr(session.Session, "_hello", hello)
             running.start()
         yield running
 

@@ -24,11 +24,11 @@ from ..call import AskHandle, Call, Done
 from .control import AsyncControl, Control
 from ..session.credentials import KeyPath, credentials
 from ..error_table import InvalidArgument, Stopped, TooLarge, WouldDeadlock
-from ..errors import ShardbusError
+from ..errors import ShardbusError, outcome_of_call
 from ..concurrency.inbox import Inbox, LoopEvent
 from ..session.link import Link
 from ..session.owners import Owners
-from .retry import RetriedAsk, RetryPolicy, checked_policy, with_older_form
+from .retry import RetryPolicy, checked_policy, first_attempt, with_older_form
 from ..concurrency.scope import SCOPE
 from ..session.send_queue import WaitingTell
 from ..session.session import MAX_WAITING_BYTES, Session, Settings
@@ -41,21 +41,6 @@ DEFAULT_TIMEOUT = 5.0
 HANDLER_TELL_PATIENCE = 30.0
 Hosted = TypeVar("Hosted")
 _Typed = TypeVar("_Typed", bound="_HasClass")
-_Function = TypeVar("_Function", bound=Callable[..., Any])
-
-
-def _marks_errors(function: _Function) -> _Function:
-    """Marks the errors that `function` raises as the outcome of a call; see replies.py."""
-
-    @functools.wraps(function)
-    def marking(*arguments: Any, **named: Any) -> Any:
-        try:
-            return function(*arguments, **named)
-        except ShardbusError as error:
-            error._from_call = True
-            raise
-
-    return cast(_Function, marking)
 
 
 def _decode_reply(payload: bytes, reply_type: Any) -> Any:
@@ -63,12 +48,26 @@ def _decode_reply(payload: bytes, reply_type: Any) -> Any:
     return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
 
 
-def _end_awaited_ask(outcome: asyncio.Future, limit: Optional[AskLimit], group: tuple,
-                     payload: Optional[bytes], error: Optional[ShardbusError]) -> None:
-    if limit is not None:
-        limit.release(group)
-    if not outcome.done():
-        outcome.set_result((payload, error))
+class _AwaitedAsk(AskHandle):
+    """Passes the reply or error to a task, in the order in which they arrive."""
+
+    __slots__ = ("outcome", "release", "_inbox", "_link")
+
+    def __init__(self, inbox: Inbox, link: Link) -> None:
+        self.cancelled, self.outbox = False, None
+        self.outcome: asyncio.Future = asyncio.Future(loop=inbox.loop)
+        self.release: Optional[Callable[[], None]] = None  # frees its slot of a worker's limit
+        self._inbox, self._link = inbox, link
+
+    def done(self, payload: Optional[bytes], error: Optional[ShardbusError],
+             on_loop: bool = False) -> None:
+        if not on_loop and (self._link.on_loop is not self._inbox.loop or self._inbox.calls):
+            self._inbox.post(self.done, payload, error, True)
+            return
+        if self.release is not None:
+            self.release()
+        if not self.outcome.done():
+            self.outcome.set_result(payload if error is None else error)
 
 
 def new_sender() -> int:
@@ -101,7 +100,6 @@ class Caller:
     def __init__(self, link: Link, retry: Optional[RetryPolicy] = None):
         self._retry = retry
         self.link = link
-        self._inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
         self._ask_limits: dict[asyncio.AbstractEventLoop, AskLimit] = {}
 
     @overload
@@ -123,7 +121,7 @@ class Caller:
     def control_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> AsyncControl:
         return AsyncControl(Admin(self, checks.seconds(timeout)))
 
-    @_marks_errors
+    @outcome_of_call
     def flush(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> None:
         """Waits until a node has confirmed every tell accepted so far; not until it is handled.
 
@@ -162,22 +160,21 @@ class Caller:
         raise Stopped("a worker does not run in a forked child; use shardbus.connect there")
 
     @staticmethod
-    @_marks_errors
     def _address(type_name: str, entity_id: EntityId) -> tuple:
-        return checks.text("type", type_name, 1, wire.TYPE_BYTES), checks.raw_id(entity_id)
+        with outcome_of_call:
+            return checks.text("type", type_name, 1, wire.TYPE_BYTES), checks.raw_id(entity_id)
 
     def _stamped(self, call: Call, waits: bool) -> Call:
         scope = SCOPE.get()
         return call if scope is None else scope.stamp(call, self, waits)
 
-    def _submit_ask(self, call: Call, retry: Optional[RetryPolicy],
+    def _submit_ask(self, link: Link, call: Call, retry: Optional[RetryPolicy],
                     older: Optional[bytes] = None) -> None:
         policy = self._retry if retry is None else checked_policy(retry)
-        link = self._own_link()
         if older is not None and older != call.payload:
             call = with_older_form(link, policy, call, older)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
-            call = RetriedAsk(link, policy, call).attempt()
+            call = first_attempt(link, policy, call)
         link.queue.put(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
@@ -186,7 +183,7 @@ class Caller:
         if final_flush.exiting and call.done is None and not threading.current_thread().daemon:
             final_flush.flush_for_exit(link)  # there may be no later chance
 
-    @_marks_errors
+    @outcome_of_call
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                    operation: Optional[EntityId], reply_type: Any = None,
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
@@ -218,7 +215,7 @@ class Caller:
         link.futures.add(result)
         link.take_over()
         try:
-            self._submit_ask(self._stamped(call, waits), retry, older)
+            self._submit_ask(link, self._stamped(call, waits), retry, older)
         except BaseException:
             OPEN_ASKS.pop(result, None)
             link.futures.discard(result)
@@ -228,43 +225,8 @@ class Caller:
     async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                         operation: Optional[EntityId], reply_type: Any = None,
                         retry: Optional[RetryPolicy] = None) -> Any:
-        loop = asyncio.get_running_loop()
-        inbox = self._inbox
-        if inbox is None or inbox.loop is not loop:
-            inbox = self._inbox = Inbox(loop)
-        self.link.invited = inbox.driving_loop
-        type_name, entity_id = address
-        limit = self._ask_limits.get(loop)
-        outcome, handle = loop.create_future(), AskHandle()
-
-        def done(*answer: Any) -> None:
-            inbox.run(_end_awaited_ask, outcome, limit, group, *answer)
-
-        try:
-            deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-            call = make_call(type_name, entity_id, method, value, operation, deadline=deadline,
-                             done=done, handle=handle)
-            older = None if operation is None else packing.pack_as_0_2(value)
-            call = self._stamped(call, True)
-            group = (type_name, method, len((call.headers or {}).get("$chain", ())))
-            if limit is not None:
-                if call.deadline != deadline:
-                    timeout = round(max(0.0, call.deadline - clock.now()), 3)
-                await limit.acquire(group, timeout)
-            try:
-                self._submit_ask(call, retry, older)
-            except ShardbusError as refusal:
-                _end_awaited_ask(outcome, limit, group, None, refusal)
-            payload, error = await outcome
-            if error is not None:
-                raise error
-            return _decode_reply(payload, reply_type)
-        except asyncio.CancelledError:
-            self.link.queue.cancel(handle)
-            raise
-        except ShardbusError as failure:
-            failure._from_call = True
-            raise
+        return await Entity(self, *address).ask_async(method, value, timeout, operation,
+                                                      reply_type=reply_type, retry=retry)
 
     def tell(self, address: tuple, method: str, value: Any, operation: Optional[EntityId],
              waiting: Optional[WaitingTell] = None) -> None:
@@ -276,7 +238,7 @@ class Caller:
                 if waiting is not None:
                     waiting.sender = scope.context
                 self.submit(scope.stamp(call, self, False), waiting)
-        except ShardbusError as error:  # `_marks_errors` would cost a tenth of the tell
+        except ShardbusError as error:  # `outcome_of_call` would cost a tenth of the tell
             error._from_call = True
             raise
 
@@ -296,7 +258,7 @@ class Entity:
     def __repr__(self) -> str:
         return f"Entity({self.type!r}, {self.id!r})"
 
-    @_marks_errors
+    @outcome_of_call
     def ask(self, method: str, payload: Any = None, timeout: Optional[float] = DEFAULT_TIMEOUT,
             operation: Optional[EntityId] = None, *, reply_type: Any = None,
             retry: Optional[RetryPolicy] = None) -> Any:
@@ -325,8 +287,36 @@ class Entity:
                         operation: Optional[EntityId] = None, *, reply_type: Any = None,
                         retry: Optional[RetryPolicy] = None) -> Any:
         """The awaitable form of `ask`. Cancelling it removes the call if that has not started."""
-        return await self._caller.ask_async((self.type, self.id), method, payload, timeout,
-                                            operation, reply_type, retry)
+        caller, loop = self._caller, asyncio.get_running_loop()
+        try:
+            link = caller._own_link()
+            inbox = link.inbox
+            if inbox is None or inbox.loop is not loop:
+                inbox = link.inbox = Inbox(loop)
+            link.invited, ask = inbox.driving_loop, _AwaitedAsk(inbox, link)
+            deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
+            call = caller._stamped(make_call(self.type, self.id, method, payload, operation,
+                                             packing.pack, deadline, ask.done, ask), True)
+            older = None if operation is None else packing.pack_as_0_2(payload)
+            if loop in caller._ask_limits:
+                limit = caller._ask_limits[loop]
+                group = (self.type, method, len((call.headers or {}).get("$chain", ())))
+                await limit.acquire(group, call.deadline and call.deadline - clock.now())
+                ask.release = functools.partial(limit.release, group)
+            try:
+                caller._submit_ask(link, call, retry, older)
+            except ShardbusError as refusal:
+                ask.done(None, refusal, True)
+            reply = await ask.outcome
+            if type(reply) is not bytes:
+                raise reply
+            return packing.unpack(reply) if reply_type is None else _decode_reply(reply, reply_type)
+        except asyncio.CancelledError:
+            link.queue.cancel(ask)
+            raise
+        except ShardbusError as failure:
+            failure._from_call = True
+            raise
 
     def ask_future(self, method: str, payload: Any = None,
                    timeout: Optional[float] = DEFAULT_TIMEOUT,
@@ -341,7 +331,7 @@ class Entity:
         """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
         self._caller.tell((self.type, self.id), method, payload, operation)
 
-    @_marks_errors
+    @outcome_of_call
     def tell_wait(self, method: str, payload: Any = None, timeout: Optional[float] = None,
                   operation: Optional[EntityId] = None) -> None:
         """Like `tell`, but waits for capacity, first come first served.
@@ -477,7 +467,6 @@ class Client(Caller):
             if self.link.inherited:
                 if self._closed:
                     raise Stopped("the client is closed")
-                self._inbox = None
                 self.link = self._start_link()
             return self.link
 
@@ -532,7 +521,7 @@ class AsyncClient(Client):
         await self.aclose()
 
 
-@_marks_errors
+@outcome_of_call
 def connect(addresses: Union[str, Sequence[str]] = "tcp://127.0.0.1:7400", *, timeout: float = 5.0,
             cluster: str = "", name: str = "", route: str = "any",
             retry: Optional[RetryPolicy] = None, max_waiting: int = 4096,

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 import math
-import os
 import random
+import types
+from typing import Any
 
 from .. import behaviour, checks, clock, wire
 from ..call import Call, cannot_deduplicate
@@ -56,25 +57,41 @@ def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload:
             call.done(reply, error)
             return
         again = RetriedAsk(link, policy or RetryPolicy(max_attempts=1),
-                           call._replace(payload=payload))
+                           call._replace(payload=payload), clock.now())
         link.call_at(clock.now(), again._retry, len(payload))
 
     return call._replace(done=answered)
 
 
-class RetriedAsk:
-    """The caller submits the first `attempt`; the rest happens on the link's thread."""
+def first_attempt(link: Link, policy: RetryPolicy, call: Call) -> Call:
+    """Most asks succeed at once, so a RetriedAsk is made only after an error."""
+    headers, deadline, began = call.headers or {}, call.deadline, clock.now()
+    if not headers.get("op"):
+        headers = {**headers, "op": next(link.operations).to_bytes(16, "big")}
+    if policy.attempt_timeout:
+        deadline = min(deadline or math.inf, began + policy.attempt_timeout)
+    done = types.MethodType(_first_answer, (link, policy, call, headers, began))
+    return call.as_attempt(deadline, done, headers, False)
 
-    def __init__(self, link: Link, policy: RetryPolicy, call: Call) -> None:
+
+def _first_answer(ask: Any, payload: bytes | None, error: ShardbusError | None) -> None:
+    link, policy, call, headers, began = ask
+    if error is None:
+        call.done(payload, None)
+    else:
+        RetriedAsk(link, policy, call._replace(headers=headers), began)._answered(None, error)
+
+
+class RetriedAsk:
+    """The attempts after the first. They happen on the link's thread."""
+
+    def __init__(self, link: Link, policy: RetryPolicy, call: Call, began: float) -> None:
         assert call.done is not None
-        headers = dict(call.headers or ())
-        headers["op"] = headers.get("op") or os.urandom(16)
         self._link = link
         self._policy = policy
         self._call = call
-        self._headers = headers
         self._done = call.done
-        self._began = clock.now()
+        self._began = began
         self._deadline = math.inf if call.deadline is None else call.deadline
         self._attempts_left = policy.max_attempts or math.inf
         self._backoff = min(policy.backoff, policy.backoff_max)
@@ -84,7 +101,7 @@ class RetriedAsk:
         limit = self._policy.attempt_timeout
         deadline = min(self._deadline, clock.now() + limit) if limit else self._deadline
         return self._call.as_attempt(None if deadline == math.inf else deadline, self._answered,
-                                     self._headers, self._uncertain is not None)
+                                     self._call.headers or {}, self._uncertain is not None)
 
     def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
         if error is None or isinstance(error, Rejected):  # the entity's answer to every attempt

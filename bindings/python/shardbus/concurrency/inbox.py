@@ -20,18 +20,18 @@ class Inbox:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
-        self._calls: collections.deque[tuple[Callable[..., None], Any]] = collections.deque()
+        self.calls: collections.deque[tuple[Callable[..., None], Any]] = collections.deque()
         self._scheduled = False
 
     def post(self, function: Callable[..., None], *arguments: Any) -> None:
         """Thread-safe. The callback is dropped if the loop is closed."""
-        self._calls.append((function, arguments))
+        self.calls.append((function, arguments))
         if not self._scheduled:
             self._schedule()
 
     def run(self, function: Callable[..., None], *arguments: Any) -> None:
         """Like `post`, but calls at once if that is possible and keeps the order."""
-        if not self._calls and asyncio._get_running_loop() is self.loop:
+        if not self.calls and asyncio._get_running_loop() is self.loop:
             function(*arguments)
         else:
             self.post(function, *arguments)
@@ -47,16 +47,16 @@ class Inbox:
             self.loop.call_soon_threadsafe(self._drain, context=contextvars.Context())
         except RuntimeError:
             self._scheduled = False
-            self._calls.clear()
+            self.calls.clear()
 
     def _drain(self) -> None:
         try:
-            for _ in range(min(len(self._calls), BATCH)):
-                function, arguments = self._calls.popleft()
+            for _ in range(min(len(self.calls), BATCH)):
+                function, arguments = self.calls.popleft()
                 function(*arguments)
         finally:
             self._scheduled = False
-            if self._calls:
+            if self.calls:
                 self._schedule()
 
 

@@ -28,7 +28,7 @@ class LoopDriver:
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, descriptor: int,
-                 step: Callable[[], bool]) -> None:
+                 step: Callable[[bool], bool]) -> None:
         # A copy, because the link may close its own before a blocked loop has let go of it.
         self._descriptor = os.dup(descriptor)
         self._close = weakref.finalize(self, os.close, self._descriptor)
@@ -62,7 +62,7 @@ class LoopDriver:
         """Returns false unless it is called on the loop."""
         if asyncio._get_running_loop() is not self.loop or self._ended.is_set():
             return False
-        self.loop.call_soon(self._run, context=self._variables)
+        self.loop.call_soon(self._run, False, context=self._variables)
         return True
 
     def _attach(self) -> None:
@@ -75,12 +75,12 @@ class LoopDriver:
             self.loop.remove_reader(self._descriptor)
             self._close()
 
-    def _run(self) -> None:
+    def _run(self, readable: bool = True) -> None:
         if self._pid != os.getpid():  # the sockets belong to the parent
             return
         with self._stepping:
             if self._ended.is_set():
                 return
             self._stepped = True
-            if self._step():
+            if self._step(readable):
                 self.step_soon()

@@ -71,7 +71,7 @@ class SharedRead:
         limit, group = self._caller._ask_limits.get(loop), (self._call.type, self._call.method)
         if limit is None:
             return lambda: None
-        await limit.acquire(group, round(max(0.0, self._deadline - clock.now()), 3))
+        await limit.acquire(group, self._deadline - clock.now())
         return functools.partial(Inbox(loop).post, limit.release, group)
 
     def _join_or_send(self, wake: Wake, release: Callable[[], None]) -> Flight | bytes:
@@ -89,7 +89,8 @@ class SharedRead:
 
         self._sent = new
         try:
-            self._caller._submit_ask(self._call._replace(deadline=deadline, done=done), self._retry)
+            self._caller._submit_ask(self._caller._own_link(),
+                                     self._call._replace(deadline=deadline, done=done), self._retry)
         except ShardbusError as refusal:
             done(None, refusal)
         except BaseException:

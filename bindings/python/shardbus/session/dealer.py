@@ -95,7 +95,8 @@ class Dealer:
             self._broke(now)
 
     def send(self) -> None:
-        self._frames.extend(self.session.take_frames())
+        if self.session.outbox.ready:
+            self._frames.extend(self.session.take_frames())
         if self._probe is not None:
             self._frames.clear()
         while self._frames and self._socket is not None:
@@ -175,6 +176,8 @@ class Dealer:
             parts = self._socket.recv_multipart(_DONTWAIT)
             now = clock.now()
             self.session.receive(parts, now)
+        if now >= end:
+            self._poller.used.add(self._socket)
 
     def _take_events(self) -> bool:
         """Reads what happened to the connection; whether it broke or was refused.
@@ -183,7 +186,7 @@ class Dealer:
         silence would show it, many seconds later.
         """
         broken = False
-        while self._monitor.poll(0):
+        while is_readable(self._monitor):
             message = recv_monitor_message(self._monitor)
             event = message["event"]
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:

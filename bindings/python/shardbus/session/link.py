@@ -19,6 +19,7 @@ from . import final_flush
 from ..call import Call
 from .dealer import Dealer
 from ..error_table import ConfigMismatch, NotAuthorised, Stopped, Unreachable
+from ..concurrency.inbox import Inbox
 from ..concurrency.loop_driver import WATCH_SECONDS, LoopDriver
 from .owners import Owners
 from .poller import Poller
@@ -54,8 +55,8 @@ class Link(threading.Thread):
         self._green = ""
         self._settled = threading.Event()
         self._opened = self._closed = False
-        self._calls: collections.deque = collections.deque()  # of functions and accepted Calls
-        self._timers: list = []  # heap of (time, number, function, bytes)
+        self.calls: collections.deque = collections.deque()  # of functions and accepted Calls
+        self.timers: list = []  # heap of (time, number, function, bytes)
         self._timer_numbers = itertools.count()
         self._awake = self._looping = False
         self._stopping = False
@@ -65,9 +66,12 @@ class Link(threading.Thread):
         self._over = threading.Event()  # see `runs`
         self._resolver = Resolver(self.call)
         self.invited: Optional[asyncio.AbstractEventLoop] = None  # set by a loop that uses the link
+        self.inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
+        self.operations = itertools.count(int.from_bytes(os.urandom(16), "big") >> 1)  # their ids
         self.futures: set = set()  # of open asks; their callbacks must not run on an event loop
         self._invited_at = -math.inf
         self._driver: Optional[LoopDriver] = None
+        self.on_loop: Optional[asyncio.AbstractEventLoop] = None  # while it is in a step
         self._stepping: Optional[int] = None  # the thread that is in a step
         self._dealers: dict = {}  # by session
 
@@ -98,11 +102,6 @@ class Link(threading.Thread):
         """Whether it has ended, waiting so many seconds for it. A signal may interrupt it."""
         return self._over.wait(timeout)
 
-    @property
-    def waiting(self) -> int:
-        """Gives how much was handed over and not begun."""
-        return len(self._calls) + len(self._timers)
-
     def check_started(self) -> None:
         if not self._looping and not self.runs() and not self._closed:
             raise Stopped("not started")
@@ -114,7 +113,7 @@ class Link(threading.Thread):
         """
         if not self._looping:
             self.check_started()
-        self._calls.append(function)
+        self.calls.append(function)
         if self._closed:
             self._run_calls()  # nobody else does any more; the stopped session refuses it
         if not self._awake:
@@ -199,14 +198,14 @@ class Link(threading.Thread):
 
         Until then, `size` bytes count against the send queue.
         """
-        heapq.heappush(self._timers, (when, next(self._timer_numbers), function, size))
+        heapq.heappush(self.timers, (when, next(self._timer_numbers), function, size))
         self.timer_bytes += size
 
     def _queue_timers(self, now: float) -> None:
-        while self._timers and self._timers[0][0] <= now:
-            _, _, function, size = heapq.heappop(self._timers)
+        while self.timers and self.timers[0][0] <= now:
+            _, _, function, size = heapq.heappop(self.timers)
             self.timer_bytes -= size
-            self._calls.append(function)
+            self.calls.append(function)
 
     def run(self) -> None:
         self._looping = True
@@ -216,7 +215,6 @@ class Link(threading.Thread):
                 due = self._step(0 if due else self._wait_seconds())
                 if self.invited is not None:
                     due |= self._lend()
-            self._send()
         finally:
             self.queue.close()
             self.session.stop()
@@ -279,40 +277,41 @@ class Link(threading.Thread):
         self._driver = self.invited = None
         return True
 
-    def _step_on_loop(self) -> bool:
+    def _step_on_loop(self, readable: bool) -> bool:
         if self._needs_thread():
             self.take_over()
             return False
-        return self._step(0)
+        return self._step(0 if readable else None, self._driver.loop)
 
-    def _step(self, wait: float) -> bool:
-        """Reads all input, does what follows from it, and sends once. True if more is due."""
+    def _step(self, wait: Optional[float],
+              loop: Optional[asyncio.AbstractEventLoop] = None) -> bool:
+        """Reads all input, does what follows from it, and sends once. True if more is due.
+
+        Without `wait`, it reads only the sockets that are known to have input.
+        """
         ready = self._poller.poll(wait)
         try:
-            self._stepping, self._awake = threading.get_ident(), False
-            self._process(ready)
+            self._stepping, self._awake, self.on_loop = threading.get_ident(), False, loop
+            for dealer in self._dealers.values() if ready else ():
+                dealer.receive(ready)
+            self._queue_timers(clock.now())
+            self._run_calls()
+            now = clock.now()
+            self.session.tick(now)
+            self._keep_dealers(now)
+            self._settle()
+            self.queue.admit_blocked()
+            self._stop_if_read()
+            for session, dealer in self._dealers.items():
+                session.confirm_tells(now)
+                dealer.send()
         finally:
-            self._stepping = None
-        return self._poller.has_input() or bool(self._calls)
-
-    def _process(self, ready: set) -> None:
-        for dealer in self._dealers.values():
-            dealer.receive(ready)
-        self._queue_timers(clock.now())
-        self._run_calls()
-        now = clock.now()
-        self.session.tick(now)
-        self._keep_dealers(now)
-        self._settle()
-        self.queue.admit_blocked()
-        self._stop_if_read()
-        for session in self._dealers:
-            session.confirm_tells(now)
-        self._send()
+            self._stepping = self.on_loop = None
+        return self._poller.has_input() or bool(self.calls)
 
     def _keep_dealers(self, now: float) -> None:
         wanted = self.session.sessions
-        for session in self._dealers.keys() - set(wanted):
+        for session in self._dealers.keys() - wanted:
             self._dealers.pop(session).close(0)
         for session in wanted:
             if session not in self._dealers:
@@ -320,6 +319,8 @@ class Link(threading.Thread):
             self._dealers[session].rebuild_if_due(now)
 
     def _settle(self) -> None:
+        if self._opened and self.session.rejection is None and not self.queue.denial:
+            return
         denied = self.session.refused and isinstance(self.session.rejection, NotAuthorised)
         self.queue.deny((self.session.rejection.text or "the node refuses us") if denied else "")
         if denied:
@@ -333,26 +334,22 @@ class Link(threading.Thread):
     def _wait_seconds(self) -> float:
         deadline = self.session.next_deadline()
         wait = IDLE_WAIT if deadline is None else max(0.0, deadline - clock.now())
-        if self._timers:
-            wait = min(wait, max(0.0, self._timers[0][0] - clock.now()))
+        if self.timers:
+            wait = min(wait, max(0.0, self.timers[0][0] - clock.now()))
         if self._final is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
         return min(wait, IDLE_WAIT)
 
     def _run_calls(self) -> None:
-        while self._calls:
+        while self.calls:
             try:
-                item = self._calls.popleft()
+                item = self.calls.popleft()
             except IndexError:
                 return  # another thread took the last one, after the end
             try:
                 if type(item) is Call:
-                    self.queue.pass_on(item, self._calls)
+                    self.queue.pass_on(item, self.calls)
                 else:
                     item()
             except Exception:
                 LOG.exception("a call on the link failed")
-
-    def _send(self) -> None:
-        for dealer in self._dealers.values():
-            dealer.send()

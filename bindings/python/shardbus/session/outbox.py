@@ -9,8 +9,9 @@ from typing import Any
 from .. import wire
 from ..call import Call, cannot_deduplicate
 from ..error_table import Cancelled, Expired, NotAuthorised, StaleOwner, UnknownOutcome
+from ..errors import ShardbusError
 from .answer_backlog import AnswerBacklog
-from .open_asks import Ask, OpenAsks
+from .open_asks import OpenAsks
 from .tell_ledger import SentTells, refuse
 
 FLUSH_BYTES = 64 << 10
@@ -49,7 +50,7 @@ class Outbox:
         """What was sent and has no answer may have happened; calls that were not sent stay."""
         self.epoch += 1
         self.tells.lose(self._peer(), why)
-        self.asks.fail_each(lambda ask: UnknownOutcome(why) if ask.sent else None)
+        self.asks.fail_all(self.asks.sent, UnknownOutcome, why)
         sizes = [len(item) for item in self.waiting if isinstance(item, bytes)]
         self._drop_waiting(bytes)
         self._answers.change(-len(sizes), -sum(sizes))
@@ -58,27 +59,20 @@ class Outbox:
     def grant(self, credit: tuple[int, int]) -> None:
         self._granted = (max(self._granted[0], credit[0]), max(self._granted[1], credit[1]))
 
-    def add(self, call: Call, now: float, welcome: wire.Welcome | None) -> bool:
-        """With a `welcome`, sends the call if it is next and has credit. False: it was queued."""
-        if self.waiting:
-            welcome = None
-        item = call if call.done is None else self.asks.add(call)
-        if call.handle is not None and isinstance(item, int):
-            call.handle.outbox, call.handle.correlation = self, item
-        if welcome is not None and (self._send_ask(item, call, now, welcome)
-                                    if isinstance(item, int) else self._send_tell(call)):
-            self.flushed += 1
-            return True
-        self.waiting.append(item)
+    def add(self, call: Call) -> None:
         if call.done is None:
+            self.waiting.append(call)
             self.tell_bytes += len(call.payload)
-        return False
+            return
+        self.waiting.append(self.asks.add(call))
+        if call.handle is not None:
+            call.handle.outbox, call.handle.correlation = self, self.asks.newest
 
     def send_asks(self, source: collections.deque[Any], now: float, welcome: wire.Welcome) -> int:
         """Moves a run of asks from the head of `source` into frames. Returns their payload bytes.
 
-        This equals `add` for each, at a fraction of its cost. It stops before any item that needs
-        a decision: no ask, a repeated or late one, an entity's, or one beyond the limits.
+        This equals `add` and `flush` for each, at a fraction of the cost. It stops at an item that
+        needs a decision: no ask, a repeated or late one, an entity's, or one beyond the limits.
         """
         if self.waiting:
             return 0
@@ -95,19 +89,22 @@ class Outbox:
                         or (handle is not None and handle.cancelled)
                         or (deadline is not None and not 0 < left <= wire.TIME_LEFT_MS)):
                     break
-                envelope = wire.ask(asks.next_correlation, name, entity_id, method, payload, left,
-                                    headers, wire.FLAG_GREETED, None, pack)
+                number = asks.newest + 1
+                envelope = pack((2, wire.FLAG_GREETED, number, name, entity_id, method, None, None,
+                                 left, 0, headers, payload))
                 if size + len(envelope) > most_size:
                     break
                 if handle is not None:
-                    handle.outbox, handle.correlation = self, asks.next_correlation
-                asks.register(Ask(source.popleft(), True, tells))
+                    handle.outbox, handle.correlation = self, number
+                if deadline is not None and deadline < asks.soonest:
+                    asks.soonest = deadline
+                asks.newest, asks.sent[number] = number, (source.popleft(), tells)
                 ready.append(envelope)
                 count += 1
                 size += len(envelope)
                 payload_bytes += len(payload)
         except (TypeError, ValueError, OverflowError):
-            pass  # the ask cannot be encoded, and `add` will say so
+            pass  # the ask cannot be encoded, and `flush` will say so
         self.flushed += count - self._spent[0]
         self._spent = (count, size)
         return payload_bytes
@@ -137,11 +134,11 @@ class Outbox:
         while self.waiting:
             item = self.waiting[0]
             if isinstance(item, int):
-                ask = self.asks.get(item)  # None if it has ended meanwhile
-                if ask is not None and not self._send_ask(item, ask.call, now, welcome):
+                ask = self.asks.unsent.get(item)  # None if it has ended meanwhile
+                if ask is not None and not self._send(item, ask, now, welcome):
                     return
             elif isinstance(item, Call):
-                if not self._send_tell(item):
+                if not self._send(None, item, now, welcome):
                     return
                 self.tell_bytes -= len(item.payload)
             else:
@@ -155,15 +152,12 @@ class Outbox:
 
     def cancel(self, correlations: list[int]) -> None:
         """Ends the asks that are unsent. The others stay open until the node answers them."""
-        unsent = set()
-        for correlation in correlations:
-            ask = self.asks.get(correlation)
-            if ask is not None and not ask.sent:
-                unsent.add(correlation)
-                self.asks.fail(correlation, Cancelled())
-            elif ask is not None and self.may_withdraw:
-                self.ready.append(wire.envelope(wire.Kind.WITHDRAW, ask.call.type, ask.call.id,
-                                                correlation=correlation))
+        unsent = self.asks.unsent.keys() & correlations
+        self.asks.fail_all(unsent, Cancelled, "")
+        for number in correlations:
+            if number in self.asks.sent and self.may_withdraw:
+                address = self.asks.sent[number][0][:2]
+                self.ready.append(wire.envelope(wire.Kind.WITHDRAW, *address, correlation=number))
         if unsent:
             self.flushed += len(unsent)
             self.waiting = collections.deque(
@@ -171,19 +165,20 @@ class Outbox:
 
     def take_back(self) -> list[Call]:
         """Returns the calls that were not sent, in order, and forgets them."""
-        items = [self.asks.pop(item) if isinstance(item, int) else item
+        items = [self.asks.pop(item)[0] if isinstance(item, int) else item
                  for item in self.waiting if not isinstance(item, bytes)]
         self.waiting.clear()
         self.tell_bytes = 0
-        return [item if isinstance(item, Call) else item.call for item in items if item]
+        return list(filter(None, items))
 
     def deny_unsent(self, reason: str) -> None:
-        if self.asks.fail_each(lambda ask: None if ask.sent else NotAuthorised(reason)):
+        if self.asks.unsent:
+            self.asks.fail_all(self.asks.unsent, NotAuthorised, reason)
             self._drop_waiting(int)
 
     def take_frames(self, most_count: int, most_bytes: int) -> list[bytes]:
         ready, frames, most = self.ready, [], min(FLUSH_BYTES, most_bytes)
-        if 1 < len(ready) <= most_count and sum(map(len, ready)) <= most:  # saves the loop
+        if 0 < len(ready) <= most_count and sum(map(len, ready)) <= most:  # saves the loop
             frames.append(b"".join(ready))
             ready.clear()
         while ready:
@@ -199,44 +194,36 @@ class Outbox:
         self.waiting = collections.deque(
             item for item in self.waiting if not isinstance(item, kind))
 
-    def _send_ask(self, correlation: int, call: Call, now: float, welcome: wire.Welcome) -> bool:
-        """Sends the ask, or ends it if it must not be sent. False: it has to wait for credit."""
-        name, entity_id, method, payload, deadline, _, headers, generation, _, origin, _, _ = call
-        if call.handle is not None and call.handle.cancelled:
-            self.asks.fail(correlation, Cancelled())
-            return True
-        if call.repeats and not welcome.lifecycle:
-            self.asks.fail(correlation, cannot_deduplicate(f"node {self._peer()}"))
-            return True
-        if origin and origin.epoch != self.epoch:
-            if origin.durable:
-                self.asks.fail(correlation, _stale(call))
-                return True
-            headers = _without_activation(call)
-        left = 0
-        if deadline is not None:
-            left = min(int((deadline - now) * 1000), wire.TIME_LEFT_MS)
-            if left <= 0:
-                self.asks.fail(correlation, Expired())
-                return True
-        if not self._spend(wire.ask(correlation, name, entity_id, method, payload, left, headers,
-                                    wire.FLAG_GREETED, generation, self.pack)):
-            return False
-        self.asks.mark_sent(correlation, self.tells.total)
-        return True
-
-    def _send_tell(self, call: Call) -> bool:
-        """The same for a tell."""
-        name, entity_id, method, payload, _, _, headers, generation, _, origin, _, batch = call
-        if origin and origin.epoch != self.epoch:
-            if origin.durable:
-                refuse(call, _stale(call), self._counters)
-                return True
-            headers = _without_activation(call)
-        if not self._spend(wire.tell(name, entity_id, method, payload, headers, wire.FLAG_GREETED,
-                                     generation, self.pack)):
-            return False
-        self.tells.add(batch)
+    def _send(self, number: int | None, call: Call, now: float, welcome: wire.Welcome) -> bool:
+        """Sends the call, or ends it if it must not be sent. False: it has to wait for credit."""
+        (name, entity_id, method, payload, deadline, _, headers, generation, repeats, origin,
+         handle, batch) = call
+        if origin and origin.epoch != self.epoch:  # its number may now be another entity's
+            headers = {key: item for key, item in (headers or {}).items() if key != "$act"} or None
+        timed = number is not None and deadline is not None
+        left = min(int(((deadline or 0) - now) * 1000), wire.TIME_LEFT_MS) if timed else 0
+        error: ShardbusError
+        if handle is not None and handle.cancelled:
+            error = Cancelled()
+        elif repeats and not welcome.lifecycle:
+            error = cannot_deduplicate(f"node {self._peer()}")
+        elif origin and origin.epoch != self.epoch and origin.durable:
+            error = StaleOwner(  # it may reveal changes that were never committed
+                f"a message to {name} was not sent, because its durable sender ended with the "
+                "previous session; send it again from the new object")
+        elif timed and left <= 0:
+            error = Expired()
+        else:
+            sent = self._spend(self.pack((2 if number else 1, wire.FLAG_GREETED, number, name,
+                                          entity_id, method, generation, None, left, 0, headers,
+                                          payload)))
+            if sent and number:
+                self.asks.sent[number] = (self.asks.pop(number)[0], self.tells.total)
+            elif sent:
+                self.tells.add(batch)
+            return sent
+        self.asks.pop(number)
+        refuse(call, error, self._counters)
         return True
 
     def _spend(self, envelope: bytes) -> bool:
@@ -247,14 +234,3 @@ class Outbox:
         self._spent = spent
         self.ready.append(envelope)
         return True
-
-
-def _without_activation(call: Call) -> dict[str, Any] | None:
-    """In a later session, the number may be that of another entity."""
-    return {key: value for key, value in (call.headers or {}).items() if key != "$act"} or None
-
-
-def _stale(call: Call) -> StaleOwner:
-    """Such a message may reveal changes that were never committed."""
-    return StaleOwner(f"a message to {call.type} was not sent, because its durable sender ended "
-                      "with the previous session; send it again from the new object")

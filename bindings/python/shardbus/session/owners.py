@@ -349,9 +349,10 @@ class Owners(WayEvents):
         else:
             news = lane.path_lost(answer)
             if news:
-                lane.way.session.end_sent(
-                    lambda call: call.type == lane.type and self._lane_of(call) is lane,
-                    UnknownOutcome("the way to the owner was lost"))
+                asks = lane.way.session.outbox.asks
+                asks.fail_all((number for number, (call, _) in asks.sent.items()
+                               if call.type == lane.type and self._lane_of(call) is lane),
+                              UnknownOutcome, "the way to the owner was lost")
                 lane.clear()
         if news:
             self._open_fences.pop(lane, None)

@@ -49,8 +49,11 @@ class Poller:
         with contextlib.suppress(OSError):  # full, so it wakes up anyway
             self._wake_out.send(b"w")
 
-    def poll(self, seconds: float) -> set[Any]:
-        """Returns the sockets that have input."""
+    def poll(self, seconds: float | None) -> set[Any]:
+        """Returns the sockets that may have input. Unless drained, they go back to `used`."""
+        ready, self.used = self.used, set()
+        if seconds is None:
+            return ready
         events = self._selector.select(seconds)
         if self._pid != os.getpid():
             # Unlike a thread, a greenlet survives a fork. It must leave the sockets to the parent.
@@ -58,12 +61,11 @@ class Poller:
             threading.Event().wait()
         for key, _ in events:
             if key.data is not None:
-                self.used.add(key.data)
+                ready.add(key.data)
             else:
                 with contextlib.suppress(BlockingIOError):
                     self._wake_in.recv(4096)
-        self.has_input()
-        return self.used.copy()
+        return ready
 
     def has_input(self) -> bool:
         if self.used:

@@ -17,7 +17,6 @@ from .outbox import Outbox
 from .paused_targets import PausedTargets
 from .session import Session
 from .tell_ledger import TellLedger, refuse
-from .worker_session import WorkerSession
 
 if TYPE_CHECKING:
     from ..worker.context import Context
@@ -91,9 +90,9 @@ class SendQueue:
         self._blocked: collections.OrderedDict[WaitingTell, Call] = collections.OrderedDict()
         # Those that wait for their entity instead, so that they hold up nobody else.
         self._parked: dict[WaitingTell, Call] = {}
-        self._paused = (self._session.paused if isinstance(self._session, WorkerSession)
-                        else PausedTargets())
+        self._paused: PausedTargets = getattr(self._session, "paused", PausedTargets())
         self._seen = -1  # their version when the parked ones were last looked at
+        self._load = (0, 0)  # messages and bytes, when they were last counted
         self._started = self._closed = False
         self._cancelled: list[AskHandle] = []
 
@@ -214,27 +213,22 @@ class SendQueue:
             while self._blocked:
                 self._blocked.popitem()[0].end(Stopped("the client is closed"))
 
-    def _bytes(self) -> int:
-        handed_over = self._bytes_in - self._bytes_out
-        return handed_over + self._link.timer_bytes + self._session.waiting_bytes
-
-    def _count(self) -> int:
-        return self._link.waiting + self._session.waiting
-
     def _is_full(self, call: Call) -> bool:
-        link, session = self._link, self._session  # `_bytes` and `_count`, inlined
-        size = self._bytes_in - self._bytes_out + link.timer_bytes + session.waiting_bytes
-        count = link.waiting
+        link, queued = self._link, self._session.waiting
+        count = len(link.calls) + len(link.timers)
         if count >= self._burst:  # an event loop would send nothing before the burst has ended
             link.take_over()
+        size = self._bytes_in - self._bytes_out + link.timer_bytes + (
+            queued and self._session.waiting_bytes)
+        self._load = (count + queued, size)
         # An empty queue takes any message, so that a low byte limit cannot block one for good.
-        return (count + session.waiting >= self._max_count
+        return (count + queued >= self._max_count
                 or (size > 0 and size + len(call.payload) > self._max_bytes))
 
     def _overloaded(self) -> Overloaded:
-        return Overloaded(f"{self._count()} messages of {self._bytes()} bytes wait to be sent "
-                          "already: wait for answers, use tell_wait, or raise max_waiting or "
-                          "max_waiting_bytes")
+        count, size = self._load
+        return Overloaded(f"{count} messages of {size} bytes wait to be sent already: wait for "
+                          "answers, use tell_wait, or raise max_waiting or max_waiting_bytes")
 
     def _accept(self, call: Call) -> Call:
         if call.done is None:
@@ -247,7 +241,7 @@ class SendQueue:
         size, now = len(call.payload), clock.now()
         try:
             self._session.call(call, now, accepted=True)
-            if call.done is not None and isinstance(self._session, Session):
+            if following and call.done is not None and isinstance(self._session, Session):
                 size += self._session.send_asks(following, now)
         except ShardbusError as error:
             refuse(call, error, self._session.counters)

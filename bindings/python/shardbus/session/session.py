@@ -10,7 +10,7 @@ from __future__ import annotations
 import collections
 import logging
 import math
-from typing import Callable, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from .. import wire
 from .answer_backlog import AnswerBacklog
@@ -20,6 +20,7 @@ from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, Overloaded,
                            UnknownOutcome)
 from ..errors import ShardbusError, error_from_code
 from .outbox import FLUSH_BYTES, Free, Outbox
+from .paused_targets import PausedTargets
 from .rejections import RECONNECT_PAUSE, Rejections
 from ..replies import decode_error
 from ..wire import Kind
@@ -37,7 +38,8 @@ MAX_WAITING_BYTES = 256 << 20
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
-                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT})
+                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT,
+                       Kind.PART_ACK})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
 
@@ -54,11 +56,9 @@ class Settings(NamedTuple):
     first: int = 0  # where in `addresses` to begin; taken modulo their number
     table: bool = False  # whether we want to know the owners of shards
     behaviours: Optional[dict] = None  # by type name
-    needs_lifecycle: str = ""  # the settings that rule out a node without the feature
-    needs_durable: str = ""
+    needs: tuple = ()  # of (feature, the settings that rule out a node without it)
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
     credentials: Optional[Credentials] = None
-    needs_calls: str = ""
 
 
 class Handler:
@@ -102,6 +102,7 @@ class Session:
         self._rejections = Rejections(settings.addresses)
         self.counters: collections.Counter = collections.Counter()
         self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
+        self.paused = PausedTargets()
         self.outbox = Outbox(self.answers, self.counters, lambda: self.peer)
         self._asks, self._tells, self._out = self.outbox.asks, self.outbox.tells, self.outbox.ready
         self._leaves_at: Optional[float] = None  # the node said goodbye: until then for answers
@@ -167,13 +168,13 @@ class Session:
             raise Overloaded(f"{self.waiting} messages wait for the node already")
         if len(call.payload) > (most := self.payload_limit):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
-        if not self.outbox.add(call, now, self._welcome_if_sending()):
-            self.flush(now)
+        self.outbox.add(call)
+        self.flush(now)
 
     def send_asks(self, source: collections.deque, now: float) -> int:
         """Takes the asks at the head of `source` that can go at once; see Outbox.send_asks."""
-        welcome = self._welcome_if_sending()
-        return 0 if welcome is None else self.outbox.send_asks(source, now, welcome)
+        sending = self.state == "open" and self._leaves_at is None
+        return self.outbox.send_asks(source, now, self.welcome) if sending else 0
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
@@ -189,26 +190,20 @@ class Session:
         if self.state == "open":
             self._out.append(envelope)
 
-    def grant(self, envelopes: int, size: int) -> None:
-        self.send(wire.envelope(Kind.CREDIT, envelopes, size))
-
     def leased(self, now: float) -> bool:
         """Whether a worker may begin a handler. Any thread may ask."""
         return now < self.lease_until
 
     def give_back(self) -> bool:
         """Asks the node to take all of a worker's entities back. False: it has none of them."""
-        self._giving_back = True
+        self._giving_back = self.paused.leaving = True
+        self.paused.version += 1
         self.send(wire.envelope(Kind.OFFER, []))
         return self.state == "open"
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
         return self.outbox.take_back()
-
-    def end_sent(self, which: Callable[[Call], bool], error: ShardbusError) -> None:
-        """Ends asks that were sent and have no answer."""
-        self._asks.fail_each(lambda ask: error if ask.sent and which(ask.call) else None)
 
     def deny_unsent(self, reason: str) -> None:
         """Ends the asks that wait for a session with NotAuthorised. Tells go on waiting."""
@@ -218,7 +213,8 @@ class Session:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
         self.state = "stopped"
-        self._asks.fail_each(lambda ask: UnknownOutcome("stopped") if ask.sent else Stopped())
+        self._asks.fail_all(self._asks.sent, UnknownOutcome, "stopped")
+        self._asks.fail_all(self._asks.unsent, Stopped, "")
         self.take_back()  # the link's ledger reports the tells
 
     # --- from the driver ---
@@ -348,6 +344,7 @@ class Session:
         if own.table:
             fields["table"] = True
         if own.role == "worker":
+            fields["features"] += (wire.TRANSFER, wire.PRESSURE)
             fields["types"] = [list(hosted) for hosted in own.types]
             fields["credit"] = list(own.credit)
         return wire.envelope(Kind.HELLO, fields)
@@ -357,15 +354,10 @@ class Session:
             return  # the answer to a repeated HELLO
         if self.state == "open":
             self._lose("the node began another session")
-        if self.settings.needs_durable and not welcome.durable:
-            self._decline(welcome, wire.DURABLE, self.settings.needs_durable, now)
-            return
-        if self.settings.needs_lifecycle and not welcome.lifecycle:
-            self._decline(welcome, wire.LIFECYCLE, self.settings.needs_lifecycle, now)
-            return
-        if self.settings.needs_calls and not welcome.calls:
-            self._decline(welcome, wire.CALLS, self.settings.needs_calls, now)
-            return
+        for feature, settings in self.settings.needs:
+            if settings and not getattr(welcome, feature):
+                self._decline(welcome, feature, settings, now)
+                return
         self.state = "open"
         self.welcome = welcome
         self.rejection = None
@@ -415,6 +407,7 @@ class Session:
         """What was sent and has no answer may have happened; what was not sent stays."""
         self.counters["sessions_lost"] += 1
         LOG.info("session with %s lost: %s", self.peer, why)
+        self.paused.replace(())
         self.outbox.session_lost(why)
         self.handler.session_lost()
 
@@ -442,7 +435,7 @@ class Session:
     def _leave_if_done(self, now: float) -> None:
         if self._leaves_at is None or self.state != "open":
             return
-        if now < self._leaves_at and self._asks.any_sent():
+        if now < self._leaves_at and self._asks.sent:
             return
         if now < self._leaves_at and self._tells.unconfirmed:  # closing could discard them
             self._only_confirming = True
@@ -499,6 +492,9 @@ class Session:
         if kind in HANDED_ON:
             if self.state == "open":
                 self.handler.received(envelope)
+            self.paused.version += kind is Kind.CANCEL
+        elif kind is Kind.PRESSURE and self.settings.role == "worker":
+            self.paused.replace(value if self.state == "open" else ())
         elif kind in ANSWERS:
             self._take_answer(envelope)
         elif kind == Kind.PING:
@@ -521,29 +517,29 @@ class Session:
         correlation, code, text, payload = answer = envelope.value
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
-        ask = self._asks.pop(correlation)
+        ask, tells_before = self._asks.pop(correlation)
         if ask is None:
             self.counters["refusals" if correlation is None else "late_answers"] += 1
             if correlation is None and code and not self._tells.deny(answer):
                 LOG.warning("the node refused something: %s", error_from_code(code, text))
             return
-        self._tells.confirm(ask.tells_before)
+        self._tells.confirm(tells_before)
         if code:
-            ask.call.done(None, decode_error(answer))
+            ask.done(None, decode_error(answer))
         else:
-            ask.call.done(payload, None)
+            ask.done(payload, None)
 
     def _take_replies(self, replies: list) -> None:
-        pop, confirmed = self._asks.pop, 0
+        pop, confirmed = self._asks.sent.pop, 0
         for _, _, correlation, payload in replies:
-            ask = pop(correlation)
+            ask, tells_before = pop(correlation, (None, 0))
+            if tells_before > confirmed:
+                confirmed = tells_before
+                self._tells.confirm(confirmed)
             if ask is None:
                 self.counters["late_answers"] += 1
-                continue
-            if ask.tells_before > confirmed:
-                confirmed = ask.tells_before
-                self._tells.confirm(confirmed)
-            ask.call.done(payload, None)
+            else:
+                ask.done(payload, None)
 
     def _refuse(self, item: wire.Bad) -> None:
         self.counters[item.error] += 1
@@ -565,6 +561,3 @@ class Session:
             return
         if self.state == "open":
             self.outbox.flush(now, self.welcome)
-
-    def _welcome_if_sending(self) -> Optional[wire.Welcome]:
-        return self.welcome if self.state == "open" and self._leaves_at is None else None

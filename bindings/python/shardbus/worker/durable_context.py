@@ -220,13 +220,9 @@ class _EntityCaller(Scope):
         with self._scoped():
             self.context._worker.tell(*arguments)
 
-    def ask_future(self, *arguments: Any, **named: Any) -> Any:
-        with self._scoped():
-            return self.context._worker.ask_future(*arguments, **named)
-
-    async def ask_async(self, *arguments: Any) -> Any:
-        with self._scoped():
-            return await self.context._worker.ask_async(*arguments)
+    # They leave the scope to `_stamped`.
+    ask_future = Caller.ask_future
+    ask_async = Caller.ask_async
 
     def _stamped(self, call: Call, waits: bool) -> Call:
         with self._scoped():

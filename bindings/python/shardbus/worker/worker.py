@@ -29,10 +29,9 @@ from ..session.link import Link, green_threads
 from .placement import Placement, RebalancePolicy
 from ..concurrency.pool import Pool, leave_pool
 from ..concurrency.scope import SCOPE
-from ..session.session import Settings
+from ..session.session import Session, Settings
 from ..values.hints import classes_in
 from .worker_protocol import WorkerProtocol
-from ..session.worker_session import WorkerSession
 
 STOP_PATIENCE = 5.0
 FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
@@ -154,9 +153,10 @@ class Worker(Caller):
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
-                            behaviours=behaviours, needs_lifecycle=needs, needs_durable=stored,
-                            credentials=credentials(client_key, server_key), needs_calls=limited)
-        self._session = WorkerSession(settings)
+                            behaviours=behaviours, credentials=credentials(client_key, server_key),
+                            needs=((wire.DURABLE, stored), (wire.LIFECYCLE, needs),
+                                   (wire.CALLS, limited)))
+        self._session = Session(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
         self._threads = checks.whole("threads", threads, 1, MAX_THREADS)

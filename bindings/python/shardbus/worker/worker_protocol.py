@@ -62,7 +62,7 @@ class Credit:
         total = min(self._by_window[1], self._by_backlog[1])
         if count >= self._due[0] or total >= self._due[1]:
             self._due = (count + self._step[0], total + self._step[1])
-            self._session.grant(count, total)
+            self._session.send(wire.envelope(wire.Kind.CREDIT, count, total))
 
 
 class WorkerProtocol(Handler):
