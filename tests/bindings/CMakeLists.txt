@@ -11,7 +11,8 @@ shardbus_python_test(bindings python_calls SCRIPT python/calls_test.py python/st
 shardbus_python_test(bindings python_tracing SCRIPT python/tracing_test.py
                      python/trace_export_test.py COST 40)
 # It installs Pydantic.
-shardbus_python_test(bindings python_pydantic SCRIPT python/pydantic_test.py COST 15)
+shardbus_python_test(bindings python_pydantic SCRIPT python/pydantic_test.py
+                     python/map_pydantic_test.py COST 15)
 # It installs other versions of Python.
 shardbus_python_test(bindings python_versions SCRIPT python/versions_test.py FULL)
 # It may have to build the released broker.

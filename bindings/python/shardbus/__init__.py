@@ -2,6 +2,7 @@
 
 import logging as _logging
 import sys as _sys
+import typing as _typing
 
 try:
     import msgpack as _msgpack  # noqa: F401
@@ -38,6 +39,11 @@ from .tracing import trace_context
 from .values.variants import variant
 from .worker.worker import Context, ReplyPort, Worker, host
 
+if _typing.TYPE_CHECKING:  # a Map has the methods of a dict, and its field takes a dict too
+    Map = dict
+else:
+    from .values.map import Map
+
 __version__ = "0.3.0"
 
 _logging.getLogger("shardbus").addFilter(_escape_record)
@@ -51,6 +57,6 @@ __all__ = [
     "RebalancePolicy", "ShardAllocation", "ShardHandoff", "Undelivered", "trace_context",
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
-    "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity",
+    "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import msgpack
 
+from .map import Map
 from .packing import UNNAMED
 from .records import Record, record_of
 from .scalars import scalar_of, zone_of
@@ -154,7 +155,7 @@ class _Comparison:
         cls: Any = type(old)
         if old is new:
             return
-        if type(old) is not type(new):
+        if cls is not type(new) and {cls, type(new)} != {dict, Map}:
             self._add(Loss.TYPE, path, old, new)
             self._across_types(old, new, path)
         elif record := record_of(cls):

@@ -12,13 +12,15 @@ from collections import abc
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from .map import Map
+
 Names = Mapping[str, Any]  # what string annotations may refer to
 
 UNIONS = (typing.Union, getattr(types, "UnionType", typing.Union))
 # By annotation, the class that is built for it.
 MAPS: dict[Any, type] = {
     **dict.fromkeys((abc.Mapping, abc.MutableMapping), dict),
-    **{cls: cls for cls in (dict, collections.OrderedDict, collections.Counter,
+    **{cls: cls for cls in (dict, Map, collections.OrderedDict, collections.Counter,
                             collections.defaultdict)}}
 COLLECTIONS: dict[Any, type] = {
     **dict.fromkeys((abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable), list),

@@ -12,6 +12,7 @@ import msgpack
 
 from ..error_table import DecodeFailed
 from . import hints, variants
+from .map import Omitted
 from .records import CLASS_KEY, Record, record_of
 from .scalars import scalar_of
 
@@ -68,6 +69,8 @@ class Writer:
     def _find_form(self, cls: Any) -> Form:
         if cls is variants.Named:
             return self._named
+        if cls is Omitted:
+            return lambda omitted: omitted.mark
         if record := record_of(cls):
             return self._record_form(record)
         if issubclass(cls, enum.Enum):

@@ -7,6 +7,7 @@ import reprlib
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, NamedTuple
 
+from .map import Omitted
 from .packing import UNNAMED
 from .records import CLASS_KEY, Record
 from .scalars import Inexact, Scalar
@@ -127,6 +128,8 @@ def fixed_tuple(rules: Rules, cls: Any, reads: list[Reader], value: Any) -> Any:
 
 def mapping(rules: Rules, make: Reader, keys: Reader, items: Reader, value: Any) -> Any:
     if not isinstance(value, dict):
+        if type(value) is Omitted:
+            return value
         raise rules.mismatch(value, "a map")
     old = value.values()
     new_keys, new = _each(keys, value, value), _each(items, old, value)

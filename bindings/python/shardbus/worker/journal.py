@@ -8,15 +8,21 @@ from typing import Any
 from ..values.codec import Declaration
 from ..values.events import EventCodec
 from ..values.packing import unpack
+from ..values.patches import Patcher
 from .binding import EntityClass
 from .changes import Changes
+
+_IN_PATCHER = b"the patcher has the stored state"
 
 
 class Journal:
     __slots__ = ("_kind", "_options", "_entity", "revision", "_state_revision", "_stored",
-                 "applier")
+                 "applier", "_patches", "_patcher")
 
-    def __init__(self, kind: EntityClass, revision: int, state_revision: int) -> None:
+    def __init__(self, kind: EntityClass, revision: int, state_revision: int,
+                 patches: bool = False) -> None:
+        self._patches = patches  # the node takes them
+        self._patcher: Patcher | None = None
         self._kind = kind
         self._options = kind.durability
         self._entity: Any = None  # once it is recovered
@@ -45,6 +51,8 @@ class Journal:
                 event = codec.upgraded(self._upgrade(entity, "event", version, data))
             self._apply(entity, event)
         self._entity = entity
+        if self._options.persistence == "state":
+            self._patcher = self._kind.state.patcher(entity)
 
     def record(self, event: object, changes: Changes) -> Any:
         """Returns the value for `apply`. If this raises, nothing has changed."""
@@ -66,6 +74,8 @@ class Journal:
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
+        if self._patcher:
+            return self._save_maps(self._patcher, state, changes)
         # Equal bytes are checked too: what changed may be just what they leave out.
         data = self._kind.state.codec(self._entity).encode(self._entity, state)
         if data == self._stored:
@@ -76,6 +86,26 @@ class Journal:
             self._stored = data
         changes.state, self._state_revision = data, self.revision
 
+    def _save_maps(self, patcher: Patcher, state: object, changes: Changes) -> None:
+        earlier = changes.state or b"".join(changes.events)  # a turn may save several times
+        in_step = self._stored is _IN_PATCHER
+        if self._follow(patcher, state, not earlier):
+            patch = patcher.patch() if self._patches and in_step and not changes.state else None
+            data = patch or patcher.whole()
+            changes.reserve(len(data) - len(earlier))
+            changes.state, changes.events = (None, [data]) if patch else (data, [])
+            self.revision += not earlier
+            self._stored = _IN_PATCHER
+
+    def _follow(self, patcher: Patcher, state: object, reported: bool) -> bool:
+        """Returns whether the state has changed. Unless that is saved, the next save is whole."""
+        stored, self._stored = self._stored, None
+        changed = patcher.follow(state, reported)
+        if stored is not _IN_PATCHER:
+            changed = stored is None or patcher.whole() != stored
+        self._stored = None if changed else _IN_PATCHER
+        return changed
+
     def matches_store(self) -> bool:
         """False if in doubt. A state that is built from events changes only with an event."""
         if self._options.persistence == "events":
@@ -84,13 +114,15 @@ class Journal:
             return False
         state, entity = self._kind.state, self._entity
         try:
+            if self._patcher:
+                return not self._follow(self._patcher, state.save(entity), False)
             return state.codec(entity).encode(entity, state.save(entity)) == self._stored
         except Exception:  # the handler left it half changed
             return False
 
     def release(self) -> None:
         """The entity refers to its context, so it would otherwise wait for the cycle collector."""
-        self._entity = self._stored = None
+        self._entity = self._stored = self._patcher = None
 
     def _apply(self, entity: Any, event: object) -> None:
         self.applier = threading.get_ident()

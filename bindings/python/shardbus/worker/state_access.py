@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import functools
 import inspect
 import logging
 import types
@@ -13,6 +14,7 @@ from ..error_table import InvalidArgument
 from ..values import hints
 from ..values.codec import Declaration, Unwritable
 from ..values.packing import UNNAMED
+from ..values.patches import Patcher, adopt, layout_of
 from ..values.records import declared_record
 from ..values.stand_in import Place, empty_places
 from ..values.states import DeclaredStateCodec, SavedStateCodec
@@ -53,6 +55,9 @@ class SavedState:
             self._codec = SavedStateCodec(declared, self.strict, self._options.durable,
                                           self._empty or set())
         return self._codec
+
+    def patcher(self, entity: Any) -> None:
+        return None
 
     def hand_over(self, entity: Any, state: object) -> bytes | None:
         if not hasattr(entity, "load"):  # the next host may have one
@@ -102,12 +107,21 @@ class DeclaredState:
         return True
 
     def save(self, entity: Any) -> Any:
+        if dict in self._layout:
+            adopt(entity, "state")
         return entity.state if self.strict else getattr(entity, "state", NotImplemented)
 
     def codec(self, entity: Any) -> DeclaredStateCodec:
         if self._codec is None:
             self._codec = DeclaredStateCodec(self._declared, self.strict or self._is_provided)
         return self._codec
+
+    @functools.cached_property
+    def _layout(self) -> dict[type, Any]:
+        return layout_of(self._declared)
+
+    def patcher(self, entity: Any) -> Patcher | None:
+        return Patcher(self.codec(entity), self._layout) if self._layout else None
 
     def hand_over(self, entity: Any, state: object) -> bytes | None:
         try:
