@@ -17,5 +17,9 @@ def test_values_and_changed_types(tmp_path):
             env=environment(NODE_ADDRESS=site.addresses["a"], FIXTURE=str(FIXTURE)))
 
 
+def test_a_map_loses_no_change():
+    run("node", language("typescript").compiled() / "dist/conformance/map.test.js")
+
+
 def test_random_values_come_back_or_are_refused():
     run("node", language("typescript").compiled() / "dist/conformance/property.test.js")

@@ -4,6 +4,7 @@ import { type Fields, kindOf, UUID } from "./kinds.js";
 import { declaredAs, Path } from "./path.js";
 import { Entries, Inexact } from "./reader.js";
 import { type Form, type RecordForm, UNDECLARED } from "./shape.js";
+import { TrackedMap } from "./tracked-map.js";
 import type { Rules } from "./values.js";
 
 const RFC_3339 = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
@@ -109,7 +110,8 @@ export class Builder {
         return value instanceof Set ? this.#set([...value as Set<unknown>], form.item)
           : items && this.#set(items, form.item);
       case "map":
-        return pairs && this.#map(pairs, form.key, form.item);
+        return pairs && this.#map(pairs, form.key, form.item,
+          !!form.tracked || initial instanceof TrackedMap);
       case "record":
         return pairs && this.#record(value, pairs, form, initial);
       case "variant": {
@@ -142,8 +144,8 @@ export class Builder {
     return set;
   }
 
-  #map(pairs: Pairs, keyForm: Form, itemForm: Form): Map<unknown, unknown> {
-    const map = new Map<unknown, unknown>();
+  #map(pairs: Pairs, keyForm: Form, itemForm: Form, tracked = false): Map<unknown, unknown> {
+    const map: Map<unknown, unknown> = tracked ? new TrackedMap() : new Map();
     for (const [given, item] of pairs) {
       const key = this.#child(given, given, keyForm);
       if (map.has(key)) throw this.#misfit(item, "its key occurs twice", key);

@@ -5,8 +5,9 @@ import { Builder } from "./builder.js";
 import type { AnyDefinition } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import { type Fields, kindOf } from "./kinds.js";
+import { Patcher } from "./patcher.js";
 import { Path } from "./path.js";
-import { ANY, inferForm } from "./shape.js";
+import { ANY, inferForm, tracks } from "./shape.js";
 import { read, type Rules, rulesFor } from "./values.js";
 import { Writer } from "./writer.js";
 
@@ -29,6 +30,7 @@ export class Codec {
   readonly #state: Rules;
   readonly #event: Rules;
   #infers: boolean;
+  #tracks?: boolean;
   #warned = false;
 
   constructor(private readonly definition: AnyDefinition, private readonly version: number,
@@ -44,7 +46,15 @@ export class Codec {
     const state = synchronous("state", this.definition.state?.());
     if (this.#infers) this.#state.form = inferForm(this.#save(state));
     this.#infers = false;
+    this.#tracks ??= tracks(this.#state.form) || tracks(inferForm(state));
     return state;
+  }
+
+  /** Returns undefined if every state of this type is written whole. */
+  patcher(loaded?: Uint8Array): Patcher | undefined {
+    const { save, load, persistence } = this.definition;
+    return this.#tracks && persistence === "state" && !save && !load
+      ? new Patcher(this.#state, loaded) : undefined;
   }
 
   packState(state: unknown): Uint8Array {

@@ -12,5 +12,6 @@ export type { Caller } from "./provenance.js";
 export { Rejected } from "./rejected.js";
 export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
+export { TrackedMap as Map } from "./tracked-map.js";
 export { pack, unpack } from "./values.js";
 export { Worker } from "./worker.js";

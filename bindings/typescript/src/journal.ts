@@ -2,6 +2,7 @@
 
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
+import type { Patcher } from "./patcher.js";
 import { unpack } from "./values.js";
 
 type Stored = [revision: number, stateRevision: number, stateVersion: number,
@@ -12,6 +13,7 @@ export class Journal {
   revision = 0;
   #stateRevision = 0;
   #stored?: Uint8Array; // a state that need not be written again
+  #patcher?: Patcher; // takes the place of #stored
 
   constructor(private readonly type: EntityType) {
     this.state = type.codec.newState();
@@ -26,6 +28,8 @@ export class Journal {
     for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
     this.revision = revision;
     this.#stateRevision = stateRevision;
+    this.#patcher = this.type.codec.patcher(this.#stored);
+    if (this.#patcher) this.#stored = undefined;
   }
 
   apply(event: unknown): void {
@@ -40,13 +44,23 @@ export class Journal {
     return this.type.definition.state ? this.type.codec.packState(this.state) : null;
   }
 
-  /** Returns the state to store after a turn: a changed one, or a snapshot that is due. */
-  saveIfNeeded(): Uint8Array | null {
+  /**
+   * Returns the state to store after a turn: a changed one, or a snapshot that is due. If the
+   * node's `features` allow it, a patch may be added to the turn's `events` instead.
+   */
+  saveIfNeeded(events: Uint8Array[], features?: string[]): Uint8Array | null {
     const { snapshotEvery, definition } = this.type;
     if (definition.persistence === "events") {
       if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) return null;
       this.#stateRevision = this.revision;
       return this.save();
+    }
+    if (this.#patcher) {
+      if (!this.#patcher.follow(this.state)) return null;
+      this.revision++;
+      const { data, isPatch } = this.#patcher.report(!!features?.includes("patches"));
+      if (isPatch) events.push(data);
+      return isPatch ? null : data;
     }
     const state = this.save();
     if (!state || this.#stored && Buffer.compare(state, this.#stored) === 0) return null;
@@ -58,6 +72,7 @@ export class Journal {
   isUnchanged(): boolean {
     if (this.type.definition.persistence === "events") return true;
     try {
+      if (this.#patcher) return !this.#patcher.follow(this.state);
       return !!this.#stored && Buffer.compare(this.save()!, this.#stored) === 0;
     } catch {
       return false; // the stored one could be saved

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { ExtData } from "@msgpack/msgpack";
+import { GUARDED, TrackedMap } from "./tracked-map.js";
 
 export type Fields = Record<string, unknown>;
 export type Kind = "undefined" | "null" | "boolean" | "number" | "bigint" | "string" | "symbol"
@@ -11,7 +12,7 @@ export type Kind = "undefined" | "null" | "boolean" | "number" | "bigint" | "str
 export const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 const CLASSES = [[Array, "list"], [Set, "set"], [Map, "map"], [Date, "date"], [Buffer, "buffer"],
-  [Uint8Array, "bytes"], [ExtData, "extension"]] as const;
+  [Uint8Array, "bytes"], [ExtData, "extension"], [TrackedMap, "map"]] as const;
 const KINDS = new Map<unknown, Kind>(CLASSES.map(([type, kind]) => [type.prototype, kind]));
 
 /** An instance of a subclass is an `"instance"`. */
@@ -50,6 +51,6 @@ export function hiddenKeyOf(value: object, kind: Kind): string | symbol | undefi
       return Object.keys(items)[items.length] ?? Object.getOwnPropertySymbols(items)[0];
     }
     default:
-      return kind === "extension" ? undefined : Reflect.ownKeys(value)[0];
+      return kind === "extension" || GUARDED.has(value) ? undefined : Reflect.ownKeys(value)[0];
   }
 }

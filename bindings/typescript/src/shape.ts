@@ -3,6 +3,7 @@
 
 import { invalid } from "./checks.js";
 import { type Fields, kindOf } from "./kinds.js";
+import { TrackedMap } from "./tracked-map.js";
 
 export interface RecordForm {
   kind: "record";
@@ -21,7 +22,7 @@ export type Form = RecordForm
   | { kind: "optional"; item: Form; none: null | undefined }
   | { kind: "list" | "set"; item: Form }
   | { kind: "tuple"; items: readonly Form[] }
-  | { kind: "map"; key: Form; item: Form }
+  | { kind: "map"; key: Form; item: Form; tracked?: boolean }
   | { kind: "variant"; tag: string; members: ReadonlyMap<unknown, RecordForm> };
 
 export const UNDECLARED: Form = { kind: "undeclared" };
@@ -79,10 +80,23 @@ export function inferForm(initial: unknown): Form {
   return derive(initial, (example) => {
     const kind = kindOf(example);
     if (kind === "list" || kind === "set") return { kind, item: UNDECLARED };
-    if (kind === "map") return { kind, key: UNDECLARED, item: UNDECLARED };
+    if (kind === "map") {
+      return { kind, key: UNDECLARED, item: UNDECLARED, tracked: example instanceof TrackedMap };
+    }
     return kind === "undefined" ? { kind: "optional", item: UNDECLARED, none: undefined }
       : UNDECLARED;
   }, []);
+}
+
+/** Can a value of this form have a TrackedMap with only records around it? */
+export function tracks(form: Form): boolean {
+  switch (form.kind) {
+    case "map": return !!form.tracked;
+    case "optional": return tracks(form.item);
+    case "variant": return [...form.members.values()].some(tracks);
+    case "record": return [...form.fields.values(), form.rest ?? ANY].some(tracks);
+    default: return false;
+  }
 }
 
 function memberOf(tag: string, name: string, example: unknown): RecordForm {
@@ -117,6 +131,10 @@ export const shape = {
     new Shape<ValueOf<Items>>({ kind: "tuple", items: items.map(formOf) }),
   map: <Key, Item>(key: Key, item: Item) => new Shape<Map<ValueOf<Key>, ValueOf<Item>>>(
     { kind: "map", key: formOf(key), item: formOf(item) }),
+  /** A `shardbus.Map`, of which a state writes only the changed entries. */
+  trackedMap: <Key, Item>(key: Key, item: Item) =>
+    new Shape<TrackedMap<ValueOf<Key>, ValueOf<Item>>>(
+      { kind: "map", key: formOf(key), item: formOf(item), tracked: true }),
   /** An object with any keys. */
   dictionary: <Item>(item: Item) => new Shape<Record<string, ValueOf<Item>>>(
     { kind: "record", fields: new Map(), rest: formOf(item) }),

@@ -227,7 +227,8 @@ export class Turn {
     if (!changes) return DONE;
     if (this.spoiled) throw this.spoiled.error;
     changes.checkTells();
-    const state = saves && !changes.erase ? this.journal.saveIfNeeded() : null;
+    const state = saves && !changes.erase
+      ? this.journal.saveIfNeeded(changes.events, activation.host.session.welcome.features) : null;
     const data = changes.encode(activation.type.version, state);
     for (const body of changes.effects) {
       if (body[0] !== Effect.passivate || !changes.erase) activation.effect(body);

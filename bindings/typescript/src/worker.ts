@@ -8,7 +8,7 @@ import type { Session } from "./session.js";
 import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
-const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls"];
+const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls", "patches"];
 // How long a stopping worker starts handlers. The rest of the node's handoff_timeout is for those
 // that are running then.
 const FINISH_MS = 2000;

@@ -11,11 +11,23 @@ import { INT32_MIN, Output, WIDE_SIZE } from "./output.js";
 import { declaredAs, Path } from "./path.js";
 import { ANY, type Form, formOf, type RecordForm, UNDECLARED } from "./shape.js";
 import { sign } from "./signature.js";
+import { TrackedMap } from "./tracked-map.js";
 import type { Rules } from "./values.js";
 
 const MAX_DEPTH = 90;
 const DECLARE = "declare it in stateShape or eventShape";
 const CONVERT = "convert it to plain data, for a state with save and load";
+
+/** The extension type of an edit in a patch. */
+export const EDIT = 80;
+
+/** Where `outline` has left out a map. */
+export interface Gap {
+  offset: number;
+  path: unknown[];
+  map: ReadonlyMap<unknown, unknown>;
+  form: Form & { kind: "map" };
+}
 
 interface Written { key: unknown; bytes: Buffer }
 
@@ -51,10 +63,14 @@ function isAlwaysWide(value: unknown): boolean {
 export class Writer {
   /** The first value that was written, but will be read as something else. */
   loss?: ShardbusError;
+  /** The node would take a part of the value for an edit. */
+  wroteEdit = false;
   readonly #output = new Output();
   readonly #path: Path;
   readonly #exact: boolean;
   #sortedSets = 0; // around the current value
+  #records = 0; // likewise
+  #gaps?: Gap[];
 
   constructor(private readonly rules: Rules) {
     this.#path = new Path(rules.root, "invalid_argument");
@@ -65,6 +81,27 @@ export class Writer {
     this.#write(value, this.rules.form);
     const data = this.#output.since(0);
     return new Uint8Array(this.#output.marked ? sign(data) : data);
+  }
+
+  /** What was written needs a signature. */
+  get marked(): boolean {
+    return this.#output.marked;
+  }
+
+  /** Like `part`, but leaves out each TrackedMap that has only records around it. */
+  outline(value: unknown): { rest: string; gaps: Gap[] } {
+    const gaps = this.#gaps = [];
+    const rest = this.part([], value, this.rules.form);
+    this.#gaps = undefined;
+    return { rest, gaps };
+  }
+
+  /** Returns the unsigned bytes of the value at this path, in latin1. */
+  part(path: unknown[], value: unknown, form: Form): string {
+    this.#path.keys.splice(0, Infinity, ...path);
+    this.#output.position = 0;
+    this.#write(value, form);
+    return this.#output.since(0).toString("latin1");
   }
 
   #lose(value: unknown, remedy: string, ...further: unknown[]): void {
@@ -109,6 +146,7 @@ export class Writer {
         return output.extension(value);
       case "extension":
         if ((value as ExtData).type === -1) this.#lose(value, "use a Date for a timestamp");
+        this.wroteEdit ||= (value as ExtData).type === EDIT;
         return output.extension(value);
       default:
         throw this.#path.error(value, CONVERT);
@@ -203,6 +241,7 @@ export class Writer {
     if (this.#sortedSets) names.sort();
     this.#output.map(names.length, this.#exact && this.#marksBare(value, names.length, record));
     const rest = record ? record.rest ?? UNDECLARED : form;
+    this.#records++;
     for (const name of names) {
       if (name === "__proto__") throw this.#path.error(value[name], "use a Map for this key", name);
       const item = value[name];
@@ -214,6 +253,7 @@ export class Writer {
       // Without strictState an undefined field is left out, so nil remains null.
       this.#child(name, item, !strict && field.kind === "optional" ? field.item : field);
     }
+    this.#records--;
   }
 
   #marksBare(value: Fields, size: number, form?: RecordForm): boolean {
@@ -251,6 +291,11 @@ export class Writer {
         `it would come back as an ${kind === "set" ? "array" : "object"}, so ${DECLARE}`);
     }
     const output = this.#output;
+    if (this.#gaps && value instanceof TrackedMap && form.kind === "map"
+        && this.#records === this.#path.keys.length) {
+      this.#gaps.push({ offset: output.position, path: [...this.#path.keys], map: value, form });
+      return;
+    }
     const keyForm = form.kind === "map" ? form.key : form.kind === "set" ? form.item : ANY;
     // The order of a set's items depends on their bytes, so the maps in them are sorted too.
     const sorts = kind === "set" ? this.rules.sortsSets : this.#sortedSets > 0;
