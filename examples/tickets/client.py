@@ -3,16 +3,16 @@
 import time
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import TypeVar, cast
 
 import shardbus
 
-from .cart import CartState
-from .catalog import CATALOG_ID
-from .order import OrderState
-from .show import ShowState
+from .cart import Cart, CartState
+from .catalog import CATALOG_ID, Catalog
+from .order import Order, OrderState
+from .show import Show, ShowState
 
-Reply = TypeVar("Reply")
+Hosted = TypeVar("Hosted")
 
 
 class BoxOffice:
@@ -22,23 +22,23 @@ class BoxOffice:
 
     def open_show(self, show: str, starts: datetime, prices: dict[str, Decimal],
                   hold_seconds: float) -> None:
-        self._ask(object, "show", show, "open", starts=starts, prices=prices,
-                  hold_seconds=hold_seconds)
+        self._entity(Show, show).call.open(starts, prices, hold_seconds)
 
     def shows(self) -> dict[str, datetime]:
-        return self._ask(dict[str, datetime], "catalog", CATALOG_ID, "get")
+        return self._entity(Catalog, CATALOG_ID).call.get()
 
     def show(self, show: str) -> ShowState:
-        return self._ask(ShowState, "show", show, "get")
+        return self._entity(Show, show).call.get()
 
     def choose(self, cart: str, show: str, seats: list[str]) -> CartState:
-        return self._ask(CartState, "cart", cart, "choose", show=show, seats=seats)
+        # Without shardbus.mypy_plugin, a type checker expects a coroutine from an async handler.
+        return cast(CartState, self._entity(Cart, cart).call.choose(show, seats))
 
     def checkout(self, cart: str, card: str) -> None:
-        self._ask(object, "cart", cart, "checkout", card=card)
+        _ = self._entity(Cart, cart).call.checkout(card)
 
     def order(self, cart: str) -> OrderState:
-        return self._ask(OrderState, "order", cart, "get")
+        return self._entity(Order, cart).call.get()
 
     def wait_for_order(self, cart: str) -> OrderState:
         """Returns the finished order, or the unfinished one after the timeout."""
@@ -51,8 +51,6 @@ class BoxOffice:
                 return order
             pause = min(2 * pause, 0.5)
 
-    def _ask(self, reply_type: type[Reply], type_name: str, entity_id: str, method: str,
-             **payload: Any) -> Reply:
-        reply: Reply = self._bus.entity(type_name, entity_id).ask(
-            method, payload, self._timeout, reply_type=reply_type, retry=shardbus.RetryPolicy())
-        return reply
+    def _entity(self, cls: type[Hosted], entity_id: str) -> shardbus.TypedEntity[Hosted]:
+        return self._bus.entity(cls, entity_id).with_options(
+            timeout=self._timeout, retry=shardbus.RetryPolicy())

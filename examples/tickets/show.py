@@ -20,16 +20,19 @@ class Hold:
 
 @dataclass
 class ShowState:
+    """Of a Map, only the changed entries are written, so a large show is not slower to sell."""
+
     starts: datetime | None = None
     hold_seconds: float = 0
-    prices: dict[str, Decimal] = field(default_factory=dict)  # by seat
+    prices: shardbus.Map[str, Decimal] = field(default_factory=shardbus.Map)  # by seat
     holds: dict[str, Hold] = field(default_factory=dict)  # by cart
-    sold: dict[str, str] = field(default_factory=dict)  # the order of each sold seat
+    sold: shardbus.Map[str, str] = field(default_factory=shardbus.Map)  # the order, by seat
 
-    def taken(self, cart: str = "") -> set[str]:
+    def taken(self, cart: str = "", among: list[str] | None = None) -> set[str]:
         """Returns the seats that are sold, or held for any other cart than this one."""
-        others = (hold.seats for holder, hold in self.holds.items() if holder != cart)
-        return set(self.sold).union(*others)
+        held = {seat for other, hold in self.holds.items() if other != cart for seat in hold.seats}
+        seats = self.prices if among is None else among
+        return {seat for seat in seats if seat in self.sold or seat in held}
 
 
 @shardbus.host("show", shards=32, persistence="state", idle_timeout=300)
@@ -44,15 +47,15 @@ class Show:
             raise Rejected("show_exists", f"{self.ctx.id} is already on sale")
         if not prices or not hold_seconds > 0:
             raise Rejected("invalid_show", "a show needs seats and a positive hold time")
-        self.state = ShowState(starts, hold_seconds, prices)
+        self.state = ShowState(starts, hold_seconds, shardbus.Map(prices))
         self.ctx.entity("catalog", CATALOG_ID).tell("add", {"show": self.ctx.id, "starts": starts})
 
     def hold(self, cart: str, seats: list[str]) -> Decimal:
         """Replaces the cart's hold and returns the price. It is safe to repeat."""
         state = self.get()
-        if unknown := set(seats) - set(state.prices):
+        if unknown := {seat for seat in seats if seat not in state.prices}:
             raise Rejected("no_such_seat", " ".join(sorted(unknown)))
-        if taken := set(seats) & state.taken(cart):
+        if taken := state.taken(cart, seats):
             raise Rejected("seat_taken", " ".join(sorted(taken)))
         expires = datetime.now(timezone.utc) + timedelta(seconds=state.hold_seconds)
         state.holds[cart] = Hold(seats, expires)
@@ -67,7 +70,7 @@ class Show:
 
     def sell(self, order: str, seats: list[str]) -> None:
         """Sells to a paid order. If its hold has expired, the seats may still be free."""
-        available = self.state.taken(order).isdisjoint(seats)
+        available = not self.state.taken(order, seats)
         if available:
             self.state.sold.update(dict.fromkeys(seats, order))
         self._end_hold(order)
@@ -76,7 +79,8 @@ class Show:
     def release(self, order: str) -> None:
         """Frees all that a failed order has held or bought."""
         self._end_hold(order)
-        self.state.sold = {seat: owner for seat, owner in self.state.sold.items() if owner != order}
+        for seat in [seat for seat, owner in self.state.sold.items() if owner == order]:
+            del self.state.sold[seat]
 
     @shardbus.read_only(coalesce=True)  # buyers who load the seat map together share one read
     def get(self) -> ShowState:
