@@ -6,6 +6,7 @@ import pickle
 import random
 import sys
 import weakref
+from collections import OrderedDict, deque
 from dataclasses import asdict, dataclass, field
 from decimal import Decimal
 from typing import Any, Optional, Union
@@ -156,6 +157,26 @@ def test_a_value_is_reached_in_a_later_turn(keep):
     assert host.turn() == host.turn() == 0
     reach().notes.append(1)
     assert 0 < host.turn() < 80 and host.stored == host.packed()
+
+
+@dataclass
+class Slotted:
+    __slots__ = ("notes",)
+    notes: list[int]
+
+
+@pytest.mark.parametrize("hint, value, part, change", [
+    (Slotted, "Slotted([])", ".notes", ".append(1)"), (bytearray, "bytearray()", "", ".append(1)"),
+    (tuple[set[int]], "(set(),)", "[0]", ".add(1)"), (deque[int], "deque([1, 2])", "", ".rotate()"),
+    (OrderedDict[str, int], "OrderedDict(a=1, b=1)", "", ".move_to_end('a')"),
+    (Map[str, list], "Map(a=[1])", "['a']", "[0] = True")])
+def test_a_kept_part_of_any_kind_is_followed(hint, value, part, change):
+    host = Patched(Map[int, hint])
+    names = {"seats": host.state}
+    exec(f"seats[0] = {value}; kept = seats[0]{part}", globals(), names)
+    assert host.turn() and not host.turn()
+    exec(f"kept{change}; del kept", globals(), names)
+    assert host.turn() and not host.state._notes.touched and host.stored == host.packed()
 
 
 def calls_of(action):

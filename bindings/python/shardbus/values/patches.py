@@ -17,7 +17,7 @@ from .map import Map, Omitted
 from .packing import UNNAMED, unpack
 from .records import Record, declared_record
 from .states import DeclaredStateCodec
-from .stored_map import StoredMap, shared
+from .stored_map import StoredMap, is_shared
 
 _EDIT = 80
 _MARK = os.urandom(16)  # so that no data can pass for the place of a Map
@@ -49,7 +49,7 @@ def _has_properties(record: Record) -> bool:
 
 def adopt(owner: object, name: str) -> None:
     """Turns a dict into a Map, unless it could still be changed through another reference."""
-    if type(getattr(owner, name)) is dict and not shared([getattr(owner, name)])[0]:
+    if type(getattr(owner, name)) is dict and not is_shared(owner, name):
         object.__setattr__(owner, name, Map(getattr(owner, name)))
 
 

@@ -16,53 +16,58 @@ from typing import Any
 
 import msgpack
 
-from .compare import ATOMS, SEQUENCES, attributes_of, setting_of
+from .compare import ATOMS, attributes_of
 from .map import Map, Notes
 from .records import record_of
 from .states import DeclaredStateCodec
 
 _IMMUTABLE, _PRIVATE, _SHARED = range(3)
+_references = getattr(sys, "getrefcount", lambda _: sys.maxsize)
 
 
-def shared(parts: list[Any]) -> list[bool]:
-    """Says for each part whether more than its owner and this list may refer to it."""
-    if not hasattr(sys, "getrefcount"):
-        return [True] * len(parts)
-    return [count > 3 for count in map(sys.getrefcount, parts)]  # the third is the argument
+def is_shared(owner: object, name: str) -> bool:
+    """Says whether anything but its owner may refer to this attribute's value."""
+    return _references(getattr(owner, name)) > 2  # the second is the argument
+
+
+def _slots(record: Any) -> list[Any]:
+    others = ("__pydantic_fields_set__", *getattr(record, "__dict__", ()))
+    return [item for name, item in attributes_of(record).items() if name not in others]
 
 
 @functools.lru_cache(maxsize=1024)
-def _is_frozen(cls: Any) -> bool:
-    return bool(issubclass(cls, (tuple, frozenset))
-                or getattr(cls, "model_config", {}).get("frozen")
-                or getattr(getattr(cls, "__dataclass_params__", None), "frozen", False))
+def _anatomy(cls: Any) -> tuple[Any, bool] | None:
+    """Returns what lists the parts outside `__dict__`, and whether they can be replaced."""
+    if record_of(cls):
+        frozen = getattr(cls, "model_config", {}).get("frozen") or getattr(
+            getattr(cls, "__dataclass_params__", None), "frozen", False)
+        return hasattr(cls, "__slots__") and _slots, not frozen
+    if issubclass(cls, dict):
+        return lambda one: [*one, *one.values(), getattr(one, "default_factory", None)], True
+    if issubclass(cls, collections.deque):
+        return lambda one: [*one, one.maxlen], True
+    mutable = issubclass(cls, (list, set, bytearray))
+    return (list, mutable) if mutable or issubclass(cls, (tuple, frozenset)) else None
 
 
 def _trace(parts: list[Any], imprint: list[Any]) -> int:
     """Adds the classes and leaves of the parts, and returns who can change them."""
     reach = _IMMUTABLE
-    if ATOMS.issuperset(map(type, parts)):
-        imprint += parts
-        return reach
-    for part, is_shared in zip(parts, shared(parts)):
-        cls, inner = part.__class__, []
-        if isinstance(part, (dict, *SEQUENCES, set, frozenset, bytearray)):
-            inner = [*part, *part.values()] if isinstance(part, dict) else [*part]
-            if cls in (collections.defaultdict, collections.deque):
-                imprint.append(setting_of(part))
-        elif not record_of(cls):
+    for index in range(len(parts)):  # `enumerate` would keep a reference
+        part = parts[index]
+        if (cls := part.__class__) in ATOMS or not (anatomy := _anatomy(cls)):
             imprint.append(part)
             continue
-        elif hasattr(cls, "__slots__"):
-            inner = [item for name, item in attributes_of(part).items() if name not in getattr(
-                part, "__dict__", ()) and name != "__pydantic_fields_set__"]
-        frozen = _is_frozen(cls)
-        if hasattr(part, "__dict__"):
-            is_shared |= shared([vars(part)])[0]
-            inner += (*vars(part), *vars(part).values())
+        # Its owner, `parts`, `part` and the argument account for four references.
+        shared = _references(parts[index]) > 4 or weakref.getweakrefcount(part)
+        inner = anatomy[0](part) if anatomy[0] else []
         imprint.append(cls)
-        if found := _trace(inner, imprint) or not frozen:
-            reach = _SHARED if is_shared or weakref.getweakrefcount(part) else max(reach, found)
+        if hasattr(part, "__dict__"):
+            shared = shared or is_shared(part, "__dict__")
+            imprint += part.__dict__
+            inner += part.__dict__.values()
+        if found := (inner and _trace(inner, imprint)) or anatomy[1]:
+            reach = _SHARED if shared or found == _SHARED else reach or _PRIVATE
         imprint.append(...)
     return reach
 
