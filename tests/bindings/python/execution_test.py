@@ -12,6 +12,7 @@ import threading
 import pytest
 import shardbus
 from fake_broker import FakeBroker
+from shardbus import clock
 from shardbus.concurrency.ask_limit import AskLimit
 
 USER = contextvars.ContextVar("user", default="nobody")
@@ -256,5 +257,23 @@ def test_the_ask_limit_loses_no_slot_to_timeouts_or_cancellation():
         limit.release("a")
         granted.cancel()
         await last
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("slot_comes_late", [False, True])
+def test_an_ask_that_expires_in_the_ask_limit_names_it(monkeypatch, slot_comes_late):
+    async def main():
+        limit = AskLimit(lambda: 2)
+        await limit.acquire("a", None)
+        waiting = asyncio.create_task(limit.acquire("a", 600 if slot_comes_late else 0))
+        await asyncio.sleep(0)
+        if slot_comes_late:  # as when the asks before it time out at the same moment
+            monkeypatch.setattr(clock, "now", lambda now=clock.now: now() + 600)
+            limit.release("a")
+        with pytest.raises(shardbus.Expired, match="worker's own limit of 2 open asks"):
+            await waiting
+        if slot_comes_late:
+            await limit.acquire("a", 0)
 
     asyncio.run(main())

@@ -7,6 +7,7 @@ import pytest
 import shardbus
 from calls_entities import OPEN, opened
 from daemons import PATIENCE
+from turn_broker import TurnBroker
 from waiting import wait_until
 
 FLAGS = ("--builtin-types", "false", "--handoff-timeout", "1s")
@@ -45,6 +46,31 @@ def test_an_entity_serves_again_after_a_hook_that_never_ends(cluster, tmp_path):
             entity.tell("$passivate")
     worker.stop(0.1)
     assert not worker.link.runs()
+
+
+@pytest.mark.parametrize("stuck", ["hook", "handler"])
+def test_stop_does_not_wait_for_what_the_node_has_discarded(caplog, stuck):
+    entered, release = threading.Event(), threading.Event()
+
+    @shardbus.host("probe")
+    class Probe(Base):
+        def hang(self):
+            entered.set()
+            release.wait()
+
+        @shardbus.on_deactivate
+        def stopping(self):
+            self.hang()
+
+    with TurnBroker() as node, contextlib.ExitStack() as cleanup:
+        cleanup.callback(release.set)
+        with shardbus.Worker(node.address, [Probe]):
+            node.outcome(node.invoke("node"))
+            node.deactivate(3) if stuck == "hook" else node.invoke("hang")
+            assert entered.wait(PATIENCE)
+            node.cancel(discard=True)
+    assert "the node discarded probe 'p'" in caplog.text
+    assert "stops before it has given everything back" not in caplog.text
 
 
 @pytest.mark.parametrize("hook", ["ask", pytest.param("ask_async", marks=pytest.mark.full)])

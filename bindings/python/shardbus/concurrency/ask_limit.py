@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import math
 from collections.abc import Callable, Hashable
 
+from .. import clock
 from ..error_table import Expired, Overloaded
 
 MAX_WAITING = 65536
+SENDING_SECONDS = 0.002  # with less time left, an ask would expire on its way to the socket
 
 
 class AskLimit:
@@ -41,10 +44,15 @@ class AskLimit:
         queue[granted] = None
         self._waiting += 1
         timer = None if timeout is None else loop.call_later(timeout, _deny, granted)
+        ends = math.inf if timeout is None else clock.now() + timeout
         try:
-            if not await granted:
-                raise Expired(f"not sent within {timeout} s because {self._total} asks of this "
-                              "worker are open; raise the timeout or the node's client_credit")
+            if await granted:
+                if clock.now() + SENDING_SECONDS < ends:
+                    return
+                self.release(group)  # the asks before it have used up its time
+            raise Expired("not sent in time because of this worker's own limit of "
+                          f"{self._capacity()} open asks, or half as many to one method; make "
+                          "fewer at once, or raise the timeout or the node's client_credit")
         except asyncio.CancelledError:
             if not granted.cancelled() and granted.result():
                 self.release(group)

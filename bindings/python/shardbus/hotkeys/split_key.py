@@ -108,8 +108,8 @@ class SplitKey:
         return where
 
     async def _entities(self, calls: FanOut) -> list[Entity]:
-        entity = self._entity
-        return [type(entity)(entity._caller, entity.type, entity_id)
+        kind = getattr(self._entity, "_cls", self._entity.type)
+        return [type(self._entity)(self._entity._caller, kind, entity_id)
                 for entity_id in await self._resolve(calls)]
 
     async def _spreader(self, calls: FanOut) -> Spreader:

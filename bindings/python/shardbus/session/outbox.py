@@ -214,9 +214,9 @@ class Outbox:
         elif timed and left <= 0:
             error = Expired()
         else:
-            sent = self._spend(self.pack((2 if number else 1, wire.FLAG_GREETED, number, name,
-                                          entity_id, method, generation, None, left, 0, headers,
-                                          payload)))
+            rest = (headers, wire.FLAG_GREETED, generation, self.pack)
+            sent = self._spend(wire.ask(number, name, entity_id, method, payload, left, *rest)
+                               if number else wire.tell(name, entity_id, method, payload, *rest))
             if sent and number:
                 self.asks.sent[number] = (self.asks.pop(number)[0], self.tells.total)
             elif sent:

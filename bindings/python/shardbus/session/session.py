@@ -344,7 +344,7 @@ class Session:
         if own.table:
             fields["table"] = True
         if own.role == "worker":
-            fields["features"] += (wire.TRANSFER, wire.PRESSURE)
+            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES)
             fields["types"] = [list(hosted) for hosted in own.types]
             fields["credit"] = list(own.credit)
         return wire.envelope(Kind.HELLO, fields)

@@ -19,6 +19,7 @@ from .kinds import (
     MAX_UINT64,
     METHOD_BYTES,
     OVERFLOW,
+    PATCHES,
     PAYLOAD_BYTES,
     REJECTED,
     RESUME,
@@ -86,6 +87,7 @@ class Welcome(NamedTuple):
     durable: bool = False
     transfer: bool = False
     calls: bool = False
+    patches: bool = False
 
 
 class Refusal(NamedTuple):
@@ -215,7 +217,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES)))
 
 
 def _refuse_zero() -> int:

@@ -12,6 +12,7 @@ DURABLE = "durable"
 TRANSFER = "transfer"
 PRESSURE = "pressure"
 CALLS = "calls"
+PATCHES = "patches"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")

@@ -45,7 +45,9 @@ class DurableActivation(Activation):
             return self._inactive if self.entity is None else None
         revision, state_revision, version, state, events, *_ = unpack(self._state)
         self._state, self.context._rolled_back = None, False
-        journal = self.context._journal = Journal(self.kind, revision, state_revision)
+        welcome = self.context._worker._session.welcome  # a later session would drop the changes
+        journal = self.context._journal = Journal(self.kind, revision, state_revision,
+                                                  patches=bool(welcome and welcome.patches))
         entity = self._construct()
         if state is not None:
             await turn.move_to(self.place("load"))

@@ -93,6 +93,8 @@ class TurnDelivery(Delivery):
         if slot.running:
             LOG.warning("the node discarded %s and its state while it was busy; finish handlers "
                         "within the node's handoff_timeout", slot.activation)
+            self.busy.pop(slot, None)  # it may never end, and nothing that it does counts
+            self._protocol.idle()
 
     def return_unstarted(self) -> None:
         for slot in list(self.busy):
