@@ -84,8 +84,8 @@ def handled() -> Trace | None:
 
 def begin_handler(calls: Iterable[wire.TurnCall]) -> None:
     """Nothing undoes this: the context variables must be the handler's own copy."""
-    traces = [trace for call in calls if call.headers and (
-        trace := parse(call.headers.get("traceparent"), call.headers.get("tracestate")))]
+    traces = [trace for _, _, _, headers, _ in calls if headers and (
+        trace := parse(headers.get("traceparent"), headers.get("tracestate")))]
     if traces:
         # A batch can continue only one trace, so it takes one that is being recorded.
         trace = next((trace for trace in traces if trace.sampled), traces[0])

@@ -52,9 +52,9 @@ class FanOut:
 
     async def ask(self, entity_id: bytes, method: str, payload: Any,
                   operation: str | bytes | None = None, limit: float | None = None) -> Any:
-        return await self._caller.ask_async(
-            (self._type, entity_id), method, payload, self.time_left(limit), operation,
-            self._reply_type, self._retry)
+        return await Entity(self._caller, self._type, entity_id).ask_async(
+            method, payload, self.time_left(limit), operation, reply_type=self._reply_type,
+            retry=self._retry)
 
     async def ask_all(self, ids: Sequence[bytes], method: str, payload: Any,
                       operation: str | bytes | None = None) -> list[Any]:

@@ -39,11 +39,12 @@ class Outbox:
         self._counters = counters
         self._peer = peer
         self.pack = wire.packer()
-        self._granted = self._spent = (0, 0)
+        self._granted = (0, 0)
+        self._count = self._bytes = 0  # spent
 
     def session_opened(self, credit: tuple[int, int]) -> None:
         self.epoch += 1
-        self._granted, self._spent = credit, (0, 0)
+        self._granted, self._count, self._bytes = credit, 0, 0
         self.ready.clear()
 
     def session_lost(self, why: str) -> None:
@@ -77,7 +78,7 @@ class Outbox:
         if self.waiting:
             return 0
         asks, pack, ready, tells = self.asks, self.pack, self.ready, self.tells.total
-        count, size = self._spent
+        count, size = self._count, self._bytes
         most_count, most_size = self._granted
         most_payload, payload_bytes = welcome.payload_bytes, 0
         try:
@@ -105,8 +106,8 @@ class Outbox:
                 payload_bytes += len(payload)
         except (TypeError, ValueError, OverflowError):
             pass  # the ask cannot be encoded, and `flush` will say so
-        self.flushed += count - self._spent[0]
-        self._spent = (count, size)
+        self.flushed += count - self._count
+        self._count, self._bytes = count, size
         return payload_bytes
 
     def add_answer(self, envelope: bytes) -> bool:
@@ -121,13 +122,13 @@ class Outbox:
         self.waiting.append(envelope)
         self._answers.change(1, len(envelope))
 
-    def answer_now(self, envelope: bytes) -> None:
+    def send_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
         self.ready.append(envelope)
-        size = len(envelope)
-        self._spent = (self._spent[0] + 1, self._spent[1] + size)
-        if self._spent[1] > self._granted[1]:
-            self._answers.overdraw(size)
+        self._count += 1
+        self._bytes += len(envelope)
+        if self._bytes > self._granted[1]:
+            self._answers.overdraw(len(envelope))
 
     def flush(self, now: float, welcome: wire.Welcome) -> None:
         """Sends from the queue while the credit lasts."""
@@ -227,10 +228,8 @@ class Outbox:
         return True
 
     def _spend(self, envelope: bytes) -> bool:
-        spent = (self._spent[0] + 1, self._spent[1] + len(envelope))
-        if spent[0] > self._granted[0] or spent[1] > self._granted[1]:
+        if self._count >= self._granted[0] or self._bytes + len(envelope) > self._granted[1]:
             self._counters["waits_for_credit"] += 1
             return False
-        self._spent = spent
-        self.ready.append(envelope)
+        self.send_now(envelope)
         return True

@@ -95,6 +95,7 @@ class Session:
         self.handler = handler or Handler()
         self.state = "closed"  # closed, greeting, open, stopped
         self.welcome: Optional[wire.Welcome] = None
+        self.payload_limit = wire.PAYLOAD_BYTES
         self.rejection: Optional[ShardbusError] = None
         self.rebuild_at: Optional[float] = 0.0
         self.address = ""  # of the node that this is, or will be, a session with
@@ -142,11 +143,6 @@ class Session:
         return self.outbox.may_withdraw
 
     @property
-    def payload_limit(self) -> int:
-        welcome = self.welcome
-        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
-
-    @property
     def refused(self) -> bool:
         """True if every address has rejected us permanently since the last session."""
         return self._rejections.final
@@ -166,8 +162,8 @@ class Session:
             raise Stopped()
         if not accepted and self.waiting >= self.settings.max_waiting:
             raise Overloaded(f"{self.waiting} messages wait for the node already")
-        if len(call.payload) > (most := self.payload_limit):
-            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
+        if len(call.payload) > self.payload_limit:
+            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {self.payload_limit}")
         self.outbox.add(call)
         self.flush(now)
 
@@ -319,7 +315,7 @@ class Session:
 
     def _greet(self, now: float) -> None:
         self.state = "greeting"
-        self.welcome = None
+        self.welcome, self.payload_limit = None, wire.PAYLOAD_BYTES
         self._leaves_at, self._only_confirming = None, False
         self._out.clear()
         self._patience_ends = now + HELLO_PATIENCE
@@ -359,7 +355,7 @@ class Session:
                 self._decline(welcome, feature, settings, now)
                 return
         self.state = "open"
-        self.welcome = welcome
+        self.welcome, self.payload_limit = welcome, welcome.payload_bytes
         self.rejection = None
         self._rejections.session_opened()
         self.rebuild_at = None

@@ -108,12 +108,8 @@ class Release(NamedTuple):
     shard_count: int
 
 
-class TurnCall(NamedTuple):
-    correlation: Correlation
-    method: str
-    time_left_ms: int
-    headers: dict[Any, Any] | None
-    payload: bytes
+TurnCall = Sequence[Any]  # with these elements
+PORT, METHOD, TIME_LEFT, HEADERS, PAYLOAD = range(5)
 
 
 class TurnRequest(NamedTuple):
@@ -252,8 +248,8 @@ def parse_release(envelope: Envelope) -> Release:
 
 def _turn_call(value: Any) -> TurnCall:
     correlation, method, left, headers, payload = as_list(value, 5)[:5]
-    return TurnCall(as_correlation(correlation), as_text(method, METHOD_BYTES), as_int(left),
-                    None if headers is None else as_map(headers), as_bytes(payload, PAYLOAD_BYTES))
+    return (as_correlation(correlation), as_text(method, METHOD_BYTES), as_int(left),
+            None if headers is None else as_map(headers), as_bytes(payload, PAYLOAD_BYTES))
 
 
 def parse_turn(envelope: Envelope) -> TurnRequest:

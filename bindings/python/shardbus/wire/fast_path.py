@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .bodies import Message, Reply, TurnCall, TurnRequest
+from .bodies import Message, Reply
 from .kinds import (
     ID_BYTES,
     MAX_INTEGER,
@@ -52,26 +52,23 @@ def _common_message(value: list[Any], size: int) -> Envelope | None:
                     Message(kind, correlation, name, entity_id, method, left, None, payload))
 
 
-def _common_invoke(value: list[Any]) -> TurnRequest | None:
-    _, _, _, turn, activation, name, entity_id, concurrent, items = value
+def _common_invoke(value: list[Any]) -> tuple[Any, ...] | None:
+    """Returns the fields of a TurnRequest. Plain tuples and lists are faster to make and read."""
+    _, _, _, turn, activation, name, entity_id, concurrent, calls = value
     if not (type(turn) is type(activation) is int and turn >= 0 and activation >= 0
             and type(name) is str and name.isascii() and 0 < len(name) <= TYPE_BYTES
             and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
-            and type(concurrent) is bool and type(items) is list and items):
+            and type(concurrent) is bool and type(calls) is list and calls):
         return None
-    calls = []
-    for item in items:
-        if type(item) is not list or len(item) != 5:
-            return None
-        port, method, left, headers, payload = item
-        if not (type(method) is str and method.isascii() and len(method) <= METHOD_BYTES
+    for call in calls:
+        port, method, left, headers, payload = call
+        if not (type(call) is list
+                and type(method) is str and method.isascii() and len(method) <= METHOD_BYTES
                 and type(left) is int and 0 <= left <= TIME_LEFT_MS and type(payload) is bytes
                 and (headers is None or type(headers) is dict)
                 and (port is None or _is_port_or_generation(port, 2))):
             return None
-        calls.append(_new(TurnCall, item))
-    return _new(TurnRequest,
-                (turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0))
+    return turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0
 
 
 def _is_port_or_generation(value: Any, length: int) -> bool:

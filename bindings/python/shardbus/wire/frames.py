@@ -9,7 +9,7 @@ from typing import Any
 import msgpack
 
 from . import exact_values
-from .bodies import TurnRequest, parse
+from .bodies import parse
 from .fast_path import _common_envelope, _common_invoke
 from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
 from .values import as_correlation, as_int, as_list
@@ -18,7 +18,7 @@ _REPLY = b"\x94\x03\x00"  # four elements, kind 3, no flags
 _INVOKE = b"\x99\x4a\x00\xc0"  # nine elements, kind 74, no flags, no correlation
 
 
-class Invokes(list[tuple[TurnRequest, int]]):
+class Invokes(list[tuple[tuple[Any, ...], int]]):
     """Consecutive invokes of one frame, each with its size."""
 
 

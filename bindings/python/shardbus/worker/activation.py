@@ -81,7 +81,7 @@ class Activation:
             return self.place(kind.on_activate[0]) if kind.on_activate else LINK, self._resume
         if not turn.is_invoke:
             return LINK if active and not turn.dormancy else THREAD, self.start
-        method = turn.calls[0].method
+        method = turn.method
         if not kind.has_handler(method):
             return LINK, refuse_method
         if not self.pinned:

@@ -220,6 +220,7 @@ class EntityClass:
         self._validates = validate
         self.durability = options or durability.Durability()
         self.durability.check_class(cls)  # it may be a subclass of the decorated one
+        self.version = self.durability.version
         self.durable = self.durability.durable
         self.events: EventCodec | None = None  # built on first use, from a bound method
         self.cls = cls

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from .. import wire
@@ -21,10 +22,11 @@ class Changes:
         self.state: bytes | None = None
         self.events: list[bytes] = []
         self.erase = False
-        self.tells: list[tuple[Any, ...]] = []
-        self.reminders: list[tuple[Any, ...]] = []
-        self.replies: list[tuple[int, int, int, bytes]] = []  # to the ports of other turns
-        self.effects: list[bytes] = []  # EFFECT envelopes
+        # Most turns have none of these, so `add` makes the lists.
+        self.tells: Sequence[Any] = ()
+        self.reminders: Sequence[Any] = ()
+        self.replies: Sequence[Any] = ()  # to the ports of other turns
+        self.effects: Sequence[bytes] = ()  # EFFECT envelopes
         self.passivates = False
         self._size = _ITEM_OVERHEAD
 
@@ -35,6 +37,12 @@ class Changes:
             raise TooLarge(f"the state, events and messages of one handler have {total} bytes, "
                            f"limit {CHANGES_BYTES}; split the entity or the work")
         self._size = total
+
+    def add(self, field: str, item: object, size: int) -> None:
+        self.reserve(size)
+        if not getattr(self, field):
+            setattr(self, field, [])
+        getattr(self, field).append(item)
 
     def encode(self, version: int) -> bytes | None:
         lists = self.events or self.tells or self.reminders or self.replies

@@ -6,7 +6,7 @@ import abc
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from .. import clock
+from .. import clock, wire
 from .executor import Executor
 from .reports import FAILED, REFUSED, SKIPPED
 from .turn import Slot, Turn
@@ -50,7 +50,7 @@ class Delivery(abc.ABC):
 
     def may_start(self, turn: Turn, now: float) -> bool:
         # Tells go on: the node may be withholding credit until they are handled.
-        if self._session.answers.full and any(call.correlation is not None for call in turn.calls):
+        if self._session.answers.full and any(call[wire.PORT] is not None for call in turn.calls):
             return False
         return now < self._session.lease_until or turn.reason == "moved"
 
@@ -99,7 +99,7 @@ class Delivery(abc.ABC):
                 slot.put_back(turn)
                 context._interrupted = True
                 self._skip_unstarted(slot)
-            elif turn.is_invoke and not turn.drop_expired(now):
+            elif now >= turn.earliest and not turn.drop_expired(now):
                 self._report(turn, turn.outcome)
             elif self.may_start(turn, now):
                 self._start(turn)
@@ -116,7 +116,10 @@ class Delivery(abc.ABC):
         turn.slot.running.add(turn)
         turn.slot.starting = turn
         self.unclaimed[turn] = True
-        turn.plan()
+        subject = turn.subject
+        place = turn.place = subject.kind.places.get(turn.method)
+        if place is None or subject.entity is None or subject.pinned or turn.taken is None:
+            turn.plan()
         self._executor.run(turn)
 
     def _withdraw(self, turn: Turn) -> bool:

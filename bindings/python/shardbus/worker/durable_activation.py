@@ -36,7 +36,7 @@ class DurableActivation(Activation):
     def plan(self, turn: Turn) -> Plan:
         if self.entity is None and turn.reason is None:
             return LINK if self._state is None else THREAD, self.start
-        if turn.is_invoke and turn.calls[0].method == SAVE_METHOD:
+        if turn.is_invoke and turn.method == SAVE_METHOD:
             return LOOP if self.place("save") is LOOP else LINK, self._save
         return super().plan(turn)
 

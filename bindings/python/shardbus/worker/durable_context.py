@@ -80,8 +80,8 @@ class DurableContext(Context):
         checks.text("reminder name", name, 0, TIMER_NAME_BYTES)
         with self._emitting, self._lock:
             changes = self._turn_for("change a reminder", writes=False).changes
-            changes.reserve(len(name.encode()) + len(method.encode()) + len(payload))
-            changes.reminders.append((what, name.encode(), delay_ms, period_ms, method, payload))
+            changes.add("reminders", (what, name.encode(), delay_ms, period_ms, method, payload),
+                        len(name.encode()) + len(method.encode()) + len(payload))
 
     # --- which turn ---
 
@@ -90,10 +90,9 @@ class DurableContext(Context):
         scope = SCOPE.get()
         if scope in self._open:
             return scope
-        if len(self._open) != 1:
-            return None
-        (turn,) = self._open
-        return turn if turn.writes or isinstance(scope, _EntityCaller) else None
+        turns = [*self._open]  # a copy, because a turn starts without the lock
+        usable = len(turns) == 1 and (turns[0].writes or isinstance(scope, _EntityCaller))
+        return turns[0] if usable else None
 
     def _turn_for(self, action: str, writes: bool) -> DurableTurn:
         self._refuse_in_apply(action)
@@ -126,8 +125,8 @@ class DurableContext(Context):
             if turn is None or self._discarded:
                 return False
             head = (call.type, call.id, call.method, call.headers)
-            turn.changes.reserve(len(wire.pack(head)) + len(call.payload))
-            turn.changes.tells.append((*head, call.payload))
+            turn.changes.add("tells", (*head, call.payload),
+                             len(wire.pack(head)) + len(call.payload))
             return True
 
     def _fence(self, call: Call, caller: object) -> Call:
@@ -147,8 +146,7 @@ class DurableContext(Context):
         with self._lock:
             turn = self._turn()
             if turn is not None:
-                turn.changes.reserve(len(envelope))
-                turn.changes.effects.append(envelope)
+                turn.changes.add("effects", envelope, len(envelope))
             elif not self._rolled_back:
                 super()._send_effect(envelope)
 
@@ -157,7 +155,7 @@ class DurableContext(Context):
         with self._lock:
             turn = self._turn()
             if turn is None or port not in turn.answers:
-                turn = next((other for other in self._open if port in other.answers), turn)
+                turn = next((other for other in [*self._open] if port in other.answers), turn)
             unsaved = turn is None or (turn.sealed and turn.writes)
             reveals_state = answer[0] in (0, Rejected.code)
             if unsaved and reveals_state and not (self._rolled_back or self._discarded):
@@ -220,9 +218,7 @@ class _EntityCaller(Scope):
         with self._scoped():
             self.context._worker.tell(*arguments)
 
-    # They leave the scope to `_stamped`.
-    ask_future = Caller.ask_future
-    ask_async = Caller.ask_async
+    ask_future = Caller.ask_future  # which leaves the scope to `_stamped`
 
     def _stamped(self, call: Call, waits: bool) -> Call:
         with self._scoped():

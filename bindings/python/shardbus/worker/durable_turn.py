@@ -25,30 +25,27 @@ _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
 
 class DurableTurn(Turn):
-    __slots__ = ("changes", "answers", "writes", "sealed", "failure", "declined", "_single")
+    __slots__ = ("changes", "answers", "writes", "failure", "declined", "_single")
 
     durable = True
     context: DurableContext
 
-    def __init__(self, owner: Delivery, slot: Slot, request: wire.TurnRequest, size: int,
+    def __init__(self, owner: Delivery, slot: Slot, request: tuple[Any, ...], size: int,
                  arrival: int, now: float) -> None:
         Turn.__init__(self, owner, slot, request, size, arrival, now)
-        calls = request.calls
         self.changes = Changes()
         self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have ports
-        self.writes = not calls or calls[0].method not in slot.activation.kind.read_only
-        self.concurrent &= not self.writes
-        self.sealed = False  # the entity's state is final for this run
+        self.writes = self.method not in self.subject.kind.read_only
+        self.concurrent = self.concurrent and not self.writes
         self.failure: Failure | None = None  # set although nothing may have been raised
         self.declined = False  # it was rejected or cancelled
-        self._single = len(calls) == 1 and calls[0].method not in slot.activation.kind.batch_limits
+        self._single = self.is_invoke and self.taken is not None
 
     def admit(self) -> bool:
         if not Turn.admit(self):
             return False
-        with self.context._lock:
-            self.context._open[self] = None
-            self.sealed = False
+        self.sealed = False
+        self.context._open[self] = None
         if len(self.calls) > 1:  # a failure must answer those of later runs too
             self._expect_answers()
         return True
@@ -60,7 +57,7 @@ class DurableTurn(Turn):
     def _expect_answers(self) -> None:
         with self.context._lock:
             for call in self.calls:
-                if type(port := call.correlation) is list:
+                if type(port := call[wire.PORT]) is list:
                     self.answers.setdefault((port[0], port[1]))
 
     def holds(self, call: Call, caller: object) -> bool:
@@ -73,8 +70,7 @@ class DurableTurn(Turn):
         if port not in self.answers:
             if answer[0] == Rejected.code and not self.context._worker._session.has_calls:
                 answer = (InvalidArgument.code, answer[1].partition(b"\0")[0])
-            self.changes.reserve(len(answer[1]))
-            self.changes.replies.append((*port, *answer))
+            self.changes.add("replies", (*port, *answer), len(answer[1]))
         elif self.answers[port] is None:
             self.answers[port] = answer
             if answer[0] not in (0, NoReply.code):  # a dropped port is no decision to fail
@@ -85,7 +81,7 @@ class DurableTurn(Turn):
         return sum(map(bool, (self.reply, *self.answers.values()))) + len(self.changes.replies)
 
     def call_failed(self, answer: Answer) -> None:
-        if self._single:
+        if self._single and self.method not in self.subject.kind.batch_limits:
             self.declined = answer[0] == Rejected.code
             self.spoil(answer[1].partition(b"\0")[0].decode(),
                        FAILED if answer[0] == HandlerFailed.code else REFUSED)
@@ -150,10 +146,6 @@ class DurableTurn(Turn):
     async def _save_awaited(self, state: Any) -> None:
         self.context._journal.save(await self.result_of(state), self.changes)
 
-    def done(self, result: Failure | bytes | None) -> None:
-        self.sealed = True
-        Turn.done(self, result)
-
     def _note(self, failure: Failure) -> None:
         super()._note(failure)
         self.calls = ()
@@ -170,20 +162,20 @@ class DurableTurn(Turn):
                 context._stopped = True
                 context._fail_late_answers()
             context._open.pop(self, None)
-        answers = self.answers
-        self.answers, self.changes = {}, _REPORTED  # tasks may keep the turn for long
+        answers, self.changes = self.answers, _REPORTED  # tasks may keep the turn for long
         if self.reason is not None or context._discarded:
             context._journal.release()
         if context._discarded:
             return data
         if outcome == DONE and self.failure is None:
-            data = changes.encode(self.subject.kind.durability.version)
-            context._journal.revision += changes.erase
-            context._interrupted |= changes.erase or changes.passivates
+            data = changes.encode(self.subject.kind.version)
+            if changes.erase or changes.passivates:
+                context._journal.revision += changes.erase
+                context._interrupted = True
             for effect in changes.effects:
                 session.send(effect)
             if self.reply is not None and session.state == "open":
-                session.outbox.answer_now(session.outbox.pack(self.reply))
+                session.outbox.send_now(session.outbox.pack(self.reply))
         else:
             if self.reply is not None:
                 answers.setdefault(tuple(self.reply[2]))
@@ -191,7 +183,9 @@ class DurableTurn(Turn):
             answers = {port: answer if answer and answer[0] else failed
                        for port, answer in answers.items() if outcome != INACTIVE}
             answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
-        for port, answer in answers.items():
-            if answer is not None and session.state == "open":
-                session.outbox.answer_now(replies.encode_answer(port, answer))
+        if answers:
+            self.answers = {}
+            for port, answer in answers.items():
+                if answer is not None and session.state == "open":
+                    session.outbox.send_now(replies.encode_answer(port, answer))
         return data

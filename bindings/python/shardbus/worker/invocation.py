@@ -38,7 +38,7 @@ _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # since Python 3.11
 
 def too_late(calls: Iterable[wire.TurnCall], text: str) -> ShardbusError:
     """The node would replay a timeout to each retry of an operation, but not "not delivered"."""
-    retried = any(call.headers and call.headers.get("op") for call in calls)
+    retried = any(call[wire.HEADERS] and call[wire.HEADERS].get("op") for call in calls)
     return Expired(text) if retried else Timeout(text)
 
 
@@ -58,6 +58,7 @@ async def invoke(turn: Turn) -> None:
         return
     activation, calls = turn.subject, turn.taken
     _, name, _, headers, payload = calls[0]
+    turn.context._sender = turn.sender
     ran, arguments, batch = False, None, None
     try:
         if activation.entity is None or turn.aborted:
@@ -106,7 +107,7 @@ async def invoke(turn: Turn) -> None:
 
 
 async def refuse_method(turn: Turn) -> None:
-    turn.open_ports()[0].fail(NoSuchMethod(turn.taken[0].method))
+    turn.open_ports()[0].fail(NoSuchMethod(turn.method))
     _note_refused_tells(turn)
 
 
@@ -122,7 +123,7 @@ async def _activate(turn: Turn, method: str) -> None:
 
 def _failed(turn: Turn, error: BaseException, mismatch: str | None, ran: bool) -> Failure | None:
     """Answers the calls. `ran` is false if the handler cannot have changed anything."""
-    context, name = turn.context, turn.taken[0].method
+    context, name = turn.context, turn.method
     active = turn.subject.entity is not None
     refusal = DecodeFailed(f"{name}: {mismatch}") if mismatch else _refusal(turn, error)
     if isinstance(refusal, Rejected):
@@ -157,7 +158,7 @@ def _refusal(turn: Turn, error: BaseException) -> ShardbusError | None:
 def _note_refused_tells(turn: Turn) -> None:
     for error in filter(None, (port._refusal for port in turn.ports)):
         if isinstance(error, (NoSuchMethod, DecodeFailed)):
-            LOG.warning("%s: the tell %r cannot run: %r", turn.subject, turn.taken[0].method, error)
+            LOG.warning("%s: the tell %r cannot run: %r", turn.subject, turn.method, error)
         turn.refused_tells += (replies.encode_answer(None, replies.answer_of(error)),)
 
 
@@ -166,7 +167,7 @@ def _decode_batch(turn: Turn, binding: Binding) -> dict[ReplyPort, Any]:
     payloads = {}
     for call, port in zip(turn.taken, turn.open_ports()):
         try:
-            payloads[port] = binding.item(unpack(call.payload))
+            payloads[port] = binding.item(unpack(call[wire.PAYLOAD]))
         except DecodeFailed as error:
             port.fail(error)
     return payloads

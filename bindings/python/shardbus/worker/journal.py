@@ -17,7 +17,7 @@ _IN_PATCHER = b"the patcher has the stored state"
 
 class Journal:
     __slots__ = ("_kind", "_options", "_entity", "revision", "_state_revision", "_stored",
-                 "applier", "_patches", "_patcher")
+                 "applier", "_patches", "_patcher", "_is_state")
 
     def __init__(self, kind: EntityClass, revision: int, state_revision: int,
                  patches: bool = False) -> None:
@@ -25,6 +25,7 @@ class Journal:
         self._patcher: Patcher | None = None
         self._kind = kind
         self._options = kind.durability
+        self._is_state = kind.durability.persistence == "state"
         self._entity: Any = None  # once it is recovered
         self.revision = revision
         self._state_revision = state_revision
@@ -36,7 +37,7 @@ class Journal:
         codec = self._kind.state.codec(entity)
         if version != self._options.version:
             state = codec.pack(self._upgrade(entity, "state", version, state))
-        elif self._options.persistence == "state":
+        elif self._is_state:
             self._stored = state
         return codec.load(entity, state)
 
@@ -51,7 +52,7 @@ class Journal:
                 event = codec.upgraded(self._upgrade(entity, "event", version, data))
             self._apply(entity, event)
         self._entity = entity
-        if self._options.persistence == "state":
+        if self._is_state:
             self._patcher = self._kind.state.patcher(entity)
 
     def record(self, event: object, changes: Changes) -> Any:
@@ -70,7 +71,7 @@ class Journal:
         self._apply(self._entity, event)
 
     def needs_state(self) -> bool:
-        return (self._options.persistence == "state"
+        return (self._is_state
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
@@ -81,7 +82,7 @@ class Journal:
         if data == self._stored:
             return
         changes.reserve(len(data) - len(changes.state or b""))
-        if self._options.persistence == "state":
+        if self._is_state:
             self.revision += changes.state is None
             self._stored = data
         changes.state, self._state_revision = data, self.revision

@@ -84,7 +84,7 @@ class ShardDelivery(Delivery):
             if value.kind == wire.Kind.TELL:
                 port, left = None, 0
             if value.type in self._protocol.classes:
-                call = wire.TurnCall(port, value.method, left, value.headers, value.payload)
+                call = (port, value.method, left, value.headers, value.payload)
                 self._put(self._slot(value.type, value.id), size, arrival, calls=[call])
                 return
             if port is not None:
@@ -144,7 +144,7 @@ class ShardDelivery(Delivery):
             self._protocol.answers_dropped(turn.held_answers)
         elif turn.is_invoke:
             if outcome == EXPIRED:  # with the code of the node's own timer, whichever comes first
-                context._fail(turn.calls[0].correlation,
+                context._fail(turn.calls[0][wire.PORT],
                               Timeout("the deadline passed before the handler started"))
             turn.close(outcome, self._session)
             self._protocol.credit.finished(turn.size)

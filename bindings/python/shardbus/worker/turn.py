@@ -26,6 +26,8 @@ from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 if TYPE_CHECKING:
     from .delivery import Delivery
 
+_set_scope = SCOPE.set
+_NO_CALL = (None, "", 0, None, b"")
 SMALL_REPLY_BYTES = 256  # a larger one counts against the backlog of answers at once
 
 
@@ -89,11 +91,12 @@ class Turn(Scope):
     """
 
     __slots__ = ("_owner", "slot", "subject", "size", "arrival", "received", "calls", "state",
-                 "reason", "concurrent", "started", "outcome", "data", "_earliest", "taken",
+                 "reason", "concurrent", "started", "outcome", "data", "earliest", "taken",
                  "dormancy", "state_limit", "place", "_work", "urgent", "paused", "ports", "reply",
-                 "aborted", "refused_tells")
+                 "aborted", "refused_tells", "method", "sealed")
+    place: Any
 
-    def __init__(self, owner: Delivery, slot: Slot, request: wire.TurnRequest, size: int,
+    def __init__(self, owner: Delivery, slot: Slot, request: tuple[Any, ...], size: int,
                  arrival: int, now: float) -> None:
         self._owner = owner
         self.slot = slot
@@ -101,29 +104,36 @@ class Turn(Scope):
         self.size = size
         self.arrival = arrival
         self.received = now
-        (self.number, _, _, _, concurrent, self.calls, self.state, self.reason, self.dormancy,
+        (self.number, _, _, _, concurrent, calls, self.state, self.reason, self.dormancy,
          self.state_limit) = request
         self.context = subject.context
         self.gate = slot.gate
         # A class without such marks was not written for overlap, whatever the node assumes.
         self.concurrent = concurrent and slot.gate is not None
-        self.is_invoke = len(self.calls) > 0
+        self.calls: Sequence[wire.TurnCall] = calls
+        self.is_invoke = len(calls) > 0
+        address, self.method, left, self.headers, _ = calls[0] if calls else _NO_CALL
+        self.sender = address[0] if type(address) is list else None
+        self.deadline = self.earliest = now + left / 1000 if left else math.inf
+        self.taken: Any = calls  # those of the current run
+        if len(calls) > 1:  # `drop_expired` and `plan` have to look at them
+            self.taken, self.earliest = None, -math.inf
         self.urgent = self.reason == "moved"  # it must run even if all handler threads are stuck
         self.aborted = False  # nobody waits for its replies any more
         self.refused_tells: tuple[bytes, ...] = ()  # ERROR envelopes, which let the node count them
-        cancellable = subject.kind.cancellable
-        self.signal = (CancelSignal() if cancellable and self.calls
-                       and self.calls[0].method in cancellable else None)
+        self.signal = CancelSignal() if self.method in subject.kind.cancellable else None
         self.started = False  # whether it has run once
         self.outcome = EXPIRED  # until then
         self.data: bytes | None = None
         self.reply: tuple[Any, ...] | None = None  # an envelope that leaves with the report
+        self.sealed = False  # the entity's state is final for this run
         self.ports: Sequence[ReplyPort] = ()
         self.paused: tuple[Steps, contextvars.Context] | None = None  # on its way to `place`
-        self.runner = self.headers = self.sender = self.port = None
+        self.runner = self.port = self.message_id = None
+        self._work: Callable[[Turn], Any] | None = None  # instead of a handler
 
     def deadline_of(self, call: wire.TurnCall) -> float:
-        return self.received + (call.time_left_ms or math.inf) / 1000
+        return self.received + (call[wire.TIME_LEFT] or math.inf) / 1000
 
     def drop_expired(self, now: float) -> bool:
         """Answers each late call. False if none is left, which the outcome tells the node."""
@@ -133,35 +143,27 @@ class Turn(Scope):
         if len(kept) < len(self.calls) and (kept or self.started):
             for call in self.calls:
                 if now >= self.deadline_of(call):
-                    self.context._fail(call.correlation, too_late(
+                    self.context._fail(call[wire.PORT], too_late(
                         [call], "the deadline passed before the handler started"))
             self.calls = kept
+        self.taken = None
         return bool(kept)
 
     def plan(self) -> None:
-        """Chooses the calls of the next run, and where it begins."""
-        subject, calls, place = self.subject, self.calls, None
-        self.deadline = self._earliest = math.inf
-        self.message_id = self._work = None
-        if calls:
-            address, method, left, self.headers, _ = calls[0]
-            self.context._sender = self.sender = address[0] if type(address) is list else None
-            place = subject.kind.places.get(method)
-            if len(calls) > 1:
-                calls = calls[:subject.kind.batch_limits.get(method, 1)]
-                self.deadline = max(map(self.deadline_of, calls))
-                self._earliest = min(map(self.deadline_of, calls))
-            elif left:
-                self.deadline = self._earliest = self.received + left / 1000
+        """Chooses the calls of the next run, and where it begins, unless both are obvious."""
+        if self.taken is None:
+            address, self.method, _, self.headers, _ = self.calls[0]
+            self.sender, self.message_id = address[0] if type(address) is list else None, None
+            self.taken = self.calls[:self.subject.kind.batch_limits.get(self.method, 1)]
+            self.deadline = max(map(self.deadline_of, self.taken))
+            self.earliest = min(map(self.deadline_of, self.taken))
         elif self.state is not None:
-            subject.restore(self.state)
-        if place is None or subject.entity is None or subject.pinned:
-            place, self._work = subject.plan(self)
-        self.taken, self.place = calls, place
+            self.subject.restore(self.state)
+        self.place, self._work = self.subject.plan(self)
 
     def abort(self) -> None:
         self.aborted = True
-        self._earliest = -math.inf  # so that it is not admitted if it waits for a thread
+        self.earliest = -math.inf  # so that it is not admitted if it waits for a thread
         if self.signal is not None:
             self.signal.set()
 
@@ -176,7 +178,7 @@ class Turn(Scope):
     def may_return(self) -> bool:
         """Whether a leaving worker may pass it on. A handler may be waiting for a chained call."""
         return (self.is_invoke and not self.started and self.context._activation is not None
-                and "$chain" not in (self.calls[0].headers or ()))
+                and "$chain" not in (self.calls[0][wire.HEADERS] or ()))
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         """Sends what must precede the report, and returns the report's data."""
@@ -198,7 +200,7 @@ class Turn(Scope):
             return paused
         variables = isolated(subject.variables) if subject.mutable else subject.variables.copy()
         if self.context._activation is not None:
-            variables.run(SCOPE.set, self)
+            variables.run(_set_scope, self)
         steps = invoke(self) if self._work is None else self._perform(self._work)
         if self.gate is not None and self.place in (LOOP, THREAD):
             return self.gate.guard(steps), variables  # type: ignore[return-value, unused-ignore]
@@ -217,7 +219,7 @@ class Turn(Scope):
         """Checks everything again, since the turn may have waited for a thread."""
         now, owner = clock.now(), self._owner
         skipped = (self.context._interrupted or self.slot.failed) and self.must_skip()
-        if now < self._earliest and not skipped and owner.may_start(self, now):
+        if now < self.earliest and not skipped and owner.may_start(self, now):
             return owner.unclaimed.pop(self, False)
         self.runner = None
         owner.post(types.MethodType(owner.not_admitted, self))
@@ -245,11 +247,11 @@ class Turn(Scope):
     def open_ports(self) -> Sequence[ReplyPort]:
         """They are made on demand, since most handlers only return a value."""
         if not self.ports:
-            self.ports = [ReplyPort(self.context, call.correlation) for call in self.taken]
+            self.ports = [ReplyPort(self.context, call[wire.PORT]) for call in self.taken]
         return self.ports
 
     def answer(self, value: object) -> None:
-        address = self.taken[0][0]
+        address = self.taken[0][wire.PORT]
         if address is not None:
             payload = pack(value)
             if len(payload) <= SMALL_REPLY_BYTES and len(self.calls) == 1:
@@ -284,8 +286,9 @@ class Turn(Scope):
 
     def done(self, result: Failure | bytes | None) -> None:
         self.runner = self.port = self.state = None
-        self.started, self.calls = True, self.calls[len(self.taken):]
-        self.taken = self.ports = ()
+        self.calls = () if self.taken is self.calls else self.calls[len(self.taken):]
+        self.started, self.taken, self.ports, self.earliest = True, None, (), -math.inf
+        self.sealed = True
         if result is not None and isinstance(result, Failure):
             self._note(result)
         elif self.outcome != FAILED:

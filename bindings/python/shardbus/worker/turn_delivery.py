@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import functools
 import logging
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from .. import clock, wire
 from .delivery import Delivery
@@ -41,14 +41,14 @@ class TurnDelivery(Delivery):
         self.flush = self._reports.flush
         self.parts = Parts(session)
 
-    def put(self, requests: list[tuple[wire.TurnRequest, int]], first_arrival: int) -> None:
+    def put(self, requests: list[tuple[Any, int]], first_arrival: int) -> None:
         """Takes turns with their sizes. One for an idle entity starts without being queued."""
         now, session = clock.now(), self._session
         unhindered = not (self._protocol.leaving or session.answers.full) and session.leased(now)
         for arrival, (request, size) in enumerate(requests, first_arrival):
             if self.parts.received:
-                request = self.parts.complete(request)
-            slot = self._slots.get(request.activation) or self._new_slot(request, size)
+                request = self.parts.complete(wire.TurnRequest(*request))
+            slot = self._slots.get(request[1]) or self._new_slot(wire.TurnRequest(*request), size)
             if slot is None:
                 continue
             form = DurableTurn if slot.activation.kind.durable else Turn
@@ -131,9 +131,10 @@ class TurnDelivery(Delivery):
             for error in turn.refused_tells:
                 session.answer(error, clock.now())
         data = turn.close(outcome, session)
-        if data and turn.durable:
+        if data and len(data) > session.payload_limit and turn.durable:
             data = self.parts.send_excess(number, data)
-        elif turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES:
+        elif (turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES
+              and not turn.durable):
             sent = functools.partial(reports.add, (number, DONE, b""), 0)
             self.parts.send_state(number, data, sent)
             return

@@ -43,6 +43,7 @@ class Credit:
         self._due = (self._window[0] + self._step[0], self._window[1] + self._step[1])
         self._by_window = list(self._window)
         self._by_backlog = list(backlog)
+        self._withheld = False  # the backlog allows less than the window
 
     def received(self, count: int, size: int) -> None:
         self._by_window[0] += count
@@ -50,16 +51,15 @@ class Credit:
         self._renew()
 
     def finished(self, size: int) -> None:
-        limit, window = self._by_backlog, self._by_window
-        was_limiting = limit[0] < window[0] or limit[1] < window[1]
-        limit[0] += 1
-        limit[1] += size
-        if was_limiting:
+        self._by_backlog[0] += 1
+        self._by_backlog[1] += size
+        if self._withheld:
             self._renew()
 
     def _renew(self) -> None:
         count = min(self._by_window[0], self._by_backlog[0])
         total = min(self._by_window[1], self._by_backlog[1])
+        self._withheld = [count, total] != self._by_window
         if count >= self._due[0] or total >= self._due[1]:
             self._due = (count + self._step[0], total + self._step[1])
             self._session.send(wire.envelope(wire.Kind.CREDIT, count, total))
