@@ -41,6 +41,7 @@ class Slow:
         assert not self.ended
         self.now += 0.003
         self.received += 1
+        return 0
 
     def disconnected(self, _now):
         self.ended = True

@@ -154,7 +154,7 @@ class Caller:
 
     def _own_link(self) -> Link:
         link = self.link
-        return self._link_after_fork() if link.inherited else link
+        return link if link.pid == os.getpid() or link.pid is None else self._link_after_fork()
 
     def _link_after_fork(self) -> Link:
         raise Stopped("a worker does not run in a forked child; use shardbus.connect there")

@@ -36,7 +36,7 @@ class LoopDriver:
         self.loop = loop
         self._step = step  # returns whether another one is due
         self._stepping = threading.Lock()
-        self._stepped = False
+        self._stepped = self._scheduled = False
         self._ended = threading.Event()
         self._variables = contextvars.Context()
         self._pid = os.getpid()
@@ -62,7 +62,9 @@ class LoopDriver:
         """Returns false unless it is called on the loop."""
         if asyncio._get_running_loop() is not self.loop or self._ended.is_set():
             return False
-        self.loop.call_soon(self._run, False, context=self._variables)
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._run, False, context=self._variables)
         return True
 
     def _attach(self) -> None:
@@ -76,6 +78,7 @@ class LoopDriver:
             self._close()
 
     def _run(self, readable: bool = True) -> None:
+        self._scheduled &= readable
         if self._pid != os.getpid():  # the sockets belong to the parent
             return
         with self._stepping:

@@ -15,7 +15,7 @@ from .handshake import FAILED, Handshake, Next
 from .mechanism_probe import MechanismProbe
 from .poller import Poller, is_readable
 from .resolver import Resolver
-from .session import Session
+from .session import SLICE, Session
 
 LOG = logging.getLogger("shardbus")
 
@@ -61,7 +61,7 @@ class Dealer:
         broken = self._monitor in ready and self._take_events()
         if self._socket in ready or broken:
             rejection = self.session.rejection
-            self._drain(LAST_TURN_SECONDS if broken else TURN_SECONDS)
+            self._drain(broken)
             if self.session.state == "open":
                 self._dialer.succeeded()
             elif self.session.rejection is not rejection:
@@ -169,15 +169,13 @@ class Dealer:
             self._socket.close(linger=linger_ms)
             self._socket = self._monitor = None
 
-    def _drain(self, seconds: float) -> None:
-        now = clock.now()
-        end = now + seconds
-        while now < end and is_readable(self._socket):
-            parts = self._socket.recv_multipart(_DONTWAIT)
-            now = clock.now()
-            self.session.receive(parts, now)
-        if now >= end:
-            self._poller.used.add(self._socket)
+    def _drain(self, broken: bool) -> None:
+        end, count = clock.now() + (LAST_TURN_SECONDS if broken else TURN_SECONDS), 0
+        while is_readable(self._socket):
+            if clock.now() >= end or (count >= SLICE and not broken):
+                self._poller.used.add(self._socket)
+                return
+            count += self.session.receive(self._socket.recv_multipart(_DONTWAIT), clock.now())
 
     def _take_events(self) -> bool:
         """Reads what happened to the connection; whether it broke or was refused.

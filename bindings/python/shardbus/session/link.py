@@ -51,7 +51,7 @@ class Link(threading.Thread):
         self.session = session
         self.queue = SendQueue(self)
         self.timer_bytes = 0  # payloads that timers hold
-        self._pid: Optional[int] = None  # of the process that started it
+        self.pid: Optional[int] = None  # of the process that started it
         self._green = ""
         self._settled = threading.Event()
         self._opened = self._closed = False
@@ -81,14 +81,14 @@ class Link(threading.Thread):
         # Only now, so that a worker may be created before a fork and started after it.
         self._poller = Poller()
         self._zmq = zmq.Context()  # of our own: a shared one could be terminated by others
-        self._pid, self._green = os.getpid(), green_threads()
+        self.pid, self._green = os.getpid(), green_threads()
         final_flush.LINKS.add(self)
         super().start()
 
     @property
     def inherited(self) -> bool:
         """True in a forked child, which lacks the thread and must not touch the sockets."""
-        return self._pid != os.getpid() and self._pid is not None
+        return self.pid != os.getpid() and self.pid is not None
 
     def runs(self) -> bool:
         """Whether it was started and has not ended.

@@ -118,7 +118,9 @@ class SendQueue:
                     return
             if full:
                 raise self._overloaded()
-            call = self._accept(call)
+            self._bytes_in += len(call.payload)
+            if call.done is None:
+                call = call.in_batch(self.tells.accept())
         self._link.call(call)
 
     def cancel(self, handle: AskHandle) -> None:
@@ -182,7 +184,8 @@ class SendQueue:
                 if first is None or self._is_full(first[1]):
                     return
                 del self._blocked[first[0]]
-                self._link.call(self._accept(first[1]))
+                self._bytes_in += len(first[1].payload)
+                self._link.call(first[1].in_batch(self.tells.accept()))
                 first[0].end(None)
 
     def withdraw(self, waiting: WaitingTell) -> None:
@@ -229,12 +232,6 @@ class SendQueue:
         count, size = self._load
         return Overloaded(f"{count} messages of {size} bytes wait to be sent already: wait for "
                           "answers, use tell_wait, or raise max_waiting or max_waiting_bytes")
-
-    def _accept(self, call: Call) -> Call:
-        if call.done is None:
-            call = call.in_batch(self.tells.accept())
-        self._bytes_in += len(call.payload)
-        return call
 
     def pass_on(self, call: Call, following: collections.deque[Any]) -> None:
         """On the link's thread. After an ask, the session may take more from `following`."""

@@ -34,6 +34,9 @@ LEAVE_PATIENCE = 2.0  # seconds in which a node that said goodbye answers what i
 SILENT_PINGS = 4
 LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew it
 MAX_WAITING_BYTES = 256 << 20
+# Envelopes that are read before their results are sent. With more, all asks in flight travel as one
+# group, and client, worker and database take turns instead of working at the same time.
+SLICE = 64
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
@@ -50,7 +53,7 @@ class Settings(NamedTuple):
     cluster: str = ""
     types: tuple = ()  # of (name, shard_count)
     credit: tuple = (0, 0)
-    max_batch: int = 256
+    max_batch: int = SLICE
     max_waiting: int = 4096  # messages without credit or session
     addresses: tuple = ()  # of nodes, tried in turn
     first: int = 0  # where in `addresses` to begin; taken modulo their number
@@ -289,17 +292,18 @@ class Session:
             self._sent_at = self._ticked_at  # the driver ticks before it sends
         return frames
 
-    def receive(self, parts: list, now: float) -> None:
-        """Takes one ZeroMQ message."""
-        self._heard_at = now
+    def receive(self, parts: list, now: float) -> int:
+        """Takes one ZeroMQ message, and returns how many plain replies or invokes it had."""
+        self._heard_at, count = now, 0
         if len(parts) == 2 and not parts[0]:
             parts = parts[1:]
         if len(parts) != 1:
             self.counters["bad_frame"] += 1
-            return
+            return 0
         # A worker needs each reply's envelope, for its credit.
         is_client = self.settings.role == "client"
         for item in wire.read_frame(parts[0], runs=is_client, invokes=not is_client):
+            count += len(item) if isinstance(item, list) else 0
             if type(item) is list:
                 self._take_replies(item)
             elif type(item) is wire.Invokes:
@@ -310,6 +314,7 @@ class Session:
             else:
                 self._take(item, now)
         self._leave_if_done(now)
+        return count
 
     # --- greeting ---
 

@@ -177,7 +177,7 @@ def unpack(data: bytes) -> Any:
         return None
     try:
         try:
-            return msgpack.unpackb(data, raw=False, strict_map_key=False)
+            return msgpack.unpackb(data, strict_map_key=False)
         except TypeError:  # an array or map as a key; the hook would slow down all other values
             return msgpack.unpackb(
                 data, raw=False, strict_map_key=False,

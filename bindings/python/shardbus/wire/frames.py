@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterator
 from typing import Any
 
@@ -74,29 +73,33 @@ def read_frame(frame: bytes, runs: bool = False, invokes: bool = False) -> Itera
 
 def _read_replies(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
     """Returns the plain replies that begin at `start`, and the offset behind them."""
-    replies = []
-    with contextlib.suppress(Exception):  # the full parser tells what is wrong
-        while frame.startswith(_REPLY, start):
-            reply = unpacker.unpack()
-            end = unpacker.tell()
+    replies, unpack, tell = [], unpacker.unpack, unpacker.tell
+    try:
+        while frame[start:start + 3] == _REPLY:
+            reply = unpack()
+            end = tell()
             if not (type(reply[2]) is int and type(reply[3]) is bytes
                     and end - start <= PAYLOAD_BYTES):
                 break
             replies.append(reply)
             start = end
+    except Exception:  # the full parser tells what is wrong
+        pass
     return replies, start
 
 
 def _read_invokes(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
     invokes = Invokes()
-    with contextlib.suppress(Exception):
-        while frame.startswith(_INVOKE, start):
+    try:
+        while frame[start:start + 4] == _INVOKE:
             request = _common_invoke(unpacker.unpack())
             end = unpacker.tell()
             if request is None or end - start > PAYLOAD_BYTES:
                 break
             invokes.append((request, end - start))
             start = end
+    except Exception:
+        pass
     return invokes, start
 
 
