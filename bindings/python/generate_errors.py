@@ -17,7 +17,7 @@ HEAD = '''"""One exception class per error of the protocol.
 Written by generate_errors.py; do not edit.
 """
 
-from .errors import ApplicationError, ShardbusError
+from .errors import _BY_CODE, ApplicationError, ShardbusError
 '''
 
 CLASS = '''
@@ -26,26 +26,22 @@ class {camel}({base}{also}):
     """{sentence}"""
 
     code = {code}
-    name = "{name}"
     retry = "{retry}"
     may_have_happened = {happened}
 '''
 
 
 def generate():
-    classes = []
     text = HEAD
     for code, name, retry, happened, sentence in ROW.findall(REGISTRY.read_text()):
         camel = "".join(word.capitalize() for word in name.split("_"))
-        classes.append(camel)
         # Code that catches Python's own TimeoutError should see ours as well.
         also = ", TimeoutError" if name == "timeout" else ""
         base = "ApplicationError" if name == "rejected" else "ShardbusError"
         about = sentence[0].upper() + sentence[1:] + "."
-        text += CLASS.format(camel=camel, also=also, sentence=about, code=code, name=name,
+        text += CLASS.format(camel=camel, also=also, sentence=about, code=code,
                              base=base, retry=retry, happened=happened == "true")
-    listed = "".join(f"    {camel},\n" for camel in classes)
-    return f"{text}\n\nALL = (\n{listed})\n"
+    return f"{text}\n\nALL = tuple(_BY_CODE.values())\n"
 
 
 def main():

@@ -3,14 +3,13 @@
 Written by generate_errors.py; do not edit.
 """
 
-from .errors import ApplicationError, ShardbusError
+from .errors import _BY_CODE, ApplicationError, ShardbusError
 
 
 class Timeout(ShardbusError, TimeoutError):
     """No reply came before the deadline."""
 
     code = 1
-    name = "timeout"
     retry = "same_call"
     may_have_happened = True
 
@@ -19,7 +18,6 @@ class UnknownOutcome(ShardbusError):
     """The owner or the connection to it was lost after the message was sent."""
 
     code = 2
-    name = "unknown_outcome"
     retry = "same_call"
     may_have_happened = True
 
@@ -28,7 +26,6 @@ class NoSuchMethod(ShardbusError):
     """The entity has no handler for this method."""
 
     code = 3
-    name = "no_such_method"
     retry = "no"
     may_have_happened = False
 
@@ -37,7 +34,6 @@ class NoSuchType(ShardbusError):
     """No node of the cluster hosts this entity type."""
 
     code = 4
-    name = "no_such_type"
     retry = "after_refresh"
     may_have_happened = False
 
@@ -46,7 +42,6 @@ class HandlerFailed(ShardbusError):
     """The entity's handler threw or answered with an error."""
 
     code = 5
-    name = "handler_failed"
     retry = "no"
     may_have_happened = True
 
@@ -55,7 +50,6 @@ class Overloaded(ShardbusError):
     """A bounded buffer or a credit on the way was used up."""
 
     code = 6
-    name = "overloaded"
     retry = "same_call"
     may_have_happened = False
 
@@ -64,7 +58,6 @@ class MailboxFull(ShardbusError):
     """The entity's mailbox is full."""
 
     code = 7
-    name = "mailbox_full"
     retry = "same_call"
     may_have_happened = False
 
@@ -73,7 +66,6 @@ class TooLarge(ShardbusError):
     """The message is larger than the limit agreed for the session."""
 
     code = 8
-    name = "too_large"
     retry = "no"
     may_have_happened = False
 
@@ -82,7 +74,6 @@ class Malformed(ShardbusError):
     """The bytes are not a valid envelope."""
 
     code = 9
-    name = "malformed"
     retry = "no"
     may_have_happened = False
 
@@ -91,7 +82,6 @@ class BadFrame(ShardbusError):
     """The message has more frames than the protocol allows."""
 
     code = 10
-    name = "bad_frame"
     retry = "no"
     may_have_happened = False
 
@@ -100,7 +90,6 @@ class UnknownKind(ShardbusError):
     """The envelope's kind is not known here."""
 
     code = 11
-    name = "unknown_kind"
     retry = "no"
     may_have_happened = False
 
@@ -109,7 +98,6 @@ class NoSession(ShardbusError):
     """The sender has no session here and must send HELLO again."""
 
     code = 12
-    name = "no_session"
     retry = "after_refresh"
     may_have_happened = False
 
@@ -118,7 +106,6 @@ class IdentitySet(ShardbusError):
     """The socket has a fixed identity, which is not allowed."""
 
     code = 13
-    name = "identity_set"
     retry = "no"
     may_have_happened = False
 
@@ -127,7 +114,6 @@ class VersionMismatch(ShardbusError):
     """The protocol versions do not fit together."""
 
     code = 14
-    name = "version_mismatch"
     retry = "no"
     may_have_happened = False
 
@@ -136,7 +122,6 @@ class ClusterMismatch(ShardbusError):
     """The peer belongs to another cluster."""
 
     code = 15
-    name = "cluster_mismatch"
     retry = "no"
     may_have_happened = False
 
@@ -145,7 +130,6 @@ class ConfigMismatch(ShardbusError):
     """The settings of the two sides do not fit together."""
 
     code = 16
-    name = "config_mismatch"
     retry = "no"
     may_have_happened = False
 
@@ -154,7 +138,6 @@ class NotAuthorised(ShardbusError):
     """The session has no right to do this."""
 
     code = 17
-    name = "not_authorised"
     retry = "no"
     may_have_happened = False
 
@@ -163,7 +146,6 @@ class DuplicateNode(ShardbusError):
     """A living node of this name is already in the cluster."""
 
     code = 18
-    name = "duplicate_node"
     retry = "no"
     may_have_happened = False
 
@@ -172,7 +154,6 @@ class StaleIncarnation(ShardbusError):
     """A newer incarnation of this node is known."""
 
     code = 19
-    name = "stale_incarnation"
     retry = "no"
     may_have_happened = False
 
@@ -181,7 +162,6 @@ class Busy(ShardbusError):
     """The node takes no more sessions now."""
 
     code = 20
-    name = "busy"
     retry = "same_call"
     may_have_happened = False
 
@@ -190,7 +170,6 @@ class NotReady(ShardbusError):
     """The node is not part of a deciding cluster yet or any more."""
 
     code = 21
-    name = "not_ready"
     retry = "same_call"
     may_have_happened = False
 
@@ -199,7 +178,6 @@ class Expired(ShardbusError):
     """The deadline passed while the message still waited to be sent."""
 
     code = 22
-    name = "expired"
     retry = "same_call"
     may_have_happened = False
 
@@ -208,7 +186,6 @@ class Stopped(ShardbusError):
     """The node or client is stopping or stopped."""
 
     code = 23
-    name = "stopped"
     retry = "no"
     may_have_happened = False
 
@@ -217,7 +194,6 @@ class WouldDeadlock(ShardbusError):
     """A blocking ask was made on a thread that has to carry its reply."""
 
     code = 24
-    name = "would_deadlock"
     retry = "no"
     may_have_happened = False
 
@@ -226,7 +202,6 @@ class DecodeFailed(ShardbusError):
     """The payload does not have the shape that was asked for."""
 
     code = 25
-    name = "decode_failed"
     retry = "no"
     may_have_happened = True
 
@@ -235,7 +210,6 @@ class InvalidArgument(ShardbusError):
     """A value handed in is outside its documented range."""
 
     code = 26
-    name = "invalid_argument"
     retry = "no"
     may_have_happened = False
 
@@ -244,7 +218,6 @@ class AddressInUse(ShardbusError):
     """Another process listens on this address."""
 
     code = 27
-    name = "address_in_use"
     retry = "no"
     may_have_happened = False
 
@@ -253,7 +226,6 @@ class StaleOwner(ShardbusError):
     """The message carries an older generation than this owner has seen."""
 
     code = 28
-    name = "stale_owner"
     retry = "after_refresh"
     may_have_happened = False
 
@@ -262,7 +234,6 @@ class TooManyHops(ShardbusError):
     """The message was forwarded more often than allowed."""
 
     code = 29
-    name = "too_many_hops"
     retry = "same_call"
     may_have_happened = False
 
@@ -271,7 +242,6 @@ class NoSuchNode(ShardbusError):
     """No member of the cluster has this name."""
 
     code = 30
-    name = "no_such_node"
     retry = "after_refresh"
     may_have_happened = False
 
@@ -280,7 +250,6 @@ class Unreachable(ShardbusError):
     """No connection to the node could be used."""
 
     code = 31
-    name = "unreachable"
     retry = "same_call"
     may_have_happened = False
 
@@ -289,7 +258,6 @@ class Exhausted(ShardbusError):
     """The process has too few descriptors or too little memory for this."""
 
     code = 32
-    name = "exhausted"
     retry = "no"
     may_have_happened = False
 
@@ -298,7 +266,6 @@ class NoReply(ShardbusError):
     """The handler ended without answering and gave its reply port to nobody."""
 
     code = 33
-    name = "no_reply"
     retry = "no"
     may_have_happened = True
 
@@ -307,7 +274,6 @@ class BadAddress(ShardbusError):
     """The address cannot be used as an endpoint."""
 
     code = 34
-    name = "bad_address"
     retry = "no"
     may_have_happened = False
 
@@ -316,7 +282,6 @@ class Internal(ShardbusError):
     """A fault of shardbus itself; please report it with the text."""
 
     code = 35
-    name = "internal"
     retry = "no"
     may_have_happened = True
 
@@ -325,7 +290,6 @@ class StalePlan(ShardbusError):
     """The cluster has changed since the plan was made."""
 
     code = 36
-    name = "stale_plan"
     retry = "after_refresh"
     may_have_happened = False
 
@@ -334,7 +298,6 @@ class CallCycle(ShardbusError):
     """The ask is queued behind a handler that is waiting for it."""
 
     code = 37
-    name = "call_cycle"
     retry = "no"
     may_have_happened = False
 
@@ -343,7 +306,6 @@ class OperationConflict(ShardbusError):
     """The operation id was already used for a different message."""
 
     code = 38
-    name = "operation_conflict"
     retry = "no"
     may_have_happened = False
 
@@ -352,7 +314,6 @@ class ReplyEvicted(ShardbusError):
     """The operation ran before, but its reply is no longer cached."""
 
     code = 39
-    name = "reply_evicted"
     retry = "no"
     may_have_happened = True
 
@@ -361,7 +322,6 @@ class StoreUnavailable(ShardbusError):
     """The store cannot be reached, refused the write, or has leased the shard to another node."""
 
     code = 40
-    name = "store_unavailable"
     retry = "same_call"
     may_have_happened = False
 
@@ -370,7 +330,6 @@ class StoreCorrupt(ShardbusError):
     """The stored data is damaged."""
 
     code = 41
-    name = "store_corrupt"
     retry = "no"
     may_have_happened = False
 
@@ -379,7 +338,6 @@ class RecoveryFailed(ShardbusError):
     """The entity could not be rebuilt from its stored data, which is unchanged."""
 
     code = 42
-    name = "recovery_failed"
     retry = "no"
     may_have_happened = False
 
@@ -388,7 +346,6 @@ class RevisionConflict(ShardbusError):
     """The entity's revision is not the expected one."""
 
     code = 43
-    name = "revision_conflict"
     retry = "no"
     may_have_happened = False
 
@@ -397,7 +354,6 @@ class Rejected(ApplicationError):
     """The entity rejected the call."""
 
     code = 44
-    name = "rejected"
     retry = "no"
     may_have_happened = False
 
@@ -406,55 +362,8 @@ class Cancelled(ShardbusError):
     """The caller cancelled the ask."""
 
     code = 45
-    name = "cancelled"
     retry = "no"
     may_have_happened = True
 
 
-ALL = (
-    Timeout,
-    UnknownOutcome,
-    NoSuchMethod,
-    NoSuchType,
-    HandlerFailed,
-    Overloaded,
-    MailboxFull,
-    TooLarge,
-    Malformed,
-    BadFrame,
-    UnknownKind,
-    NoSession,
-    IdentitySet,
-    VersionMismatch,
-    ClusterMismatch,
-    ConfigMismatch,
-    NotAuthorised,
-    DuplicateNode,
-    StaleIncarnation,
-    Busy,
-    NotReady,
-    Expired,
-    Stopped,
-    WouldDeadlock,
-    DecodeFailed,
-    InvalidArgument,
-    AddressInUse,
-    StaleOwner,
-    TooManyHops,
-    NoSuchNode,
-    Unreachable,
-    Exhausted,
-    NoReply,
-    BadAddress,
-    Internal,
-    StalePlan,
-    CallCycle,
-    OperationConflict,
-    ReplyEvicted,
-    StoreUnavailable,
-    StoreCorrupt,
-    RecoveryFailed,
-    RevisionConflict,
-    Rejected,
-    Cancelled,
-)
+ALL = tuple(_BY_CODE.values())

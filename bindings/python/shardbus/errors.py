@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from typing import Any
 
 _BY_CODE: dict[int, type[ShardbusError]] = {}
@@ -24,6 +25,7 @@ class ShardbusError(Exception):
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         if cls.__module__ == f"{__package__}.error_table":
+            cls.name = re.sub("(?<=.)(?=[A-Z])", "_", cls.__name__).lower()
             _BY_CODE[cls.code] = cls
 
     def __init__(self, text: str = "", code: int | None = None):

@@ -168,6 +168,11 @@ def test_replicated_reads_take_turns_and_see_each_write(entity):
     assert seen == {(5, one): 3 for one in shardbus.copy_ids(entity.id, 4, 32)}
 
 
+def test_the_copies_of_a_typed_entity_are_typed(entity):
+    key = shardbus.ReplicatedKey(entity._caller.entity(Tally, entity.id), 2)
+    assert [copy.call.add(1) for copy in key.copies()] == [1, 1]
+
+
 def test_a_partial_write_is_completed_under_its_operation_id(entity):
     key = shardbus.ReplicatedKey(entity, 3)
     ids = [copy.id for copy in key.copies()]

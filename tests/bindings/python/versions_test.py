@@ -8,7 +8,7 @@ import pytest
 from pypi import CACHE
 
 TESTS = ("binding", "durable_values", "exact_state", "message_values", "released_data",
-         "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls")
+         "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls", "map")
 
 
 def interpreter(version):

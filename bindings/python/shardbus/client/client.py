@@ -154,7 +154,7 @@ class Caller:
 
     def _own_link(self) -> Link:
         link = self.link
-        return link if link.pid == os.getpid() or link.pid is None else self._link_after_fork()
+        return self._link_after_fork() if link.inherited else link
 
     def _link_after_fork(self) -> Link:
         raise Stopped("a worker does not run in a forked child; use shardbus.connect there")
@@ -283,14 +283,17 @@ class Entity:
         """The awaitable form of `ask`. Cancelling it removes the call if that has not started."""
         caller, loop = self._caller, asyncio.get_running_loop()
         try:
-            link = caller._own_link()
+            link = caller.link
             inbox = link.inbox
-            if inbox is None or inbox.loop is not loop:
+            if inbox is None or inbox.loop is not loop:  # as after a fork
+                link = caller._own_link()
                 inbox = link.inbox = Inbox(loop)
             link.invited, ask = inbox.driving_loop, _AwaitedAsk(inbox, link)
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-            call = caller._stamped(make_call(self.type, self.id, method, payload, operation,
-                                             packing.pack, deadline, ask.done, ask), True)
+            call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
+                             ask.done, ask)
+            if caller._ask_limits or SCOPE.get() is not None:  # a worker, or in a handler
+                call = caller._stamped(call, True)
             older = None if operation is None else packing.pack_as_0_2(payload)
             if loop in caller._ask_limits:
                 limit = caller._ask_limits[loop]

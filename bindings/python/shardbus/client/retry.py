@@ -65,9 +65,9 @@ def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload:
 
 def first_attempt(link: Link, policy: RetryPolicy, call: Call) -> Call:
     """Most asks succeed at once, so a RetriedAsk is made only after an error."""
-    headers, deadline, began = call.headers or {}, call.deadline, clock.now()
+    headers, deadline, began = {**call.headers} if call.headers else {}, call.deadline, clock.now()
     if not headers.get("op"):
-        headers = {**headers, "op": next(link.operations).to_bytes(16, "big")}
+        headers["op"] = next(link.operations).to_bytes(16, "big")
     if policy.attempt_timeout:
         deadline = min(deadline or math.inf, began + policy.attempt_timeout)
     done = types.MethodType(_first_answer, (link, policy, call, headers, began))

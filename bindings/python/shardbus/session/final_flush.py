@@ -82,6 +82,8 @@ def _at_exit() -> None:
 def _after_fork() -> None:
     global exiting
     exiting = False
+    for link in LINKS:
+        link.inbox = None  # so that the next awaited ask notices the fork
 
 
 def _register_in_child(_: object = None) -> None:

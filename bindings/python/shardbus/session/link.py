@@ -51,7 +51,7 @@ class Link(threading.Thread):
         self.session = session
         self.queue = SendQueue(self)
         self.timer_bytes = 0  # payloads that timers hold
-        self.pid: Optional[int] = None  # of the process that started it
+        self._pid: Optional[int] = None  # of the process that started it
         self._green = ""
         self._settled = threading.Event()
         self._opened = self._closed = False
@@ -69,7 +69,7 @@ class Link(threading.Thread):
         self.inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
         self.operations = itertools.count(int.from_bytes(os.urandom(16), "big") >> 1)  # their ids
         self.futures: set = set()  # of open asks; their callbacks must not run on an event loop
-        self._invited_at = -math.inf
+        self._invited_at = self._upkeep_at = -math.inf
         self._driver: Optional[LoopDriver] = None
         self.on_loop: Optional[asyncio.AbstractEventLoop] = None  # while it is in a step
         self._stepping: Optional[int] = None  # the thread that is in a step
@@ -81,14 +81,14 @@ class Link(threading.Thread):
         # Only now, so that a worker may be created before a fork and started after it.
         self._poller = Poller()
         self._zmq = zmq.Context()  # of our own: a shared one could be terminated by others
-        self.pid, self._green = os.getpid(), green_threads()
+        self._pid, self._green = os.getpid(), green_threads()
         final_flush.LINKS.add(self)
         super().start()
 
     @property
     def inherited(self) -> bool:
         """True in a forked child, which lacks the thread and must not touch the sockets."""
-        return self.pid != os.getpid() and self.pid is not None
+        return self._pid != os.getpid() and self._pid is not None
 
     def runs(self) -> bool:
         """Whether it was started and has not ended.
@@ -254,7 +254,7 @@ class Link(threading.Thread):
         if not self._last_words:
             self._last_words = True
             for session in sessions:
-                session.ask_last_word(now)
+                session.ping(now)
         if stalled or not any(session.owes_word for session in sessions):
             self.session.stop()
             self._stopping = True
@@ -294,20 +294,26 @@ class Link(threading.Thread):
             self._stepping, self._awake, self.on_loop = threading.get_ident(), False, loop
             for dealer in self._dealers.values() if ready else ():
                 dealer.receive(ready)
-            self._queue_timers(clock.now())
-            self._run_calls()
             now = clock.now()
-            self.session.tick(now)
-            self._keep_dealers(now)
-            self._settle()
+            self._queue_timers(now)
+            self._run_calls()
+            if loop is None or now >= self._upkeep_at:  # the thread catches up once a loop is idle
+                self._upkeep(clock.now())
             self.queue.admit_blocked()
-            self._stop_if_read()
             for session, dealer in self._dealers.items():
                 session.confirm_tells(now)
                 dealer.send()
         finally:
             self._stepping = self.on_loop = None
         return self._poller.has_input() or bool(self.calls)
+
+    def _upkeep(self, now: float) -> None:
+        self.session.tick(now)
+        self._keep_dealers(now)
+        self._settle()
+        self._stop_if_read()
+        if isinstance(self.session, Session):  # with Owners, messages may wait for the next tick
+            self._upkeep_at = now + WATCH_SECONDS
 
     def _keep_dealers(self, now: float) -> None:
         wanted = self.session.sessions
@@ -319,8 +325,6 @@ class Link(threading.Thread):
             self._dealers[session].rebuild_if_due(now)
 
     def _settle(self) -> None:
-        if self._opened and self.session.rejection is None and not self.queue.denial:
-            return
         denied = self.session.refused and isinstance(self.session.rejection, NotAuthorised)
         self.queue.deny((self.session.rejection.text or "the node refuses us") if denied else "")
         if denied:

@@ -263,15 +263,10 @@ class Session:
             times.append(self._leaves_at)
         return min(times, default=None)
 
-    def ask_last_word(self, now: float) -> None:
-        """Asks the node for an answer that comes once it has read all that was sent."""
-        if self.state == "open":
-            self._ping(now)
-
     def confirm_tells(self, now: float) -> None:
         """Sends a PING whose PONG confirms the tells before it; one per round trip at most."""
         if not self._pings and (self._tells.unconfirmed or self.answers.needs_confirmation):
-            self.ask_last_word(now)
+            self.ping(now)
 
     @property
     def owes_word(self) -> bool:
@@ -449,10 +444,12 @@ class Session:
     def _lease(self) -> float:
         return self.welcome.worker_lease_ms / 1000 if self.welcome else 0.0
 
-    def _ping(self, now: float) -> None:
-        self._pinged_at = now
-        self._pings.append((now, self._tells.total, self.answers.overdrawn))
-        self.send(wire.envelope(Kind.PING))
+    def ping(self, now: float) -> None:
+        """Asks the node for an answer that comes once it has read all that was sent."""
+        if self.state == "open":
+            self._pinged_at = now
+            self._pings.append((now, self._tells.total, self.answers.overdrawn))
+            self.send(wire.envelope(Kind.PING))
 
     def _take_pong(self) -> None:
         sent, tells, overdrawn = self._pings.popleft() if self._pings else (None, 0, 0)
@@ -464,7 +461,7 @@ class Session:
 
     def _watch(self, now: float, slept: float) -> None:
         if self._lease and now - self._pinged_at >= self._lease / LEASE_PINGS:
-            self._ping(now)
+            self.ping(now)
         interval = self.welcome.ping_ms / 1000
         if not interval:
             return
@@ -476,7 +473,7 @@ class Session:
             self._lose("the node is silent")
             self._close(now)
         elif now - self._quiet_since >= interval:
-            self._ping(now)
+            self.ping(now)
 
     @property
     def _quiet_since(self) -> float:

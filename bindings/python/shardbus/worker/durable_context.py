@@ -218,7 +218,7 @@ class _EntityCaller(Scope):
         with self._scoped():
             self.context._worker.tell(*arguments)
 
-    ask_future = Caller.ask_future  # which leaves the scope to `_stamped`
+    ask_future: Any = Caller.ask_future  # which leaves the scope to `_stamped`
 
     def _stamped(self, call: Call, waits: bool) -> Call:
         with self._scoped():
