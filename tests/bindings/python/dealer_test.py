@@ -58,6 +58,15 @@ def test_a_socket_that_never_runs_dry_has_a_turn_of_ten_milliseconds(monkeypatch
     assert first < session.received <= 2 * first
 
 
+def test_reading_pauses_after_a_slice_and_goes_on_in_the_next_step(monkeypatch):
+    session, poller = Slow(monkeypatch), SimpleNamespace(used=set())
+    session.receive = lambda *_: dealer.SLICE // 2
+    one = dealer.Dealer(None, poller, session, None)
+    one._socket, one._monitor = Endless(left=5), Endless()
+    one.receive({one._socket})
+    assert (one._socket.left, poller.used) == (3, {one._socket})
+
+
 def test_what_a_broken_connection_left_behind_is_read_before_the_session_ends(monkeypatch):
     session = Slow(monkeypatch)
     one = dealer.Dealer(None, SimpleNamespace(used=set()), session, None)

@@ -32,7 +32,7 @@ def test_a_run_of_asks_equals_single_calls(seed):
         while calls:
             size -= len(calls[0].payload)
             session.call(calls.popleft(), driver.now)
-            size -= session.send_asks(calls, driver.now) if in_runs else 0
+            size -= session.send_run(calls, driver.now) if in_runs else 0
         seen = [size, session.take_frames(), session.flushed, session.waiting_bytes]
         driver.wait(6)
         return seen, driver.ended

@@ -295,7 +295,7 @@ class Entity:
             if caller._ask_limits or SCOPE.get() is not None:  # a worker, or in a handler
                 call = caller._stamped(call, True)
             older = None if operation is None else packing.pack_as_0_2(payload)
-            if loop in caller._ask_limits:
+            if caller._ask_limits and loop in caller._ask_limits:
                 limit = caller._ask_limits[loop]
                 group = (self.type, method, len((call.headers or {}).get("$chain", ())))
                 await limit.acquire(group, call.deadline and call.deadline - clock.now())

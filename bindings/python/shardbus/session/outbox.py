@@ -69,43 +69,48 @@ class Outbox:
         if call.handle is not None:
             call.handle.outbox, call.handle.correlation = self, self.asks.newest
 
-    def send_asks(self, source: collections.deque[Any], now: float, welcome: wire.Welcome) -> int:
-        """Moves a run of asks from the head of `source` into frames. Returns their payload bytes.
+    def send_run(self, source: collections.deque[Any], now: float, welcome: wire.Welcome) -> int:
+        """Moves a run of calls from the head of `source` into frames. Returns their payload size.
 
         This equals `add` and `flush` for each, at a fraction of the cost. It stops at an item that
-        needs a decision: no ask, a repeated or late one, an entity's, or one beyond the limits.
+        needs a decision: no call, a repeated or late one, an entity's, or one beyond the limits.
         """
         if self.waiting:
             return 0
-        asks, pack, ready, tells = self.asks, self.pack, self.ready, self.tells.total
+        asks, pack, ready, tells = self.asks, self.pack, self.ready, self.tells
         count, size = self._count, self._bytes
         most_count, most_size = self._granted
         most_payload, payload_bytes = welcome.payload_bytes, 0
         try:
             while source and count < most_count and type(call := source[0]) is Call:
                 (name, entity_id, method, payload, deadline, done, headers, _, repeats, origin,
-                 handle, _) = call
+                 handle, batch) = call
+                deadline = None if done is None else deadline
                 left = 0 if deadline is None else int((deadline - now) * 1000)
-                if (done is None or repeats or origin or len(payload) > most_payload
+                if (repeats or origin or len(payload) > most_payload
                         or (handle is not None and handle.cancelled)
                         or (deadline is not None and not 0 < left <= wire.TIME_LEFT_MS)):
                     break
-                number = asks.newest + 1
-                envelope = pack((2, wire.FLAG_GREETED, number, name, entity_id, method, None, None,
-                                 left, 0, headers, payload))
+                number = None if done is None else asks.newest + 1
+                envelope = pack((2 if number else 1, wire.FLAG_GREETED, number, name, entity_id,
+                                 method, None, None, left, 0, headers, payload))
                 if size + len(envelope) > most_size:
                     break
-                if handle is not None:
-                    handle.outbox, handle.correlation = self, number
-                if deadline is not None and deadline < asks.soonest:
-                    asks.soonest = deadline
-                asks.newest, asks.sent[number] = number, (source.popleft(), tells)
+                if number is None:
+                    tells.add(batch)
+                else:
+                    asks.newest, asks.sent[number] = number, (call, tells.total)
+                    if handle is not None:
+                        handle.outbox, handle.correlation = self, number
+                    if deadline is not None and deadline < asks.soonest:
+                        asks.soonest = deadline
+                source.popleft()
                 ready.append(envelope)
                 count += 1
                 size += len(envelope)
                 payload_bytes += len(payload)
         except (TypeError, ValueError, OverflowError):
-            pass  # the ask cannot be encoded, and `flush` will say so
+            pass  # the call cannot be encoded, and `flush` will say so
         self.flushed += count - self._count
         self._count, self._bytes = count, size
         return payload_bytes
@@ -202,7 +207,7 @@ class Outbox:
         if origin and origin.epoch != self.epoch:  # its number may now be another entity's
             headers = {key: item for key, item in (headers or {}).items() if key != "$act"} or None
         timed = number is not None and deadline is not None
-        left = min(int(((deadline or 0) - now) * 1000), wire.TIME_LEFT_MS) if timed else 0
+        left = int(max(0, min(((deadline or 0) - now) * 1000, wire.TIME_LEFT_MS))) if timed else 0
         error: ShardbusError
         if handle is not None and handle.cancelled:
             error = Cancelled()

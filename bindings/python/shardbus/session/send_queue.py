@@ -234,12 +234,12 @@ class SendQueue:
                           "answers, use tell_wait, or raise max_waiting or max_waiting_bytes")
 
     def pass_on(self, call: Call, following: collections.deque[Any]) -> None:
-        """On the link's thread. After an ask, the session may take more from `following`."""
+        """On the link's thread. The session may take more calls from `following`."""
         size, now = len(call.payload), clock.now()
         try:
             self._session.call(call, now, accepted=True)
-            if following and call.done is not None and isinstance(self._session, Session):
-                size += self._session.send_asks(following, now)
+            if following and isinstance(self._session, Session):
+                size += self._session.send_run(following, now)
         except ShardbusError as error:
             refuse(call, error, self._session.counters)
         finally:

@@ -170,10 +170,10 @@ class Session:
         self.outbox.add(call)
         self.flush(now)
 
-    def send_asks(self, source: collections.deque, now: float) -> int:
-        """Takes the asks at the head of `source` that can go at once; see Outbox.send_asks."""
+    def send_run(self, source: collections.deque, now: float) -> int:
+        """Takes the calls at the head of `source` that can go at once; see Outbox.send_run."""
         sending = self.state == "open" and self._leaves_at is None
-        return self.outbox.send_asks(source, now, self.welcome) if sending else 0
+        return self.outbox.send_run(source, now, self.welcome) if sending else 0
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""

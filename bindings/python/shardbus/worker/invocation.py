@@ -72,7 +72,7 @@ async def invoke(turn: Turn) -> None:
         binding = activation.kind.binding(name, method)
         if name in activation.kind.batch_limits:
             batch, ran = _decode_batch(turn, binding), True
-            result = method(list(batch.values())) if batch else None
+            result: Any = method(list(batch.values())) if batch else None
         else:
             if binding.port is not None:
                 turn.port = turn.open_ports()[0]

@@ -95,6 +95,7 @@ class Turn(Scope):
                  "dormancy", "state_limit", "place", "_work", "urgent", "paused", "ports", "reply",
                  "aborted", "refused_tells", "method", "sealed")
     place: Any
+    method: str
 
     def __init__(self, owner: Delivery, slot: Slot, request: tuple[Any, ...], size: int,
                  arrival: int, now: float) -> None:
