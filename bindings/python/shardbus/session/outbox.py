@@ -206,8 +206,9 @@ class Outbox:
          handle, batch) = call
         if origin and origin.epoch != self.epoch:  # its number may now be another entity's
             headers = {key: item for key, item in (headers or {}).items() if key != "$act"} or None
-        timed = number is not None and deadline is not None
-        left = int(max(0, min(((deadline or 0) - now) * 1000, wire.TIME_LEFT_MS))) if timed else 0
+        left = 0  # no limit
+        if number and deadline is not None:
+            left = int(max(0, min((deadline - now) * 1000, wire.TIME_LEFT_MS))) or -1
         error: ShardbusError
         if handle is not None and handle.cancelled:
             error = Cancelled()
@@ -217,7 +218,7 @@ class Outbox:
             error = StaleOwner(  # it may reveal changes that were never committed
                 f"a message to {name} was not sent, because its durable sender ended with the "
                 "previous session; send it again from the new object")
-        elif timed and left <= 0:
+        elif left < 0:
             error = Expired()
         else:
             rest = (headers, wire.FLAG_GREETED, generation, self.pack)
