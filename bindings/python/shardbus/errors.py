@@ -67,7 +67,7 @@ def error_from_code(code: int, text: str = "") -> ShardbusError:
 
 
 class _OutcomeOfCall(contextlib.ContextDecorator):
-    """Marks the errors of a block or function, so that a handler cannot pass them off as its own."""
+    """Marks the errors of a block or call, so that a handler cannot pass them off as its own."""
 
     def __enter__(self) -> None:
         pass

@@ -278,3 +278,22 @@ def test_large_data_goes_in_parts():
         broker.objects.get().value += b"!"
         turn = broker.invoke("consult")
         assert broker.changes(turn).state == pack(state + b"!") and broker.seen[PART] == 2
+
+
+@pytest.mark.parametrize("agreed", [False, True])
+def test_patches_are_reported_only_if_the_node_takes_them(agreed):
+    @shardbus.host("probe", persistence="state")
+    class Hall:
+        state: shardbus.Map[int, int]
+
+        def fill(self, count):
+            self.state.update(dict.fromkeys(range(count), count))
+
+    with DurableBroker() as node:
+        node.features += ["patches"] * agreed
+        with shardbus.Worker(node.address, [Hall]):
+            assert "patches" in node.greetings[0]["features"]
+            node.activate([0, 0, 0, None, []])
+            node.invoke("fill", 2000)
+            changes = node.changes(node.invoke("fill", 1))
+    assert (changes.state is None, len(changes.events)) == (agreed, agreed)
