@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import re
 from typing import Any
 
 _BY_CODE: dict[int, type[ShardbusError]] = {}
@@ -23,6 +25,7 @@ class ShardbusError(Exception):
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         if cls.__module__ == f"{__package__}.error_table":
+            cls.name = re.sub("(?<=.)(?=[A-Z])", "_", cls.__name__).lower()
             _BY_CODE[cls.code] = cls
 
     def __init__(self, text: str = "", code: int | None = None):
@@ -63,8 +66,8 @@ def error_from_code(code: int, text: str = "") -> ShardbusError:
     return kind(text) if kind else ShardbusError(text, code=code)
 
 
-class _OutcomeOfCall:
-    """Marks the errors of a block, so that a handler cannot pass them off as its own."""
+class _OutcomeOfCall(contextlib.ContextDecorator):
+    """Marks the errors of a block or call, so that a handler cannot pass them off as its own."""
 
     def __enter__(self) -> None:
         pass

@@ -28,7 +28,7 @@ class LoopDriver:
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, descriptor: int,
-                 step: Callable[[], bool]) -> None:
+                 step: Callable[[bool], bool]) -> None:
         # A copy, because the link may close its own before a blocked loop has let go of it.
         self._descriptor = os.dup(descriptor)
         self._close = weakref.finalize(self, os.close, self._descriptor)
@@ -36,7 +36,7 @@ class LoopDriver:
         self.loop = loop
         self._step = step  # returns whether another one is due
         self._stepping = threading.Lock()
-        self._stepped = False
+        self._stepped = self._scheduled = False
         self._ended = threading.Event()
         self._variables = contextvars.Context()
         self._pid = os.getpid()
@@ -62,7 +62,9 @@ class LoopDriver:
         """Returns false unless it is called on the loop."""
         if asyncio._get_running_loop() is not self.loop or self._ended.is_set():
             return False
-        self.loop.call_soon(self._run, context=self._variables)
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._run, False, context=self._variables)
         return True
 
     def _attach(self) -> None:
@@ -75,12 +77,13 @@ class LoopDriver:
             self.loop.remove_reader(self._descriptor)
             self._close()
 
-    def _run(self) -> None:
+    def _run(self, readable: bool = True) -> None:
+        self._scheduled &= readable
         if self._pid != os.getpid():  # the sockets belong to the parent
             return
         with self._stepping:
             if self._ended.is_set():
                 return
             self._stepped = True
-            if self._step():
+            if self._step(readable):
                 self.step_soon()

@@ -10,7 +10,7 @@ from __future__ import annotations
 import collections
 import logging
 import math
-from typing import Callable, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from .. import wire
 from .answer_backlog import AnswerBacklog
@@ -20,6 +20,7 @@ from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, Overloaded,
                            UnknownOutcome)
 from ..errors import ShardbusError, error_from_code
 from .outbox import FLUSH_BYTES, Free, Outbox
+from .paused_targets import PausedTargets
 from .rejections import RECONNECT_PAUSE, Rejections
 from ..replies import decode_error
 from ..wire import Kind
@@ -33,11 +34,15 @@ LEAVE_PATIENCE = 2.0  # seconds in which a node that said goodbye answers what i
 SILENT_PINGS = 4
 LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew it
 MAX_WAITING_BYTES = 256 << 20
+# Envelopes that are read before their results are sent. With more, all asks in flight travel as one
+# group, and client, worker and database take turns instead of working at the same time.
+SLICE = 64
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
-                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT})
+                       Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT,
+                       Kind.PART_ACK})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
 
@@ -48,17 +53,15 @@ class Settings(NamedTuple):
     cluster: str = ""
     types: tuple = ()  # of (name, shard_count)
     credit: tuple = (0, 0)
-    max_batch: int = 256
+    max_batch: int = SLICE
     max_waiting: int = 4096  # messages without credit or session
     addresses: tuple = ()  # of nodes, tried in turn
     first: int = 0  # where in `addresses` to begin; taken modulo their number
     table: bool = False  # whether we want to know the owners of shards
     behaviours: Optional[dict] = None  # by type name
-    needs_lifecycle: str = ""  # the settings that rule out a node without the feature
-    needs_durable: str = ""
+    needs: tuple = ()  # of (feature, the settings that rule out a node without it)
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
     credentials: Optional[Credentials] = None
-    needs_calls: str = ""
 
 
 class Handler:
@@ -95,6 +98,7 @@ class Session:
         self.handler = handler or Handler()
         self.state = "closed"  # closed, greeting, open, stopped
         self.welcome: Optional[wire.Welcome] = None
+        self.payload_limit = wire.PAYLOAD_BYTES
         self.rejection: Optional[ShardbusError] = None
         self.rebuild_at: Optional[float] = 0.0
         self.address = ""  # of the node that this is, or will be, a session with
@@ -102,13 +106,14 @@ class Session:
         self._rejections = Rejections(settings.addresses)
         self.counters: collections.Counter = collections.Counter()
         self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
+        self.paused = PausedTargets()
         self.outbox = Outbox(self.answers, self.counters, lambda: self.peer)
         self._asks, self._tells, self._out = self.outbox.asks, self.outbox.tells, self.outbox.ready
         self._leaves_at: Optional[float] = None  # the node said goodbye: until then for answers
         self._only_confirming = False  # after that goodbye, nothing but tells is outstanding
         self._giving_back = False
         # Of a worker: until then nobody else has its entities, should the node stand still.
-        self._lease_until = math.inf
+        self.lease_until = math.inf
         # Those without an answer, as (time, tells sent before it, bytes overdrawn before it).
         self._pings: collections.deque = collections.deque()
         self._hello_at = self._patience_ends = 0.0
@@ -160,16 +165,15 @@ class Session:
             raise Stopped()
         if not accepted and self.waiting >= self.settings.max_waiting:
             raise Overloaded(f"{self.waiting} messages wait for the node already")
-        most = self.welcome.payload_bytes if self.welcome else wire.PAYLOAD_BYTES
-        if len(call.payload) > most:
-            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {most}")
-        if not self.outbox.add(call, now, self._welcome_if_sending()):
-            self.flush(now)
+        if len(call.payload) > self.payload_limit:
+            raise TooLarge(f"payload of {len(call.payload)} bytes, limit {self.payload_limit}")
+        self.outbox.add(call)
+        self.flush(now)
 
-    def send_asks(self, source: collections.deque, now: float) -> int:
-        """Takes the asks at the head of `source` that can go at once; see Outbox.send_asks."""
-        welcome = self._welcome_if_sending()
-        return 0 if welcome is None else self.outbox.send_asks(source, now, welcome)
+    def send_run(self, source: collections.deque, now: float) -> int:
+        """Takes the calls at the head of `source` that can go at once; see Outbox.send_run."""
+        sending = self.state == "open" and self._leaves_at is None
+        return self.outbox.send_run(source, now, self.welcome) if sending else 0
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
@@ -185,26 +189,20 @@ class Session:
         if self.state == "open":
             self._out.append(envelope)
 
-    def grant(self, envelopes: int, size: int) -> None:
-        self.send(wire.envelope(Kind.CREDIT, envelopes, size))
-
     def leased(self, now: float) -> bool:
         """Whether a worker may begin a handler. Any thread may ask."""
-        return now < self._lease_until
+        return now < self.lease_until
 
     def give_back(self) -> bool:
         """Asks the node to take all of a worker's entities back. False: it has none of them."""
-        self._giving_back = True
+        self._giving_back = self.paused.leaving = True
+        self.paused.version += 1
         self.send(wire.envelope(Kind.OFFER, []))
         return self.state == "open"
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
         return self.outbox.take_back()
-
-    def end_sent(self, which: Callable[[Call], bool], error: ShardbusError) -> None:
-        """Ends asks that were sent and have no answer."""
-        self._asks.fail_each(lambda ask: error if ask.sent and which(ask.call) else None)
 
     def deny_unsent(self, reason: str) -> None:
         """Ends the asks that wait for a session with NotAuthorised. Tells go on waiting."""
@@ -214,7 +212,8 @@ class Session:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
         self.state = "stopped"
-        self._asks.fail_each(lambda ask: UnknownOutcome("stopped") if ask.sent else Stopped())
+        self._asks.fail_all(self._asks.sent, UnknownOutcome, "stopped")
+        self._asks.fail_all(self._asks.unsent, Stopped, "")
         self.take_back()  # the link's ledger reports the tells
 
     # --- from the driver ---
@@ -264,15 +263,10 @@ class Session:
             times.append(self._leaves_at)
         return min(times, default=None)
 
-    def ask_last_word(self, now: float) -> None:
-        """Asks the node for an answer that comes once it has read all that was sent."""
-        if self.state == "open":
-            self._ping(now)
-
     def confirm_tells(self, now: float) -> None:
         """Sends a PING whose PONG confirms the tells before it; one per round trip at most."""
         if not self._pings and (self._tells.unconfirmed or self.answers.needs_confirmation):
-            self.ask_last_word(now)
+            self.ping(now)
 
     @property
     def owes_word(self) -> bool:
@@ -293,17 +287,18 @@ class Session:
             self._sent_at = self._ticked_at  # the driver ticks before it sends
         return frames
 
-    def receive(self, parts: list, now: float) -> None:
-        """Takes one ZeroMQ message."""
-        self._heard_at = now
+    def receive(self, parts: list, now: float) -> int:
+        """Takes one ZeroMQ message, and returns how many plain replies or invokes it had."""
+        self._heard_at, count = now, 0
         if len(parts) == 2 and not parts[0]:
             parts = parts[1:]
         if len(parts) != 1:
             self.counters["bad_frame"] += 1
-            return
+            return 0
         # A worker needs each reply's envelope, for its credit.
         is_client = self.settings.role == "client"
         for item in wire.read_frame(parts[0], runs=is_client, invokes=not is_client):
+            count += len(item) if isinstance(item, list) else 0
             if type(item) is list:
                 self._take_replies(item)
             elif type(item) is wire.Invokes:
@@ -314,12 +309,13 @@ class Session:
             else:
                 self._take(item, now)
         self._leave_if_done(now)
+        return count
 
     # --- greeting ---
 
     def _greet(self, now: float) -> None:
         self.state = "greeting"
-        self.welcome = None
+        self.welcome, self.payload_limit = None, wire.PAYLOAD_BYTES
         self._leaves_at, self._only_confirming = None, False
         self._out.clear()
         self._patience_ends = now + HELLO_PATIENCE
@@ -344,6 +340,7 @@ class Session:
         if own.table:
             fields["table"] = True
         if own.role == "worker":
+            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES)
             fields["types"] = [list(hosted) for hosted in own.types]
             fields["credit"] = list(own.credit)
         return wire.envelope(Kind.HELLO, fields)
@@ -353,17 +350,12 @@ class Session:
             return  # the answer to a repeated HELLO
         if self.state == "open":
             self._lose("the node began another session")
-        if self.settings.needs_durable and not welcome.durable:
-            self._decline(welcome, wire.DURABLE, self.settings.needs_durable, now)
-            return
-        if self.settings.needs_lifecycle and not welcome.lifecycle:
-            self._decline(welcome, wire.LIFECYCLE, self.settings.needs_lifecycle, now)
-            return
-        if self.settings.needs_calls and not welcome.calls:
-            self._decline(welcome, wire.CALLS, self.settings.needs_calls, now)
-            return
+        for feature, settings in self.settings.needs:
+            if settings and not getattr(welcome, feature):
+                self._decline(welcome, feature, settings, now)
+                return
         self.state = "open"
-        self.welcome = welcome
+        self.welcome, self.payload_limit = welcome, welcome.payload_bytes
         self.rejection = None
         self._rejections.session_opened()
         self.rebuild_at = None
@@ -371,7 +363,7 @@ class Session:
         self._pings.clear()
         # The node was there after our HELLO left; when it spoke, nobody can tell.
         greeted = self._hello_at - HELLO_INTERVAL
-        self._lease_until = greeted + self._lease if self._lease else math.inf
+        self.lease_until = greeted + self._lease if self._lease else math.inf
         self.outbox.may_withdraw = welcome.calls
         self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
@@ -411,6 +403,7 @@ class Session:
         """What was sent and has no answer may have happened; what was not sent stays."""
         self.counters["sessions_lost"] += 1
         LOG.info("session with %s lost: %s", self.peer, why)
+        self.paused.replace(())
         self.outbox.session_lost(why)
         self.handler.session_lost()
 
@@ -438,7 +431,7 @@ class Session:
     def _leave_if_done(self, now: float) -> None:
         if self._leaves_at is None or self.state != "open":
             return
-        if now < self._leaves_at and self._asks.any_sent():
+        if now < self._leaves_at and self._asks.sent:
             return
         if now < self._leaves_at and self._tells.unconfirmed:  # closing could discard them
             self._only_confirming = True
@@ -451,22 +444,24 @@ class Session:
     def _lease(self) -> float:
         return self.welcome.worker_lease_ms / 1000 if self.welcome else 0.0
 
-    def _ping(self, now: float) -> None:
-        self._pinged_at = now
-        self._pings.append((now, self._tells.total, self.answers.overdrawn))
-        self.send(wire.envelope(Kind.PING))
+    def ping(self, now: float) -> None:
+        """Asks the node for an answer that comes once it has read all that was sent."""
+        if self.state == "open":
+            self._pinged_at = now
+            self._pings.append((now, self._tells.total, self.answers.overdrawn))
+            self.send(wire.envelope(Kind.PING))
 
     def _take_pong(self) -> None:
         sent, tells, overdrawn = self._pings.popleft() if self._pings else (None, 0, 0)
         self._tells.confirm(tells)
         self.answers.confirm(overdrawn)
         if sent is not None and self._lease:
-            self._lease_until = sent + self._lease
+            self.lease_until = sent + self._lease
             self.handler.lease_renewed()
 
     def _watch(self, now: float, slept: float) -> None:
         if self._lease and now - self._pinged_at >= self._lease / LEASE_PINGS:
-            self._ping(now)
+            self.ping(now)
         interval = self.welcome.ping_ms / 1000
         if not interval:
             return
@@ -478,7 +473,7 @@ class Session:
             self._lose("the node is silent")
             self._close(now)
         elif now - self._quiet_since >= interval:
-            self._ping(now)
+            self.ping(now)
 
     @property
     def _quiet_since(self) -> float:
@@ -495,6 +490,9 @@ class Session:
         if kind in HANDED_ON:
             if self.state == "open":
                 self.handler.received(envelope)
+            self.paused.version += kind is Kind.CANCEL
+        elif kind is Kind.PRESSURE and self.settings.role == "worker":
+            self.paused.replace(value if self.state == "open" else ())
         elif kind in ANSWERS:
             self._take_answer(envelope)
         elif kind == Kind.PING:
@@ -517,29 +515,29 @@ class Session:
         correlation, code, text, payload = answer = envelope.value
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
-        ask = self._asks.pop(correlation)
+        ask, tells_before = self._asks.pop(correlation)
         if ask is None:
             self.counters["refusals" if correlation is None else "late_answers"] += 1
             if correlation is None and code and not self._tells.deny(answer):
                 LOG.warning("the node refused something: %s", error_from_code(code, text))
             return
-        self._tells.confirm(ask.tells_before)
+        self._tells.confirm(tells_before)
         if code:
-            ask.call.done(None, decode_error(answer))
+            ask.done(None, decode_error(answer))
         else:
-            ask.call.done(payload, None)
+            ask.done(payload, None)
 
     def _take_replies(self, replies: list) -> None:
-        pop, confirmed = self._asks.pop, 0
+        pop, confirmed = self._asks.sent.pop, 0
         for _, _, correlation, payload in replies:
-            ask = pop(correlation)
+            ask, tells_before = pop(correlation, (None, 0))
+            if tells_before > confirmed:
+                confirmed = tells_before
+                self._tells.confirm(confirmed)
             if ask is None:
                 self.counters["late_answers"] += 1
-                continue
-            if ask.tells_before > confirmed:
-                confirmed = ask.tells_before
-                self._tells.confirm(confirmed)
-            ask.call.done(payload, None)
+            else:
+                ask.done(payload, None)
 
     def _refuse(self, item: wire.Bad) -> None:
         self.counters[item.error] += 1
@@ -561,6 +559,3 @@ class Session:
             return
         if self.state == "open":
             self.outbox.flush(now, self.welcome)
-
-    def _welcome_if_sending(self) -> Optional[wire.Welcome]:
-        return self.welcome if self.state == "open" and self._leaves_at is None else None

@@ -19,6 +19,7 @@ from .kinds import (
     MAX_UINT64,
     METHOD_BYTES,
     OVERFLOW,
+    PATCHES,
     PAYLOAD_BYTES,
     REJECTED,
     RESUME,
@@ -86,6 +87,7 @@ class Welcome(NamedTuple):
     durable: bool = False
     transfer: bool = False
     calls: bool = False
+    patches: bool = False
 
 
 class Refusal(NamedTuple):
@@ -106,12 +108,8 @@ class Release(NamedTuple):
     shard_count: int
 
 
-class TurnCall(NamedTuple):
-    correlation: Correlation
-    method: str
-    time_left_ms: int
-    headers: dict[Any, Any] | None
-    payload: bytes
+TurnCall = Sequence[Any]  # with these elements
+PORT, METHOD, TIME_LEFT, HEADERS, PAYLOAD = range(5)
 
 
 class TurnRequest(NamedTuple):
@@ -215,7 +213,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES)))
 
 
 def _refuse_zero() -> int:
@@ -250,8 +248,8 @@ def parse_release(envelope: Envelope) -> Release:
 
 def _turn_call(value: Any) -> TurnCall:
     correlation, method, left, headers, payload = as_list(value, 5)[:5]
-    return TurnCall(as_correlation(correlation), as_text(method, METHOD_BYTES), as_int(left),
-                    None if headers is None else as_map(headers), as_bytes(payload, PAYLOAD_BYTES))
+    return (as_correlation(correlation), as_text(method, METHOD_BYTES), as_int(left),
+            None if headers is None else as_map(headers), as_bytes(payload, PAYLOAD_BYTES))
 
 
 def parse_turn(envelope: Envelope) -> TurnRequest:

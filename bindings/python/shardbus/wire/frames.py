@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterator
 from typing import Any
 
 import msgpack
 
 from . import exact_values
-from .bodies import TurnRequest, parse
+from .bodies import parse
 from .fast_path import _common_envelope, _common_invoke
 from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
 from .values import as_correlation, as_int, as_list
@@ -18,7 +17,7 @@ _REPLY = b"\x94\x03\x00"  # four elements, kind 3, no flags
 _INVOKE = b"\x99\x4a\x00\xc0"  # nine elements, kind 74, no flags, no correlation
 
 
-class Invokes(list[tuple[TurnRequest, int]]):
+class Invokes(list[tuple[tuple[Any, ...], int]]):
     """Consecutive invokes of one frame, each with its size."""
 
 
@@ -74,29 +73,33 @@ def read_frame(frame: bytes, runs: bool = False, invokes: bool = False) -> Itera
 
 def _read_replies(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
     """Returns the plain replies that begin at `start`, and the offset behind them."""
-    replies = []
-    with contextlib.suppress(Exception):  # the full parser tells what is wrong
-        while frame.startswith(_REPLY, start):
-            reply = unpacker.unpack()
-            end = unpacker.tell()
+    replies, unpack, tell = [], unpacker.unpack, unpacker.tell
+    try:
+        while frame[start:start + 3] == _REPLY:
+            reply = unpack()
+            end = tell()
             if not (type(reply[2]) is int and type(reply[3]) is bytes
                     and end - start <= PAYLOAD_BYTES):
                 break
             replies.append(reply)
             start = end
+    except Exception:  # the full parser tells what is wrong
+        pass
     return replies, start
 
 
 def _read_invokes(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
     invokes = Invokes()
-    with contextlib.suppress(Exception):
-        while frame.startswith(_INVOKE, start):
+    try:
+        while frame[start:start + 4] == _INVOKE:
             request = _common_invoke(unpacker.unpack())
             end = unpacker.tell()
             if request is None or end - start > PAYLOAD_BYTES:
                 break
             invokes.append((request, end - start))
             start = end
+    except Exception:
+        pass
     return invokes, start
 
 

@@ -13,10 +13,8 @@ from ..call import Call, Origin
 from ..client.client import Caller, EntityId
 from ..concurrency.scope import SCOPE, Scope
 from ..error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
-from ..errors import ShardbusError
 from ..replies import Answer
-from ..values import packing
-from .changes import Port, envelope_of
+from .changes import Port
 from .context import TIMER_NAME_BYTES, Context, ReplyPort
 
 if TYPE_CHECKING:
@@ -82,8 +80,8 @@ class DurableContext(Context):
         checks.text("reminder name", name, 0, TIMER_NAME_BYTES)
         with self._emitting, self._lock:
             changes = self._turn_for("change a reminder", writes=False).changes
-            changes.reserve(len(name.encode()) + len(method.encode()) + len(payload))
-            changes.reminders.append((what, name.encode(), delay_ms, period_ms, method, payload))
+            changes.add("reminders", (what, name.encode(), delay_ms, period_ms, method, payload),
+                        len(name.encode()) + len(method.encode()) + len(payload))
 
     # --- which turn ---
 
@@ -92,10 +90,9 @@ class DurableContext(Context):
         scope = SCOPE.get()
         if scope in self._open:
             return scope
-        if len(self._open) != 1:
-            return None
-        (turn,) = self._open
-        return turn if turn.writes or isinstance(scope, _EntityCaller) else None
+        turns = [*self._open]  # a copy, because a turn starts without the lock
+        usable = len(turns) == 1 and (turns[0].writes or isinstance(scope, _EntityCaller))
+        return turns[0] if usable else None
 
     def _turn_for(self, action: str, writes: bool) -> DurableTurn:
         self._refuse_in_apply(action)
@@ -121,15 +118,15 @@ class DurableContext(Context):
             return False
         self._refuse_in_apply("tell")
         self._worker._own_link()  # raises in a forked child, whose turn is never committed
-        if len(call.payload) > (limit := self._payload_limit()):
+        if len(call.payload) > (limit := self._worker._session.payload_limit):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
         with self._lock:
             turn = self._turn()
             if turn is None or self._discarded:
                 return False
             head = (call.type, call.id, call.method, call.headers)
-            turn.changes.reserve(len(wire.pack(head)) + len(call.payload))
-            turn.changes.tells.append((*head, call.payload))
+            turn.changes.add("tells", (*head, call.payload),
+                             len(wire.pack(head)) + len(call.payload))
             return True
 
     def _fence(self, call: Call, caller: object) -> Call:
@@ -149,42 +146,27 @@ class DurableContext(Context):
         with self._lock:
             turn = self._turn()
             if turn is not None:
-                turn.changes.reserve(len(envelope))
-                turn.changes.effects.append(envelope)
+                turn.changes.add("effects", envelope, len(envelope))
             elif not self._rolled_back:
                 super()._send_effect(envelope)
-
-    def _reply(self, address: wire.Correlation, value: object) -> None:
-        if address is not None:
-            payload, limit = packing.pack(value), self._payload_limit()
-            if len(payload) <= limit:
-                self._answer(address, (0, payload))
-            else:
-                self._fail(address, replies.too_large(len(payload), limit))
-
-    def _fail(self, address: wire.Correlation, error: ShardbusError) -> None:
-        if address is not None:
-            self._answer(address, replies.answer_of(error))
 
     def _answer(self, address: Any, answer: Answer) -> None:
         port = (address[0], address[1])
         with self._lock:
             turn = self._turn()
             if turn is None or port not in turn.answers:
-                turn = next((other for other in self._open if port in other.answers), turn)
+                turn = next((other for other in [*self._open] if port in other.answers), turn)
             unsaved = turn is None or (turn.sealed and turn.writes)
             reveals_state = answer[0] in (0, Rejected.code)
             if unsaved and reveals_state and not (self._rolled_back or self._discarded):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
-            elif self._discarded:
-                self._worker._drop_answers(1)
             else:
                 if self._rolled_back and reveals_state:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
-                self._worker.answer(envelope_of(port, answer), self.epoch)
+                super()._answer(port, answer)
 
     def _answer_after_save(self, port: Port, answer: Answer) -> None:
         """A reply from outside a handler may reveal changes that are not committed yet."""
@@ -198,7 +180,8 @@ class DurableContext(Context):
 
     def _fail_late_answers(self) -> None:
         while self._late:
-            self._worker.answer(envelope_of(self._late.pop()[0], _STOPPED), self.epoch)
+            stopped = replies.encode_answer(self._late.pop()[0], _STOPPED)
+            self._worker._protocol.post_answer(stopped, self.epoch)
 
     def _keep(self, port: ReplyPort) -> ReplyPort:
         with self._lock:
@@ -215,10 +198,6 @@ class DurableContext(Context):
 
     def _flush_reports(self) -> None:
         self._worker.link.call(self._worker._protocol.turns.flush)
-
-    def _payload_limit(self) -> int:
-        welcome = self._worker._session.welcome
-        return welcome.payload_bytes if welcome else wire.PAYLOAD_BYTES
 
 
 class _EntityCaller(Scope):
@@ -239,13 +218,7 @@ class _EntityCaller(Scope):
         with self._scoped():
             self.context._worker.tell(*arguments)
 
-    def ask_future(self, *arguments: Any, **named: Any) -> Any:
-        with self._scoped():
-            return self.context._worker.ask_future(*arguments, **named)
-
-    async def ask_async(self, *arguments: Any) -> Any:
-        with self._scoped():
-            return await self.context._worker.ask_async(*arguments)
+    ask_future: Any = Caller.ask_future  # which leaves the scope to `_stamped`
 
     def _stamped(self, call: Call, waits: bool) -> Call:
         with self._scoped():

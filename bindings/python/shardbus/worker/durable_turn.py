@@ -2,53 +2,63 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
 
-from .. import wire
+from .. import replies, wire
 from ..call import Call
 from ..error_table import HandlerFailed, InvalidArgument, NoReply, Rejected
+from ..errors import Refusal
 from ..replies import Answer
 from ..session.session import Session
-from .changes import Changes, Port, envelope_of
+from .changes import Changes, Port
+from .context import ReplyPort
 from .durable_context import DurableContext
+from .invocation import awaitable
 from .reports import DONE, FAILED, INACTIVE, REFUSED, Failure
 from .turn import Slot, Turn
 
 if TYPE_CHECKING:
-    from .turn_delivery import TurnDelivery
+    from .delivery import Delivery
 
 _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
 
 class DurableTurn(Turn):
-    __slots__ = ("changes", "answers", "writes", "sealed", "failure", "declined", "_single")
+    __slots__ = ("changes", "answers", "writes", "failure", "declined", "_single")
 
     durable = True
     context: DurableContext
 
-    def __init__(self, owner: TurnDelivery, slot: Slot, request: wire.TurnRequest, size: int,
+    def __init__(self, owner: Delivery, slot: Slot, request: tuple[Any, ...], size: int,
                  arrival: int, now: float) -> None:
         Turn.__init__(self, owner, slot, request, size, arrival, now)
-        calls = request.calls
         self.changes = Changes()
-        self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have started
-        self.writes = not calls or calls[0].method not in slot.activation.kind.read_only
-        self.concurrent &= not self.writes
-        self.sealed = False  # the entity's state is final for this job
+        self.answers: dict[Port, Answer | None] = {}  # to its own calls, once they have ports
+        self.writes = self.method not in self.subject.kind.read_only
+        self.concurrent = self.concurrent and not self.writes
         self.failure: Failure | None = None  # set although nothing may have been raised
         self.declined = False  # it was rejected or cancelled
-        self._single = len(calls) == 1 and calls[0].method not in slot.activation.kind.batch_limits
+        self._single = self.is_invoke and self.taken is not None
 
     def admit(self) -> bool:
         if not Turn.admit(self):
             return False
-        with self.context._lock:
-            self.context._open[self] = None
-            self.sealed = False
-            for call in self.calls:
-                if type(port := call.correlation) is list:
-                    self.answers.setdefault((port[0], port[1]))
+        self.sealed = False
+        self.context._open[self] = None
+        if len(self.calls) > 1:  # a failure must answer those of later runs too
+            self._expect_answers()
         return True
+
+    def open_ports(self) -> Sequence[ReplyPort]:
+        self._expect_answers()
+        return super().open_ports()
+
+    def _expect_answers(self) -> None:
+        with self.context._lock:
+            for call in self.calls:
+                if type(port := call[wire.PORT]) is list:
+                    self.answers.setdefault((port[0], port[1]))
 
     def holds(self, call: Call, caller: object) -> bool:
         return self.context._hold_tell(call, caller)
@@ -60,8 +70,7 @@ class DurableTurn(Turn):
         if port not in self.answers:
             if answer[0] == Rejected.code and not self.context._worker._session.has_calls:
                 answer = (InvalidArgument.code, answer[1].partition(b"\0")[0])
-            self.changes.reserve(len(answer[1]))
-            self.changes.replies.append((*port, *answer))
+            self.changes.add("replies", (*port, *answer), len(answer[1]))
         elif self.answers[port] is None:
             self.answers[port] = answer
             if answer[0] not in (0, NoReply.code):  # a dropped port is no decision to fail
@@ -69,10 +78,10 @@ class DurableTurn(Turn):
 
     @property
     def held_answers(self) -> int:
-        return sum(map(bool, self.answers.values())) + len(self.changes.replies)
+        return sum(map(bool, (self.reply, *self.answers.values()))) + len(self.changes.replies)
 
     def call_failed(self, answer: Answer) -> None:
-        if self._single:
+        if self._single and self.method not in self.subject.kind.batch_limits:
             self.declined = answer[0] == Rejected.code
             self.spoil(answer[1].partition(b"\0")[0].decode(),
                        FAILED if answer[0] == HandlerFailed.code else REFUSED)
@@ -89,7 +98,7 @@ class DurableTurn(Turn):
         self.spoil(text, REFUSED)
         self.seal()
         failure = self.failure or Failure(REFUSED, text)
-        if (failure.outcome != REFUSED or self.started or len(self.calls) > self._taken
+        if (failure.outcome != REFUSED or self.started or len(self.calls) > len(self.taken)
                 or (self.writes and not (self.declined and self._is_unchanged()))):
             return failure
         self.failure = failure
@@ -106,17 +115,45 @@ class DurableTurn(Turn):
                 for port, answer in late:
                     self.hold_answer(port, answer)
 
-    def done(self, result: Failure | bytes | None) -> None:
-        self.sealed = True
-        if isinstance(result, Failure):
-            self.calls = ()
-            if self.writes:
-                self.context._rolled_back = True
-                self.slot.failed |= result.outcome in (FAILED, REFUSED)
-        Turn.done(self, result)
+    def refused_by(self, error: BaseException) -> Failure | None:
+        self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
+        return self.refuse(str(error))
+
+    def save(self) -> Any:
+        """Returns None, a Failure or an awaitable.
+
+        It runs where the handler ended, since a change of thread costs more than most handlers.
+        """
+        port = self.port
+        if port is not None and port._refusal is not None:  # a tell has no answer that shows it
+            self.call_failed(replies.answer_of(port._refusal))
+        elif port is not None and port.valid:
+            self.context._keep(port)
+        self.seal()
+        if self.failure is not None:
+            if self.is_invoke or self.reason is not None:
+                return self.refuse(self.failure.text)
+            raise RuntimeError(self.failure.text)  # which discards the new object
+        journal, changes = self.context._journal, self.changes
+        # A snapshot must follow the last event of its turn, which may run several times.
+        if self.writes and not changes.erase and (changes.state or journal.needs_state()):
+            state = self.subject.kind.state.save(self.subject.entity)
+            if awaitable(state):
+                return self._save_awaited(state)
+            journal.save(state, changes)
+        return None
+
+    async def _save_awaited(self, state: Any) -> None:
+        self.context._journal.save(await self.result_of(state), self.changes)
+
+    def _note(self, failure: Failure) -> None:
+        super()._note(failure)
+        self.calls = ()
+        if self.writes:
+            self.context._rolled_back = True
+            self.slot.failed |= failure.outcome in (FAILED, REFUSED)
 
     def close(self, outcome: int, session: Session) -> bytes | None:
-        """Sends what must precede the report, and returns the report's data."""
         context, changes, data = self.context, self.changes, self.data
         with context._lock:
             if context._rolled_back:
@@ -125,24 +162,30 @@ class DurableTurn(Turn):
                 context._stopped = True
                 context._fail_late_answers()
             context._open.pop(self, None)
-        answers = self.answers
-        self.answers, self.changes = {}, _REPORTED  # tasks may keep the turn for long
+        answers, self.changes = self.answers, _REPORTED  # tasks may keep the turn for long
         if self.reason is not None or context._discarded:
             context._journal.release()
         if context._discarded:
             return data
         if outcome == DONE and self.failure is None:
-            data = changes.encode(self.slot.activation.kind.durability.version)
-            context._journal.revision += changes.erase
-            context._interrupted |= changes.erase or changes.passivates
+            data = changes.encode(self.subject.kind.version)
+            if changes.erase or changes.passivates:
+                context._journal.revision += changes.erase
+                context._interrupted = True
             for effect in changes.effects:
                 session.send(effect)
+            if self.reply is not None and session.state == "open":
+                session.outbox.send_now(session.outbox.pack(self.reply))
         else:
+            if self.reply is not None:
+                answers.setdefault(tuple(self.reply[2]))
             failed = (HandlerFailed.code, data or (self.failure.data if self.failure else b""))
             answers = {port: answer if answer and answer[0] else failed
                        for port, answer in answers.items() if outcome != INACTIVE}
             answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
-        for port, answer in answers.items():
-            if answer is not None and session.state == "open":
-                session.outbox.answer_now(envelope_of(port, answer))
+        if answers:
+            self.answers = {}
+            for port, answer in answers.items():
+                if answer is not None and session.state == "open":
+                    session.outbox.send_now(replies.encode_answer(port, answer))
         return data

@@ -8,17 +8,24 @@ from typing import Any
 from ..values.codec import Declaration
 from ..values.events import EventCodec
 from ..values.packing import unpack
+from ..values.patches import Patcher
 from .binding import EntityClass
 from .changes import Changes
+
+_IN_PATCHER = b"the patcher has the stored state"
 
 
 class Journal:
     __slots__ = ("_kind", "_options", "_entity", "revision", "_state_revision", "_stored",
-                 "applier")
+                 "applier", "_patches", "_patcher", "_is_state")
 
-    def __init__(self, kind: EntityClass, revision: int, state_revision: int) -> None:
+    def __init__(self, kind: EntityClass, revision: int, state_revision: int,
+                 patches: bool = False) -> None:
+        self._patches = patches  # the node takes them
+        self._patcher: Patcher | None = None
         self._kind = kind
         self._options = kind.durability
+        self._is_state = kind.durability.persistence == "state"
         self._entity: Any = None  # once it is recovered
         self.revision = revision
         self._state_revision = state_revision
@@ -30,7 +37,7 @@ class Journal:
         codec = self._kind.state.codec(entity)
         if version != self._options.version:
             state = codec.pack(self._upgrade(entity, "state", version, state))
-        elif self._options.persistence == "state":
+        elif self._is_state:
             self._stored = state
         return codec.load(entity, state)
 
@@ -45,6 +52,8 @@ class Journal:
                 event = codec.upgraded(self._upgrade(entity, "event", version, data))
             self._apply(entity, event)
         self._entity = entity
+        if self._is_state:
+            self._patcher = self._kind.state.patcher(entity)
 
     def record(self, event: object, changes: Changes) -> Any:
         """Returns the value for `apply`. If this raises, nothing has changed."""
@@ -62,19 +71,41 @@ class Journal:
         self._apply(self._entity, event)
 
     def needs_state(self) -> bool:
-        return (self._options.persistence == "state"
+        return (self._is_state
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
+        if self._patcher:
+            return self._save_maps(self._patcher, state, changes)
         # Equal bytes are checked too: what changed may be just what they leave out.
         data = self._kind.state.codec(self._entity).encode(self._entity, state)
         if data == self._stored:
             return
         changes.reserve(len(data) - len(changes.state or b""))
-        if self._options.persistence == "state":
+        if self._is_state:
             self.revision += changes.state is None
             self._stored = data
         changes.state, self._state_revision = data, self.revision
+
+    def _save_maps(self, patcher: Patcher, state: object, changes: Changes) -> None:
+        earlier = changes.state or b"".join(changes.events)  # a turn may save several times
+        in_step = self._stored is _IN_PATCHER
+        if self._follow(patcher, state, not earlier):
+            patch = patcher.patch() if self._patches and in_step and not changes.state else None
+            data = patch or patcher.whole()
+            changes.reserve(len(data) - len(earlier))
+            changes.state, changes.events = (None, [data]) if patch else (data, [])
+            self.revision += not earlier
+            self._stored = _IN_PATCHER
+
+    def _follow(self, patcher: Patcher, state: object, reported: bool) -> bool:
+        """Returns whether the state has changed. Unless that is saved, the next save is whole."""
+        stored, self._stored = self._stored, None
+        changed = patcher.follow(state, reported)
+        if stored is not _IN_PATCHER:
+            changed = stored is None or patcher.whole() != stored
+        self._stored = None if changed else _IN_PATCHER
+        return changed
 
     def matches_store(self) -> bool:
         """False if in doubt. A state that is built from events changes only with an event."""
@@ -84,13 +115,15 @@ class Journal:
             return False
         state, entity = self._kind.state, self._entity
         try:
+            if self._patcher:
+                return not self._follow(self._patcher, state.save(entity), False)
             return state.codec(entity).encode(entity, state.save(entity)) == self._stored
         except Exception:  # the handler left it half changed
             return False
 
     def release(self) -> None:
         """The entity refers to its context, so it would otherwise wait for the cycle collector."""
-        self._entity = self._stored = None
+        self._entity = self._stored = self._patcher = None
 
     def _apply(self, entity: Any, event: object) -> None:
         self.applier = threading.get_ident()

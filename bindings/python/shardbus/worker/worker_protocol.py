@@ -1,6 +1,6 @@
 """What a worker's session does with and without the `lifecycle` feature: credit and leaving.
 
-Everything here runs on the link's thread.
+Everything here runs on the link's thread, except the `post` methods.
 """
 
 from __future__ import annotations
@@ -43,6 +43,7 @@ class Credit:
         self._due = (self._window[0] + self._step[0], self._window[1] + self._step[1])
         self._by_window = list(self._window)
         self._by_backlog = list(backlog)
+        self._withheld = False  # the backlog allows less than the window
 
     def received(self, count: int, size: int) -> None:
         self._by_window[0] += count
@@ -50,19 +51,18 @@ class Credit:
         self._renew()
 
     def finished(self, size: int) -> None:
-        limit, window = self._by_backlog, self._by_window
-        was_limiting = limit[0] < window[0] or limit[1] < window[1]
-        limit[0] += 1
-        limit[1] += size
-        if was_limiting:
+        self._by_backlog[0] += 1
+        self._by_backlog[1] += size
+        if self._withheld:
             self._renew()
 
     def _renew(self) -> None:
         count = min(self._by_window[0], self._by_backlog[0])
         total = min(self._by_window[1], self._by_backlog[1])
+        self._withheld = [count, total] != self._by_window
         if count >= self._due[0] or total >= self._due[1]:
             self._due = (count + self._step[0], total + self._step[1])
-            self._session.grant(count, total)
+            self._session.send(wire.envelope(wire.Kind.CREDIT, count, total))
 
 
 class WorkerProtocol(Handler):
@@ -137,6 +137,23 @@ class WorkerProtocol(Handler):
         else:
             self.shards.received(value, size, self._arrived)
 
+    # --- from entities ---
+
+    def post_answer(self, envelope: bytes, epoch: int | None) -> None:
+        """Sends a reply or error, unless the session `epoch` has ended."""
+        def send() -> None:
+            if epoch == self.epoch:
+                self.session.answer(envelope, clock.now())
+            else:
+                self.answers_dropped(1)
+            self.session.answers.change(0, -len(envelope))
+
+        self.session.answers.change(0, len(envelope))  # the link may lag behind the handlers
+        self.worker.link.call(send)
+
+    def post_effect(self, envelope: bytes, epoch: int) -> None:
+        self.worker.link.call(lambda: self.session.send(envelope) if epoch == self.epoch else None)
+
     # --- from both modes ---
 
     @property
@@ -186,7 +203,7 @@ class WorkerProtocol(Handler):
             mode.return_unstarted()
 
     def abandon(self) -> None:
-        names = [str(busy) for mode in self._modes for busy in mode.busy_activations()]
+        names = [str(slot.activation) for mode in self._modes for slot in mode.busy]
         LOG.warning("the worker stops before it has given everything back; handlers run in: %s",
                     ", ".join(names) or "none")
         for mode in self._modes:
