@@ -48,6 +48,8 @@ if(TARGET shardbus_tools)
   shardbus_python_test(bench floor_options SCRIPT floor_test.py FULL
                        NEEDS shardbusd shardbusctl shardbus-floor)
   shardbus_python_test(bench wallet SCRIPT wallet/wallet_test.py FULL NEEDS shardbusd shardbusctl)
+  shardbus_python_test(bench wallet_languages SCRIPT wallet/run_test.py FULL
+                       NEEDS shardbusd shardbusctl)
   shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
 endif()
 

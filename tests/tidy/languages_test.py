@@ -13,8 +13,10 @@ from common import ROOT
 from scope import has_changed
 
 sys.path.insert(0, str(ROOT / "tests/conformance"))
+sys.path.append(str(ROOT / "tests/bench/wallet"))
 
-from runners import language  # noqa: E402  (needs the folder above)
+import programs  # noqa: E402  (needs the folders above)
+from runners import language  # noqa: E402
 from toolchain import run  # noqa: E402
 
 CONSOLE = (check_javascript.CONSOLE, *check_javascript.SETTINGS, check_javascript.__file__)
@@ -33,6 +35,12 @@ def package(name, *more):
     package("java", "tests/vectors")])
 def test_linter_and_type_checker_find_nothing(name):
     language(name).lint()
+
+
+@pytest.mark.parametrize("name", [
+    when_changed(name, f"tests/bench/wallet/{name}") for name in programs.BUILDERS])
+def test_the_linters_find_nothing_in_the_wallet_benchmark(name):
+    programs.lint(name)
 
 
 def test_error_tables_are_current():

@@ -31,11 +31,15 @@ def _staticcheck():
     return cached(f"staticcheck-{version}-go{minor}", [], install) / "staticcheck"
 
 
+def lint_module(module, env=None):
+    assert run("gofmt", "-d", module) == ""
+    run("go", "vet", "./...", cwd=module, env=env)
+    run(_staticcheck(), "./...", cwd=module, env=env)
+
+
 def lint():
-    for module in (PACKAGE, HERE):
-        assert run("gofmt", "-d", module) == ""
-        run("go", "vet", "./...", cwd=module)
-        run(_staticcheck(), "./...", cwd=module)
+    lint_module(PACKAGE)
+    lint_module(HERE)
     run("go", "test", ".", cwd=PACKAGE)  # needs no node, and takes milliseconds
 
 

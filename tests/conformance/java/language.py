@@ -50,7 +50,8 @@ def lint():
         maven(PACKAGE, folder / "target", "checkstyle:check", "test")
 
     build()
-    cached("java-lint", [PACKAGE, HERE, ROOT / "tests/vectors"], check)
+    sources = [PACKAGE, HERE, ROOT / "tests/vectors", ROOT / "tests/bench/wallet/java"]
+    cached("java-lint", sources, check)
 
 
 def run_example(folder, address):

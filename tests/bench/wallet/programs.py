@@ -1,0 +1,82 @@
+"""Builds and lints the wallet's programs in the cache, with the tools of the conformance tests."""
+
+import os
+import pathlib
+import shutil
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path += [str(HERE.parents[1] / name) for name in ("support", "conformance")]
+from runners import language  # noqa: E402
+from toolchain import cached, run  # noqa: E402
+
+JDBC = "org.postgresql:postgresql:42.7.15"
+
+
+def _typescript_folder() -> pathlib.Path:
+    tools, source = language("typescript"), HERE / "typescript"
+    package = tools.compiled()
+
+    def install(folder: pathlib.Path) -> None:
+        shutil.copy(source / "package.json", folder)
+        run(*tools.INSTALL, cwd=folder)
+
+    modules = cached("wallet-pg", [source / "package.json"], install) / "node_modules"
+
+    def compile_all(folder: pathlib.Path) -> None:
+        shutil.copytree(package, folder, symlinks=True, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("built", "conformance"))
+        shutil.copytree(source, folder / "wallet", ignore=shutil.ignore_patterns("package.json"))
+        (folder / "wallet/node_modules").symlink_to(modules)
+        run("node_modules/.bin/tsc", "--project", "wallet", cwd=folder)
+
+    return cached("wallet-typescript", [source, package / "dist", package / "package.json"],
+                  compile_all)
+
+
+def typescript() -> list[str]:
+    return ["node", str(_typescript_folder() / "wallet/wallet.js")]
+
+
+def _go_environment() -> dict[str, str]:
+    """Makes Go use a copy of go.mod, completed with the versions that its entries require."""
+    def resolve(folder: pathlib.Path) -> None:
+        shutil.copy(HERE / "go/go.mod", folder)
+        run("go", "get", f"-modfile={folder / 'go.mod'}", ".", cwd=HERE / "go")
+
+    folder = cached("wallet-pgx", [HERE / "go", language("go").PACKAGE / "go.mod"], resolve)
+    return {**os.environ, "GOFLAGS": f"-buildvcs=false -modfile={folder / 'go.mod'}"}
+
+
+def go() -> list[str]:
+    def compile_all(folder: pathlib.Path) -> None:
+        run("go", "build", "-o", folder / "wallet", ".", cwd=HERE / "go", env=_go_environment())
+
+    return [str(cached("wallet-go", [HERE / "go", language("go").PACKAGE], compile_all) / "wallet")]
+
+
+def java() -> list[str]:
+    tools = language("java")
+    libraries, sources = tools.libraries(), [tools.PACKAGE / "src/main", HERE / "java"]
+
+    def download(folder: pathlib.Path) -> None:
+        tools.maven(tools.PACKAGE, folder / "target", "dependency:copy", f"-Dartifact={JDBC}",
+                    f"-DoutputDirectory={folder}")
+
+    driver = cached(f"wallet-jdbc-{JDBC.rpartition(':')[2]}", [], download)
+    classes = cached("wallet-java", sources, lambda into: tools.javac(libraries, into, *sources))
+    return ["java", "-cp", f"{classes}:{libraries}:{driver}/*", "WalletBench"]
+
+
+BUILDERS = {"typescript": typescript, "go": go, "java": java}
+
+
+def lint(name: str) -> None:
+    """Building runs the type checkers, and the Java package's Checkstyle includes this folder."""
+    BUILDERS[name]()
+    if name == "typescript":
+        run("node_modules/.bin/eslint", "wallet/wallet.ts", cwd=_typescript_folder())
+    elif name == "go":
+        language("go").lint_module(HERE / "go", _go_environment())
+    else:
+        language("java").lint()

@@ -1,0 +1,28 @@
+"""Runs the benchmark briefly in every language, so that it cannot rot."""
+
+import pathlib
+import subprocess
+import sys
+
+import pytest
+from postgres import Postgres
+from programs import BUILDERS
+
+
+def test_every_language_keeps_its_totals():
+    table = subprocess.check_output(
+        [sys.executable, pathlib.Path(__file__).with_name("run.py"), "--seconds", "0.1",
+         "--warm-up", "0.1", "--rounds", "2"], text=True)
+    assert [(row.split()[1], row.split()[5]) for row in table.splitlines()[2:]] == [
+        (name, in_flight) for name in ("python", *BUILDERS) for in_flight in ("256", "1")]
+
+
+@pytest.mark.parametrize("name", BUILDERS)
+def test_a_wrong_total_fails_the_run(name):
+    with Postgres() as database:
+        database.sql("CREATE TABLE wallets AS SELECT id, (id / 999)::bigint AS total "
+                     "FROM generate_series(0, 999) AS id")
+        done = subprocess.run([*BUILDERS[name](), "sql", database.url], input="", text=True,
+                              capture_output=True, check=False)
+    assert done.returncode != 0
+    assert "wallet 999 has 1 after 0 writes" in done.stderr
