@@ -75,7 +75,7 @@ func (p *peer) sessionOpened(s *session) {
 
 func (p *peer) sessionLost(reason *Error) {
 	if p.problem = reason; !p.closed {
-		p.config.Logf("shardbus: session lost: %v", reason)
+		p.logf("shardbus: session lost: %v", reason)
 	}
 	unknown := fail(ErrUnknownOutcome, "the session ended: %v", reason)
 	for correlation, ask := range p.asks {
@@ -90,7 +90,7 @@ func (p *peer) cannotConnect(problem *Error, refused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.session != nil && !p.closed && problem.Code != p.problem.Code {
-		p.config.Logf("shardbus: still reconnecting: %v", problem)
+		p.logf("shardbus: still reconnecting: %v", problem)
 	}
 	p.problem, p.refused = problem, refused
 	p.notify()
@@ -165,7 +165,7 @@ func (p *peer) answered(a answer) {
 		ask.done <- a
 	} else if a.correlation == nil && a.err != nil {
 		if p.tells.lost == p.tells.reported {
-			p.config.Logf("shardbus: the node refused a tell: %v", a.err)
+			p.logf("shardbus: the node refused a tell: %v", a.err)
 		}
 		p.tells.lose(1, a.err)
 	}

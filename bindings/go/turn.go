@@ -77,12 +77,12 @@ func (t *turn) guard(what string, run func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("panic: %v", cause)
-			t.peer.config.Logf("shardbus: %v: %s: %v\n%s", t.owner, what, err, debug.Stack())
+			t.peer.logf("shardbus: %v: %s: %v\n%s", t.owner, what, err, stackTrace(debug.Stack()))
 		}
 	}()
 	if err = run(); err != nil {
 		if _, refusal := forCaller(err); !refusal {
-			t.peer.config.Logf("shardbus: %v: %s failed: %v", t.owner, what, err)
+			t.peer.logf("shardbus: %v: %s failed: %v", t.owner, what, err)
 		}
 	}
 	return err
@@ -243,7 +243,7 @@ func (t *turn) invoke() {
 				failure = err
 			}
 			if !started && call.correlation == nil {
-				t.peer.config.Logf("shardbus: %v dropped a tell: %v", t.owner, answers[i].err)
+				t.peer.logf("shardbus: %v dropped a tell: %v", t.owner, answers[i].err)
 			}
 			ran = ran || started
 		}

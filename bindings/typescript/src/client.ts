@@ -1,9 +1,10 @@
 import { Calls } from "./calls.js";
 import * as check from "./checks.js";
-import { type ConnectOptions, Dialer, warnOnConsole } from "./dialer.js";
+import { type ConnectOptions, Dialer } from "./dialer.js";
 import { type AnyMethods, type EntityId, EntityRef, type Route } from "./entity-ref.js";
 import type { EntityType } from "./entity-type.js";
 import { ClosedError } from "./errors.js";
+import { escaping } from "./log.js";
 import { completePolicy, type RetryPolicy } from "./retry.js";
 import type { Session } from "./session.js";
 import { Kind } from "./wire.js";
@@ -35,7 +36,7 @@ export class Client implements AsyncDisposable {
   }
 
   private constructor(addresses: string | readonly string[], options: ClientOptions) {
-    const calls = this.#calls = new Calls(options.warn ?? warnOnConsole);
+    const calls = this.#calls = new Calls(escaping(options.warn));
     const hello = { role: "client", features: ["lifecycle", "calls"] };
     let current: Session;
     this.#dialer = new Dialer(addresses, options, hello, {

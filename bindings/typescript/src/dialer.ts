@@ -4,10 +4,11 @@ import { type Address, endpointOf, mechanismOf, parseAddresses, resolve } from "
 import * as check from "./checks.js";
 import { ClosedError, describe, ShardbusError } from "./errors.js";
 import { type Curve, loadKeys } from "./keys.js";
+import { escaping, type Warn } from "./log.js";
 import { type Ending, Session, type SessionEvents } from "./session.js";
 import { within } from "./waiting.js";
 
-export type Warn = (message: string, cause?: unknown) => void;
+export type { Warn };
 
 export interface ConnectOptions {
   /** How long to wait for the first handshake. Default: 5000. */
@@ -25,9 +26,6 @@ export interface ConnectOptions {
   /** Gets lost sessions, failed handlers and refused tells. Default: `console.warn`. */
   warn?: Warn;
 }
-
-export const warnOnConsole: Warn = (message, ...cause) =>
-  console.warn("shardbus: %s", message, ...cause);
 
 /** Keeps one session open, trying the addresses in turn. */
 export class Dialer {
@@ -95,7 +93,7 @@ export class Dialer {
         const { error, opened, retryAfterMs } = await this.#tryAddress(address);
         if (signal.aborted) return;
         if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
-          (this.options.warn ?? warnOnConsole)(`reconnecting after ${error.message}`);
+          escaping(this.options.warn)(`reconnecting after ${error.message}`);
         }
         this.#failures.set(address, error);
         if (opened) backoff = 50;
@@ -162,7 +160,7 @@ export class Dialer {
     try {
       this.#keys = loadKeys(this.options.clientKey, this.options.serverKey);
     } catch (error) {
-      (this.options.warn ?? warnOnConsole)(`keeping the previous keys: ${describe(error)}`);
+      escaping(this.options.warn)(`keeping the previous keys: ${describe(error)}`);
     }
   }
 

@@ -1,9 +1,10 @@
 import { Calls } from "./calls.js";
 import * as check from "./checks.js";
-import { type ConnectOptions, Dialer, type Warn, warnOnConsole } from "./dialer.js";
+import { type ConnectOptions, Dialer, type Warn } from "./dialer.js";
 import { EntityType } from "./entity-type.js";
 import { ShardbusError } from "./errors.js";
 import { Host, WINDOW } from "./host.js";
+import { escaping } from "./log.js";
 import type { Session } from "./session.js";
 import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
@@ -40,7 +41,7 @@ export class Worker implements AsyncDisposable {
     if (!this.#types.size || this.#types.size !== types.length) {
       throw check.invalid("types", types, "list results of defineEntity, with distinct names");
     }
-    this.#warn = options.warn ?? warnOnConsole;
+    this.#warn = escaping(options.warn);
     this.#calls = new Calls(this.#warn);
     const hello = {
       role: "worker", features: FEATURES, credit: WINDOW,

@@ -21,7 +21,7 @@ import org.zeromq.ZMQ;
  * never runs application code. Each round sends all new calls together, which batches them.
  */
 final class Link {
-  static final System.Logger LOG = System.getLogger("io.shardbus");
+  static final System.Logger LOG = new Log();
 
   private static final long TICK_MS = 50;
   private static final long GOODBYE_MS = 2000;
