@@ -98,7 +98,7 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 	p.mu.Lock()
 	slots := p.session.turns.askSlots
 	p.mu.Unlock()
-	if depth >= len(slots) {
+	if depth >= len(slots) || ctx.Err() != nil { // an ask that has ended is never sent
 		return func() {}, nil
 	}
 	select {
@@ -107,6 +107,10 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 	case <-ctx.Done():
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		if limit := cap(slots[depth]); ctx.Err() != context.Canceled && p.problem == nil {
+			return nil, fail(ErrExpired, "not sent before the deadline: this worker is at its "+
+				"limit of %d open asks; raise the timeout or the node's client_credit", limit)
+		}
 		return nil, p.abandon(&message{}, ctx.Err())
 	}
 }

@@ -240,6 +240,33 @@ def test_a_burst_of_asks_leaves_credit_for_those_that_it_waits_for(runners, host
         assert third.ask(GET) == 5 * count
 
 
+@pytest.mark.parametrize("package", ["go", "java", "typescript"])
+def test_an_ask_that_expires_behind_the_workers_limit_names_it(runners, package):
+    def is_named():
+        stage.entity(package).result(slow.nested(GET), timeout_ms=100)
+        return any(re.search(r"limit of \d+ open asks.*client_credit", line)
+                   for line in runners.logs()[package])
+
+    with Stage(runners, "--client-credit", "64") as stage:
+        slow = stage.entity(package)
+        with slow.busy():
+            cancel = stage.entity(package).begin(slow.nested(GET, count=600), method="cancellable")
+            wait_until(is_named, "the error names the limit")
+            cancel()
+
+
+@pytest.mark.parametrize("package", ["go", "java", "typescript"])
+def test_remote_text_is_escaped_in_the_log(stage, package):
+    text, shown = "\x1b[2J\r\x9b\u202e\nforged", r"\x1b[2J\x0d\xc2\x9b\xe2\x80\xae"
+    entity = stage.entity(package, entity_id=text)
+    before = len(stage.runners.logs()[package])
+    entity.result(do="tell", count=1, method=f"method {text}")
+    assert entity.result(step(f"step {text}"))["error"] == "handler_failed"
+    log = "\n".join(stage.runners.logs()[package][before:])
+    assert f"method {shown}" in log and f"step {shown}" in log
+    assert not re.search("[\x1b\x9b\u202e]|\nforged", log)
+
+
 @variants("kind", "none", "state")
 def test_a_tell_that_cannot_run_is_counted_and_logged_once(stage, host, kind):
     entity, method = stage.entity(host, kind), f"missing_{unique()}_"

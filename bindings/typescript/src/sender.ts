@@ -63,8 +63,9 @@ export class Sender {
       }
       const left = Math.ceil(deadline - performance.now());
       if (level.queue.has(ticket) || left <= 0) {
-        throw new ShardbusError("expired", "not sent in time because this worker has too many "
-          + "open asks; raise the timeout or the node's client_credit");
+        const limit = Math.ceil(level.held / share); // for asks of this size and depth
+        throw new ShardbusError("expired", "not sent in time because this worker is at its "
+          + `limit of ${limit} open asks; raise the timeout or the node's client_credit`);
       }
       return await this.#submit(message, true, Math.min(left, timeoutMs), signal);
     } finally {

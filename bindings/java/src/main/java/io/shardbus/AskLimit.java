@@ -63,6 +63,12 @@ final class AskLimit {
     waiting.values().forEach(asks -> asks.removeIf(which));
   }
 
+  /** Says why an ask is waiting. */
+  String explain(Call ask) {
+    return "this worker is at its limit of " + open.getOrDefault(Key.of(ask.message()), 1)
+        + " open asks of this kind; raise the timeout or the node's client_credit";
+  }
+
   private boolean take(Key key) {
     if (open.getOrDefault(key, 0) >= Math.max(1, capacity - total)) {
       return false;

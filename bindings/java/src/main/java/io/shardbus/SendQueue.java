@@ -6,6 +6,8 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -14,6 +16,7 @@ final class SendQueue {
   // The node reports timeouts too, and knows better what became of the ask.
   private static final long TIMEOUT_GRACE_MS = 100;
   private static final long SCAN_INTERVAL_MS = 10;
+  private static final long CANCELLED_SCAN_MS = 100; // an unsent ask holds its capacity until then
 
   final TellLedger tells = new TellLedger();
   private final Capacity capacity;
@@ -22,7 +25,7 @@ final class SendQueue {
   private final Queue<Object> waiting = new ArrayDeque<>(); // of Call, or of Runnable
   private final Map<Long, Call> sent = new HashMap<>();
   private long correlation;
-  private long scanAt = Clock.NEVER;
+  private long scanAt;
 
   SendQueue(Capacity capacity, AskLimit limit, Executor ioThread) {
     this.capacity = capacity;
@@ -150,9 +153,11 @@ final class SendQueue {
     if (now < scanAt) {
       return;
     }
-    scanAt = Clock.NEVER;
-    removeUnsent(call -> isDue(call.deadline(), now),
-        ErrorCode.EXPIRED, () -> "the ask was not sent before its deadline: " + why.get());
+    scanAt = now + CANCELLED_SCAN_MS;
+    String late = "the ask was not sent before its deadline: ";
+    removeUnsent(call -> isDue(call.deadline(), now) || !call.isTell() && call.result().isDone(),
+        ErrorCode.EXPIRED, call -> late + why.get(),
+        call -> late + (hasOpenAsks() ? limit.explain(call) : why.get()));
     sent.values().removeIf(call -> {
       boolean due = isDue(call.deadline() + TIMEOUT_GRACE_MS, now);
       if (due) {
@@ -181,32 +186,33 @@ final class SendQueue {
 
   void stop(String why) {
     sessionEnded(why);
-    removeUnsent(call -> true, ErrorCode.STOPPED, () -> why);
+    removeUnsent(call -> true, ErrorCode.STOPPED, call -> why, call -> why);
     tells.lose(why, true);
     tells.tick(Clock.NEVER);
   }
 
-  private void removeUnsent(Predicate<Call> which, ErrorCode code, Supplier<String> text) {
-    Predicate<Call> remove = call -> {
+  private void removeUnsent(Predicate<Call> which, ErrorCode code,
+      Function<Call, String> whyQueued, Function<Call, String> whyLimited) {
+    BiPredicate<Call, Function<Call, String>> remove = (call, why) -> {
       boolean matches = which.test(call);
       if (matches) {
         capacity.release(call.message());
         if (!call.isTell()) {
-          call.fail(code, text.get());
+          call.fail(code, why.apply(call));
         }
       }
       return matches;
     };
+    if (limit != null) {
+      limit.removeWaiting(call -> remove.test(call, whyLimited));
+    }
     waiting.removeIf(item -> {
-      boolean removed = item instanceof Call call && remove.test(call);
+      boolean removed = item instanceof Call call && remove.test(call, whyQueued);
       if (removed) {
         end((Call) item);
       }
       return removed;
     });
-    if (limit != null) {
-      limit.removeWaiting(remove);
-    }
   }
 
   private Call end(Call call) {
