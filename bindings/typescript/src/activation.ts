@@ -18,7 +18,7 @@ export class Activation {
   #ended = false;
   #dormant = false; // the node has its state too
   #queue: Turn[] = [];
-  readonly #running = new Set<Turn>();
+  readonly #running: Turn[] = []; // a Set would allocate a table for each turn
   #onlyReads = true;
 
   constructor(readonly host: Host, readonly number: number, readonly type: EntityType,
@@ -38,7 +38,7 @@ export class Activation {
   cancel(discard: boolean): void {
     const { durable, definition } = this.type;
     const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
-    if (discard && !this.#dormant && (this.#running.size || onlyCopy)) {
+    if (discard && !this.#dormant && (this.#running.length || onlyCopy)) {
       this.host.loss ??= `${this.label} was dropped, because the session ended or a handler `
         + "outlasted the node's handoff_timeout";
     }
@@ -61,7 +61,7 @@ export class Activation {
     if (this.interrupted) this.#skipUnstarted();
     else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
     for (let turn; (turn = this.#queue[0]);) {
-      if (this.#running.size && !(this.#onlyReads && overlaps(turn))) return;
+      if (this.#running.length && !(this.#onlyReads && overlaps(turn))) return;
       if (turn.expired) {
         this.host.report(this.#queue.shift()!, [Outcome.expired, null]);
       } else if (this.host.mayStart(turn.request)) {
@@ -91,10 +91,10 @@ export class Activation {
   }
 
   async #run(turn: Turn): Promise<void> {
-    this.#running.add(turn);
+    this.#running.push(turn);
     this.#onlyReads = turn.readOnly;
     const report = await turn.run();
-    this.#running.delete(turn);
+    this.#running.splice(this.#running.indexOf(turn), 1);
     this.host.report(turn, report);
     this.#finished(turn, report);
     this.advance();

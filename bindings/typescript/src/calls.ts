@@ -1,5 +1,6 @@
 import type { Warn } from "./dialer.js";
 import { ClosedError, ShardbusError, UndeliveredError } from "./errors.js";
+import { Numbered } from "./numbered.js";
 import { errorFromBody } from "./rejected.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
@@ -36,7 +37,7 @@ interface Call {
 /** Sends tells and asks in order as credit allows, and ends each exactly once. */
 export class Calls {
   readonly #queued = new Set<Call>();
-  readonly #open = new Map<unknown, Call>();
+  readonly #open = new Numbered<Call>();
   readonly #changed = new Condition();
   readonly #tells = new TellLedger(() => this.#changed.notify());
   #session?: Session; // unless it takes no new messages
@@ -55,7 +56,7 @@ export class Calls {
       const deadline = performance.now() + timeoutMs;
       const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject };
       if (this.#queued.size || !this.#send(call, timeoutMs)) this.#enqueue(call);
-      else if (!this.#open.has(call.number)) return;
+      else if (!this.#open.get(call.number)) return;
       call.timer = setTimeout(this.#expire, timeoutMs, call);
       if (signal) call.unlisten = onAbort(signal, () => this.#cancel(call, signal.reason));
     });
@@ -97,7 +98,7 @@ export class Calls {
   received([kind, , correlation, first, second, third]: Envelope): void {
     if (kind === Kind.credit) return this.#drain();
     if (kind !== Kind.reply && kind !== Kind.error) return;
-    const call = this.#open.get(correlation);
+    const call = typeof correlation === "number" ? this.#open.get(correlation) : undefined;
     if (kind === Kind.error) {
       const error = errorFromBody([first, second, third]);
       if (call) this.#fail(call, error);
@@ -162,7 +163,7 @@ export class Calls {
     else if (!session.spend(envelope)) return false;
     else if (call.isAsk) {
       this.#dequeue(call);
-      this.#open.set(call.number, call);
+      this.#open.add(call);
       call.sentOn = session;
     } else {
       this.#tells.sent++;

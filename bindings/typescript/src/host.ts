@@ -3,6 +3,7 @@ import { Answers } from "./answers.js";
 import type { Calls } from "./calls.js";
 import type { Warn } from "./dialer.js";
 import type { EntityType } from "./entity-type.js";
+import { Numbered } from "./numbered.js";
 import { Parts } from "./parts.js";
 import { type Notice, Sender } from "./sender.js";
 import type { Session } from "./session.js";
@@ -28,7 +29,7 @@ export class Host {
   /** The worker is stopping, and gives back the calls that it has not started. */
   returning = false;
   readonly #activations = new Map<number, Activation>();
-  readonly #unreported = new Map<number, Turn>();
+  readonly #unreported = new Numbered<Turn>();
   readonly #slice = new Slice(() => this.#resume());
   readonly #stalled = new Set<Activation>();
   readonly #received: Credit = [0, 0];
@@ -124,7 +125,7 @@ export class Host {
       this.#activations.set(number, activation);
     }
     const turn = new Turn(activation, turnNumber, request);
-    this.#unreported.set(turnNumber, turn);
+    this.#unreported.add(turn);
     activation.put(turn);
   }
 

@@ -14,7 +14,7 @@ export class Output {
   position = 0;
   /** A wide form was asked for. */
   marked = false;
-  #buffer = Buffer.allocUnsafe(256);
+  #buffer = Buffer.allocUnsafe(64);
 
   /** The result is valid until the next write. */
   since(start: number): Buffer {

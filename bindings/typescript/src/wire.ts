@@ -42,7 +42,7 @@ export class FrameReader {
 
   /** Binary values alias the frame, and extensions read as null. Throws if it is truncated. */
   read(): unknown {
-    const tag = this.#unsigned(1);
+    const tag = this.frame[this.#advance(1)]!;
     if (tag < 0x80) return tag;
     if (tag < 0x90) return this.map(tag - 0x80);
     if (tag < 0xa0) return this.#array(tag - 0x90);
