@@ -28,8 +28,13 @@ func (c *changes) pack(version int) ([]byte, error) {
 	if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
 		return nil, nil
 	}
-	data := pack(version, c.state, append([][]byte{}, c.events...), c.erase,
-		append([]any{}, c.tells...), append([]any{}, c.reminders...), []any{})
+	w := newWriter(rules{}).array(7, version, c.state).array(len(c.events))
+	for _, event := range c.events {
+		w.EncodeBytes(event)
+	}
+	w.EncodeBool(c.erase)
+	w.array(len(c.tells), c.tells...).array(len(c.reminders), c.reminders...)
+	data := w.array(0).finish()
 	if len(data) > maxChangesBytes { // reservations leave out headers
 		return nil, changesTooLarge(len(data))
 	}

@@ -240,7 +240,11 @@ func (s *scheduler) advance(a *activation) {
 			}
 			return
 		}
-		a.queue[0], a.queue = nil, a.queue[1:]
+		if a.queue[0] = nil; len(a.queue) == 1 {
+			a.queue = a.queue[:0] // keeps the room for its next turn
+		} else {
+			a.queue = a.queue[1:]
+		}
 		a.shared = a.running > 0
 		a.running++
 		s.starting++
@@ -305,7 +309,7 @@ func (s *scheduler) report(t *turn) {
 	delete(s.unreported, t.turn)
 	t.cancel()
 	send := func(data []byte) {
-		envelope := control(kindCompleted, [][]any{{t.turn, t.outcome, data}})
+		envelope := packReport(t.turn, t.outcome, data)
 		if t.handsOver() { // behind its tells, or those of its next host could overtake them
 			t.peer.submit(&message{report: envelope, sender: t.owner})
 		} else {

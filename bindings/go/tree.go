@@ -54,10 +54,13 @@ func (r *treeReader) offset() int { return len(r.data) - r.rest.Len() }
 // read returns the next value, which may have `depth` levels of containers.
 func (r *treeReader) read(depth int) (any, error) {
 	start := r.offset()
-	code, err := r.decoder.PeekCode()
-	switch {
-	case err != nil:
-		return nil, err
+	if start == len(r.data) {
+		return nil, io.EOF
+	}
+	switch code := r.data[start]; {
+	case code <= msgpcode.PosFixedNumHigh:
+		_, err := r.rest.ReadByte()
+		return uint64(code), err
 	case msgpcode.IsString(code):
 		text, err := r.take(r.decoder.DecodeBytesLen())
 		return str(text), err

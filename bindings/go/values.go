@@ -37,14 +37,13 @@ func encode(value any, portable bool) ([]byte, error) {
 // encode packs an addressable value by its declared type.
 func (how rules) encode(v reflect.Value) ([]byte, error) {
 	w := newWriter(how)
-	defer msgpack.PutEncoder(w.Encoder)
 	if err := w.value(v, shapeOf(v.Type())); err != nil {
 		return nil, within(v.Type().Name(), err)
 	}
 	if w.interns && !w.wasPortable && !w.stored { // only the library writes these bytes
 		return marshal(v.Interface())
 	}
-	return w.out.Bytes(), nil
+	return w.finish(), nil
 }
 
 // marshal packs the values of the protocol, which need no checks.

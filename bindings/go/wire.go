@@ -128,11 +128,27 @@ type part struct {
 
 // pack encodes an array of values that cannot fail to encode.
 func pack(elements ...any) []byte {
-	data, err := marshal(elements)
-	if err != nil {
-		panic(err)
+	return newWriter(rules{}).array(len(elements), elements...).finish()
+}
+
+// array begins an array of `size` elements with those that are given. The library would use
+// reflection for each.
+func (w *writer) array(size int, first ...any) *writer {
+	w.EncodeArrayLen(size)
+	for _, element := range first {
+		if items, ok := element.([]any); ok && items != nil {
+			w.array(len(items), items...)
+		} else if err := w.Encode(element); err != nil {
+			panic(err)
+		}
 	}
-	return data
+	return w
+}
+
+func packReport(turn uint64, outcome int, data []byte) []byte {
+	w := newWriter(rules{}).array(4, kindCompleted, 0, nil).array(1).array(3, turn, outcome)
+	w.EncodeBytes(data)
+	return w.finish()
 }
 
 func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, nil}, body...)...) }
@@ -159,7 +175,12 @@ func (p *parser) require(ok bool) { p.bad = p.bad || !ok }
 // array returns at least `padded` elements, of which `required` must have been sent.
 func (p *parser) array(tree any, required, padded int) []any {
 	items, ok := tree.([]any)
-	p.require(ok && len(items) >= required)
+	p.require(ok)
+	return p.pad(items, required, padded)
+}
+
+func (p *parser) pad(items []any, required, padded int) []any {
+	p.require(len(items) >= required)
 	for len(items) < padded {
 		items = append(items, nil)
 	}
@@ -251,7 +272,7 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindReply:
 		return answer{correlation: items[2], payload: p.bytes(items[3])}
 	case kindError:
-		items = p.array(items, 4, 6)
+		items = p.pad(items, 4, 6)
 		err := p.failure(items[3], items[4])
 		if details, ok := items[5].([]byte); ok && err.Code == ErrInvalidArgument {
 			err = (&Rejected{err.Text, string(details)}).asError()
@@ -266,14 +287,16 @@ func (p *parser) body(kind uint64, items []any) any {
 		return p.amount(items[3:])
 	case kindPressure:
 		return p.overflowing(items[3])
-	case kindInvoke, kindActivate, kindDeactivate:
-		return p.request(kind, p.array(items, 8, 10)[3:])
+	case kindInvoke:
+		return p.request(kind, p.pad(items, 8, 9)[3:])
+	case kindActivate, kindDeactivate:
+		return p.request(kind, p.pad(items, 8, 10)[3:])
 	case kindCancel:
-		return cancellation{p.integer(items[3]), p.boolean(p.array(items, 5, 5)[4])}
+		return cancellation{p.integer(items[3]), p.boolean(p.pad(items, 5, 5)[4])}
 	case kindAbort:
 		return abort{p.integer(items[3])}
 	case kindPart:
-		return part{p.integer(items[3]), p.bytes(p.array(items, 5, 5)[4])}
+		return part{p.integer(items[3]), p.bytes(p.pad(items, 5, 5)[4])}
 	case kindPartAck:
 		return p.integer(items[3])
 	}

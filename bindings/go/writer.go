@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -41,10 +42,25 @@ func encoderFor(out io.Writer) *msgpack.Encoder {
 	return encoder
 }
 
+var writers = sync.Pool{New: func() any { return &writer{} }}
+
 func newWriter(how rules) *writer {
-	w := &writer{rules: how}
-	w.Encoder = encoderFor(&w.out)
+	w := writers.Get().(*writer)
+	w.rules, w.Encoder = how, encoderFor(&w.out)
 	return w
+}
+
+// finish returns what was written. The writer must not be used afterwards.
+func (w *writer) finish() []byte {
+	msgpack.PutEncoder(w.Encoder)
+	if w.out.Cap() > flushBytes { // too large to copy, or to keep
+		return w.out.Bytes()
+	}
+	data := append(make([]byte, 0, w.out.Len()), w.out.Bytes()...)
+	w.out.Reset()
+	*w = writer{out: w.out}
+	writers.Put(w)
+	return data
 }
 
 func (w *writer) since(start int) []byte { return w.out.Bytes()[start:] }
