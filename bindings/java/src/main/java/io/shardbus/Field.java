@@ -3,6 +3,7 @@ package io.shardbus;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
@@ -58,8 +59,12 @@ record Field(Value value) {
 
   /** Returns the elements of an array, or none for nil. */
   List<Field> items() {
-    return isNil() ? List.of() : expect(value.isArrayValue(), "an array").asArrayValue().list()
-        .stream().map(Field::new).toList();
+    int size = isNil() ? 0 : expect(value.isArrayValue(), "an array").asArrayValue().size();
+    List<Field> items = new ArrayList<>(size);
+    for (int index = 0; index < size; index++) {
+      items.add(at(index));
+    }
+    return items;
   }
 
   /** Looks up a key of a map; nil is an empty map. The last duplicate wins. */

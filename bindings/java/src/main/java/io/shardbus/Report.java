@@ -2,7 +2,6 @@ package io.shardbus;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -23,6 +22,6 @@ record Report(
   }
 
   static byte[] envelope(long turn, Outcome outcome, byte[] data) {
-    return Wire.envelope(Wire.COMPLETED, List.of(Arrays.asList(turn, outcome.ordinal(), data)));
+    return Wire.array(Wire.COMPLETED, 0, null, new Object[][] {{turn, outcome.ordinal(), data}});
   }
 }

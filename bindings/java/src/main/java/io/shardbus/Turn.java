@@ -39,12 +39,17 @@ final class Turn {
     kind = envelope.kind();
     size = envelope.size();
     concurrent = isInvoke() && envelope.body(4).flag();
-    calls = isInvoke() ? envelope.body(5).items().stream().map(Turn::request).toList() : List.of();
+    calls = isInvoke() ? requests(envelope.body(5).items()) : List.of();
     mode = kind == Wire.ACTIVATE ? envelope.body(5).number(0) : 0;
     boolean stops = kind == Wire.DEACTIVATE;
     reason = stops ? StopReason.of(envelope.body(4).number()) : null;
     stateLimit = stops ? envelope.body(5).number(0) : 0;
     keep = stops && envelope.body(6).flag();
+  }
+
+  private static List<Request> requests(List<Field> calls) {
+    return calls.size() == 1 // the usual case, for which a stream costs more than the work
+        ? List.of(request(calls.get(0))) : calls.stream().map(Turn::request).toList();
   }
 
   private static Request request(Field call) {

@@ -50,7 +50,7 @@ final class Wire {
   private static final int TEXT_BYTES = 1024;
   private static final int GREETED = 1;
   private static final MessagePack.PackerConfig PACKER =
-      new MessagePack.PackerConfig().withBufferSize(256);
+      new MessagePack.PackerConfig().withBufferSize(64);
 
   private Wire() {}
 
