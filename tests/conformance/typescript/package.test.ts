@@ -44,6 +44,20 @@ await test("values keep their integers, and refuse what would be lost", () => {
   assert.deepEqual(unpack(pack(NaN, "moved")), NaN);
 });
 
+await test("thousands of open asks each get their own reply", async () => {
+  const { opened, open } = gate();
+  const numbers = Array.from({ length: 2500 }, (_, number) => number);
+  const echo = defineEntity("late_echo", { handlers: {
+    async echo(_, number: number) {
+      if (number === numbers.at(-1)) open();
+      await opened;
+      return number;
+    },
+  } });
+  await hosting([echo], async () => assert.deepEqual(await Promise.all(numbers.map(
+    (number) => client.entity(echo, String(number)).ask("echo", number, LONG))), numbers));
+});
+
 await test("an unknown error number survives", () => {
   const { code, number, retry, mayHaveHappened } = new ShardbusError(60_000, "");
   assert.deepEqual([code, number, retry, mayHaveHappened], ["unknown", 60_000, "no", true]);
