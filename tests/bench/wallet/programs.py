@@ -1,6 +1,5 @@
 """Builds and lints the wallet's programs in the cache, with the tools of the conformance tests."""
 
-import os
 import pathlib
 import shutil
 import sys
@@ -8,7 +7,7 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path += [str(HERE.parents[1] / name) for name in ("support", "conformance")]
 from runners import language  # noqa: E402
-from toolchain import cached, run  # noqa: E402
+from toolchain import ROOT, cached, run  # noqa: E402
 
 JDBC = "org.postgresql:postgresql:42.7.15"
 
@@ -38,21 +37,19 @@ def typescript() -> list[str]:
     return ["node", str(_typescript_folder() / "wallet/wallet.js")]
 
 
-def _go_environment() -> dict[str, str]:
-    """Makes Go use a copy of go.mod, completed with the versions that its entries require."""
-    def resolve(folder: pathlib.Path) -> None:
-        shutil.copy(HERE / "go/go.mod", folder)
-        run("go", "get", f"-modfile={folder / 'go.mod'}", ".", cwd=HERE / "go")
+def _go_folder() -> pathlib.Path:
+    source, package = HERE / "go", language("go").PACKAGE
 
-    folder = cached("wallet-pgx", [HERE / "go", language("go").PACKAGE / "go.mod"], resolve)
-    return {**os.environ, "GOFLAGS": f"-buildvcs=false -modfile={folder / 'go.mod'}"}
+    def compile_all(folder: pathlib.Path) -> None:
+        for module in (source, package):
+            shutil.copytree(module, folder / module.relative_to(ROOT))
+        run("go", "build", "-mod=mod", "-buildvcs=false", cwd=folder / source.relative_to(ROOT))
+
+    return cached("wallet-go", [source, package], compile_all) / source.relative_to(ROOT)
 
 
 def go() -> list[str]:
-    def compile_all(folder: pathlib.Path) -> None:
-        run("go", "build", "-o", folder / "wallet", ".", cwd=HERE / "go", env=_go_environment())
-
-    return [str(cached("wallet-go", [HERE / "go", language("go").PACKAGE], compile_all) / "wallet")]
+    return [str(_go_folder() / "wallet")]
 
 
 def java() -> list[str]:
@@ -77,6 +74,6 @@ def lint(name: str) -> None:
     if name == "typescript":
         run("node_modules/.bin/eslint", "wallet/wallet.ts", cwd=_typescript_folder())
     elif name == "go":
-        language("go").lint_module(HERE / "go", _go_environment())
+        language("go").lint_module(_go_folder())
     else:
         language("java").lint()

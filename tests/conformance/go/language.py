@@ -31,10 +31,10 @@ def _staticcheck():
     return cached(f"staticcheck-{version}-go{minor}", [], install) / "staticcheck"
 
 
-def lint_module(module, env=None):
+def lint_module(module):
     assert run("gofmt", "-d", module) == ""
-    run("go", "vet", "./...", cwd=module, env=env)
-    run(_staticcheck(), "./...", cwd=module, env=env)
+    run("go", "vet", "./...", cwd=module)
+    run(_staticcheck(), "./...", cwd=module)
 
 
 def lint():

@@ -1,4 +1,4 @@
-// ../programs.py adds the indirect requirements to a copy of this file.
+// ../programs.py builds in a copy, to which Go adds the indirect requirements.
 module wallet
 
 go 1.25.0
