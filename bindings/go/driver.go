@@ -15,6 +15,7 @@ const (
 	rejectedPause  = 5 * time.Second
 	tickInterval   = 50 * time.Millisecond
 	framesPerPass  = 64
+	gatherTime     = 500 * time.Microsecond
 )
 
 // driver is the goroutine that owns a peer's sockets. It tries the addresses in turn, and moves
@@ -158,6 +159,17 @@ func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending
 	return ending{session.ended, breakage, session.served}
 }
 
+// gather yields while other goroutines keep sending, so that they share a frame, and their writes
+// a commit. It never waits for a goroutine that is not ready to run.
+func gather(session *session) {
+	for began := time.Now(); time.Since(began) < gatherTime; {
+		before := session.envelopes.Load()
+		if runtime.Gosched(); session.envelopes.Load() == before {
+			return
+		}
+	}
+}
+
 // pump returns when the session or the connection has ended.
 func (d *driver) pump(ctx context.Context, socket *socket, session *session) breakage {
 	ticker := time.NewTicker(tickInterval)
@@ -190,7 +202,7 @@ func (d *driver) pump(ctx context.Context, socket *socket, session *session) bre
 		case <-socket.changed:
 			broken = socket.status()
 		case <-d.peer.wake:
-			runtime.Gosched() // other goroutines that are ready to send get into the same frame
+			gather(session)
 		case <-socket.readable:
 		case <-ticker.C:
 		}

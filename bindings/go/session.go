@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"bytes"
+	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -23,6 +24,8 @@ type session struct {
 	turns    *scheduler // only in a worker
 	served   bool       // the node has sent WELCOME
 	ended    refusal
+
+	envelopes atomic.Uint64 // sent so far; the driver reads it without the lock
 
 	granted, spent amount
 	frames         [][]byte
@@ -54,6 +57,7 @@ func (s *session) send(envelope []byte) {
 	if s.ended.err != nil {
 		return
 	}
+	s.envelopes.Add(1)
 	last := len(s.frames) - 1
 	if last >= 0 && s.inLastFrame < s.welcome.batch &&
 		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
