@@ -1,0 +1,11 @@
+// ../programs.py builds in a copy, to which Go adds the indirect requirements.
+module wallet
+
+go 1.25.0
+
+require (
+	github.com/jackc/pgx/v5 v5.13.0
+	shardbus v0.0.0
+)
+
+replace shardbus => ../../../../bindings/go
