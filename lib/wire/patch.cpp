@@ -12,7 +12,7 @@ namespace shardbus::wire {
 
 namespace {
 
-constexpr int kPatchDepthMax = 64;
+constexpr int kPatchDepthMax = 256;
 
 // One place in the state, as it is in each version: the newest first.
 using Versions = std::vector<std::string_view>;
@@ -36,19 +36,26 @@ std::optional<std::string_view> edit_of(std::string_view value) {
   return value.substr(type + 1);
 }
 
-std::uint64_t count_edits(std::string_view value) {
-  std::uint64_t edits = 0;
-  for (Cursor in(value); in.ok() && in.remaining() > 0;) {
+// Cursor::raw has the depth limit of an envelope, which a state may exceed.
+std::string_view take_value(Cursor& in, std::uint64_t* edits = nullptr) {
+  const char* const begin = in.at();
+  for (std::uint64_t left = 1; left > 0 && in.ok(); --left) {
     const std::string_view rest(in.at(), in.remaining());
     if (holds_map(rest)) {
-      in.map();
+      left += std::uint64_t{2} * in.map();
     } else if (holds_array(rest)) {
-      in.array();
-    } else if (edit_of(in.raw())) {
-      ++edits;
+      left += in.array();
+    } else if (edit_of(in.raw()) && edits != nullptr) {
+      ++*edits;
     }
   }
-  return edits;
+  return in.ok() ? std::string_view(begin, in.at()) : std::string_view();
+}
+
+// Empty unless it is exactly one value.
+std::string_view whole_state(std::string_view state) {
+  Cursor in(state);
+  return take_value(in).size() == state.size() ? state : std::string_view();
 }
 
 // Empty if the patch is malformed. The count tells edits from extension values of the application.
@@ -57,7 +64,7 @@ std::string_view patched_state(std::string_view patch) {
   Cursor in(patch.substr(detail::kPatchMarker.size()));
   const bool known = in.uint() == detail::kPatchVersion;
   const std::uint64_t edits = in.uint();
-  const std::string_view state = in.raw();
+  const std::string_view state = take_value(in);
   const bool valid = known && in.ok() && in.remaining() == 0 && count_edits(state) == edits;
   return valid ? state : std::string_view();
 }
@@ -69,8 +76,8 @@ bool for_each_change(std::string_view edit, Apply apply) {
   for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
     const std::uint32_t items = in.array(2);
     if (items == 0) return false;
-    const std::string_view key = in.raw();
-    apply(key, items == 2 ? in.raw() : std::string_view());
+    const std::string_view key = take_value(in);
+    apply(key, items == 2 ? take_value(in) : std::string_view());
   }
   return in.ok() && in.remaining() == 0;
 }
@@ -83,8 +90,8 @@ void for_each_child(std::string_view value, Visit visit) {
   const bool keyed = holds_map(value);
   const std::uint32_t size = keyed ? in.map() : in.array();
   for (std::uint32_t i = 0; i < size && in.ok(); ++i) {
-    const ChildKey key = keyed ? ChildKey{in.raw(), 0} : ChildKey{{}, i};
-    visit(key, in.raw());
+    const ChildKey key = keyed ? ChildKey{take_value(in), 0} : ChildKey{{}, i};
+    visit(key, take_value(in));
   }
 }
 
@@ -174,12 +181,20 @@ bool walk_edits(const Versions& versions, std::string& out, int depth, const Res
 
 }  // namespace
 
+std::uint64_t count_edits(std::string_view value) {
+  std::uint64_t edits = 0;
+  Cursor in(value);
+  take_value(in, &edits);
+  return edits;
+}
+
 bool is_patch(std::string_view event) {
   return event.starts_with(detail::kPatchMarker);
 }
 
 bool patch_fits(std::string_view patch, std::string_view previous, bool previous_is_patch) {
-  const Versions both{patched_state(patch), previous_is_patch ? patched_state(previous) : previous};
+  const Versions both{patched_state(patch),
+                      previous_is_patch ? patched_state(previous) : whole_state(previous)};
   std::string unused;
   const auto check = [&](const Versions& place, std::string& /*out*/) {
     const std::string_view before = place[1];
@@ -189,12 +204,12 @@ bool patch_fits(std::string_view patch, std::string_view previous, bool previous
                           : holds_map(before);
     return fits && for_each_change(*edit_of(place[0]), [](auto /*key*/, auto /*value*/) {});
   };
-  return !both[0].empty() && walk_edits(both, unused, 0, check);
+  return !both[0].empty() && !both[1].empty() && walk_edits(both, unused, 0, check);
 }
 
 std::optional<std::string> merge_patches(std::string_view state,
                                          std::span<const std::string> patches) {
-  Versions versions{state};
+  Versions versions{whole_state(state)};
   for (const std::string& patch : patches) versions.push_back(patched_state(patch));
   if (std::ranges::count(versions, std::string_view()) > 0) return std::nullopt;
   std::ranges::reverse(versions);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "wire/patch.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::detail {
@@ -36,7 +37,7 @@ SavedAs Patcher::save(const void* state, std::string_view (*pack)(const void*, P
   PatchPass pass{.whole = unchanged_.empty()};
   std::string_view packed = pack(state, pass);
   if (pass.maps == maps_ && packed == unchanged_) return SavedAs::unchanged;
-  if (pass.edits > 0 && pass.maps != maps_) {
+  if (pass.edits > 0 && (pass.maps != maps_ || wire::count_edits(packed) != pass.edits)) {
     pass = {.whole = true};
     packed = pack(state, pass);
   }

@@ -29,6 +29,13 @@ bool PatchLog::fits(const store::State& state, const Changes& changes) const {
                           !unmerged_.empty());
 }
 
+bool PatchLog::outgrows(const store::State& state, const std::string& patch) const {
+  if (state.data->size() + stored_bytes_ + patch.size() <= kChangeBytesMax) return false;
+  std::vector<std::string> all = unmerged_;
+  all.push_back(patch);
+  return wire::merge_patches(*state.data, all).value_or("").size() > kChangeBytesMax;
+}
+
 void PatchLog::add(Recovery& stored, Changes& changes, bool may_store) {
   stored_bytes_ += unmerged_.emplace_back(changes.events[0]).size() + kRowOverhead;
   if (may_store && journal == Journal::usable &&

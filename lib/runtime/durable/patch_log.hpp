@@ -15,6 +15,8 @@ class PatchLog {
   // Merges the patches of a loaded entity into its state.
   void load(store::StoredEntity& stored);
   [[nodiscard]] bool fits(const store::State& state, const Changes& changes) const;
+  // Whether the state would get too large to be written whole. The patch must fit.
+  [[nodiscard]] bool outgrows(const store::State& state, const std::string& patch) const;
   // The patch must fit. If it is not worth storing, or may not be, `changes` gets the whole state.
   void add(Recovery& stored, Changes& changes, bool may_store);
   // Brings the state in memory up to date.

@@ -94,6 +94,9 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
     return OwnedReply{Errc::handler_failed,
                       "the handler's `$patch` does not fit the stored state, and was discarded"};
   }
+  if (!changes.erase && has_patch(changes) &&
+      record.patches->outgrows(record.stored.state, changes.events[0]))
+    return OwnedReply{Errc::too_large, "the state would exceed 256 MiB; split the entity"};
   if (!changes.reminders.empty() && !Reminders::fit(record, changes.reminders)) {
     return OwnedReply{Errc::too_large,
                       "an entity may have 10000 reminders with 64 MiB; cancel some first"};

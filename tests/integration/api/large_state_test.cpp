@@ -48,7 +48,7 @@ class LargeState : public testing::Test {
   }
   bool edit(Edit change) {
     next_edit = std::move(change);
-    return show().ask<std::optional<int>>("edit").ok();
+    return static_cast<bool>(show().ask<std::optional<int>>("edit"));
   }
   void fill() {
     ASSERT_TRUE(edit([](ShowState& state, Context&) {

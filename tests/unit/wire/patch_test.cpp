@@ -41,6 +41,17 @@ TEST(Patch, RefusesWhatDoesNotFit) {
   }
 }
 
+TEST(Patch, KeepsEntriesThatNestDeeperThanAnEnvelopeMay) {
+  const std::string entries = "\xa1x" + std::string(100, '\x91') + "\x01\xa1y";
+  const std::string patch = "\x94\xa6$patch\x01\x01\xc7\x05P\x91\x92\xa1y\x02";
+  EXPECT_EQ(merge_patches("\x82" + entries + "\x01", {&patch, 1}), "\x82" + entries + "\x02");
+  EXPECT_FALSE(patch_fits(patch, "\x82" + entries, false));
+}
+
+TEST(Patch, DoesNotFitAnEmptyState) {
+  EXPECT_FALSE(patch_fits(std::string("\x94\xa6$patch\x01") + '\0' + "\x80", "", false));
+}
+
 // The node acknowledges a patch that fits, and merges it only later.
 TEST(Patch, WhateverFitsCanBeMerged) {
   const std::vector<std::string> intact{kState, kFirst, kSecond};
