@@ -132,8 +132,12 @@ Worker* WorkerDirectory::choose(const EntityShard& shard) {
 
 Worker* WorkerDirectory::assign(EntityShard& shard) {
   if (Worker* const known = assigned(shard)) return known;
-  Worker* const chosen = shard.draining() ? nullptr : choose(shard);
+  Worker* const chosen = choose(shard);
   if (chosen == nullptr) return nullptr;
+  // In a merge it waits for another shard, whose handlers may be waiting for a call to this one.
+  const bool takes_calls = shard.mode == EntityShard::Mode::moving && !shard.sealed &&
+                           chosen->lifecycle && !chosen->leaving;
+  if (shard.draining() && !takes_calls) return nullptr;
   chosen->shards[shard.key()] = &shard;
   shard.untracked = !chosen->lifecycle;
   assigned_[shard.key()] = chosen;
