@@ -70,8 +70,10 @@ Exit main_with(const std::vector<std::string>& arguments, const Environment& env
 int main(int count, char** arguments) {
   shardbusd::block_hangups();
   try {
-    return static_cast<int>(shardbusd::main_with({arguments + 1, arguments + count},
-                                                 shardbusd::environment_of(::environ)));
+    const int code = static_cast<int>(shardbusd::main_with({arguments + 1, arguments + count},
+                                                           shardbusd::environment_of(::environ)));
+    shardbusd::exit_if_dialing(code);
+    return code;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "shardbusd: error: %s\n", error.what());
     return static_cast<int>(shardbusd::Exit::runtime_failure);

@@ -4,7 +4,10 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <future>
 #include <memory>
 #include <optional>
@@ -171,6 +174,17 @@ Exit run(Config& config) {
     manager.reloaded();
   });
   return serve(*node, signals, manager, config, observability.url());
+}
+
+void exit_if_dialing(int code) {
+  std::error_code no_proc;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", no_proc)) {
+    std::string name;
+    std::ifstream(thread.path() / "comm") >> name;
+    if (name != "sb-store-dial") continue;
+    (void)std::fflush(nullptr);
+    std::_Exit(code);
+  }
 }
 
 }  // namespace shardbusd

@@ -1,5 +1,6 @@
 #include "runtime/node/admin_store.hpp"
 
+#include <condition_variable>
 #include <mutex>
 
 #include "runtime/node/admin.hpp"
@@ -32,8 +33,9 @@ class AdminStore::Queries : public std::enable_shared_from_this<Queries> {
   }
 
   void detach() {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     link_ = nullptr;
+    posted_.wait(lock, [this] { return posting_ == 0; });
   }
 
  private:
@@ -41,12 +43,18 @@ class AdminStore::Queries : public std::enable_shared_from_this<Queries> {
 
   // Posts rather than runs: a pass on the store's thread would delay commits.
   void post(NodeKey node, ReplyAddress to, Result<std::string> result) {
-    const std::lock_guard lock(mutex_);
-    if (link_ == nullptr) return;
-    link_->post(
-        [self = shared_from_this(), link = link_, node, to, result = std::move(result)]() mutable {
-          self->finish(link->plane(), node, to, std::move(result));
-        });
+    std::unique_lock lock(mutex_);
+    Link* const link = link_;
+    if (link == nullptr) return;
+    // A stopped link runs the task at once, under the lock that a pass holds when it calls this.
+    ++posting_;
+    lock.unlock();
+    link->post([self = shared_from_this(), link, node, to, result = std::move(result)]() mutable {
+      self->finish(link->plane(), node, to, std::move(result));
+    });
+    lock.lock();
+    --posting_;
+    posted_.notify_all();
   }
 
   void finish(DataPlane& plane, NodeKey node, ReplyAddress to, Result<std::string> result) {
@@ -57,7 +65,9 @@ class AdminStore::Queries : public std::enable_shared_from_this<Queries> {
   }
 
   std::mutex mutex_;
-  Link* link_;  // guarded by mutex_
+  Link* link_;               // guarded by mutex_
+  std::size_t posting_ = 0;  // likewise
+  std::condition_variable posted_;
   // Within passes only.
   std::size_t open_ = 0;
   AdminParts parts_;
