@@ -26,7 +26,8 @@ void DrainDeadlines::leave_by(Time deadline) {
   const Duration quarter = (std::max(deadline, context_.now) - context_.now) / 4;
   forced_from_ =
       std::min(forced_from_, context_.now + std::min(quarter, context_.config.handoff_timeout));
-  if (deadline != kNever) cutoff_ = deadline - std::min(quarter, kTransferReserve);
+  if (deadline != kNever)
+    cutoff_ = std::min(cutoff_, deadline - std::min(quarter, kTransferReserve));
 }
 
 void DrainDeadlines::begin(EntityShard& shard) const {

@@ -27,7 +27,8 @@ void GracefulStop::run() {
   node_.link.slice_inbox();
   node_.link.run([deadline = deadline_, baseline = baseline_](DataPlane& plane) {
     const MoveFaults& faults = plane.inspect().move_faults();
-    *baseline = {transport::now(), faults.last_serial(), faults.lost_tells()};
+    if (baseline->began == Time{})
+      *baseline = {transport::now(), faults.last_serial(), faults.lost_tells()};
     plane.cluster().leave_by(deadline);
   });
   left_ = hand_over();

@@ -18,6 +18,12 @@ enum class Senders : std::uint8_t { all, handlers, none };
 // allows, and that the outcome counts those that were not.
 class GracefulStop {
  public:
+  // Losses from before the first leave are not its outcome. Leaves that overlap share this.
+  struct Baseline {
+    Time began{};
+    std::uint64_t fault = 0;
+    std::uint64_t lost_tells = 0;
+  };
   struct Parts {
     Link& link;
     ControlLoop& control;
@@ -25,7 +31,8 @@ class GracefulStop {
     std::atomic<Senders>& senders;
     const std::atomic<bool>& stopped;
   };
-  GracefulStop(Parts node, Time deadline) : node_(node), deadline_(deadline) {}
+  GracefulStop(Parts node, Time deadline, std::shared_ptr<Baseline> baseline)
+      : node_(node), deadline_(deadline), baseline_(std::move(baseline)) {}
 
   // Returns early if another thread stops the node.
   void run();
@@ -33,20 +40,13 @@ class GracefulStop {
   [[nodiscard]] Status outcome(DataPlane& plane) const;
 
  private:
-  // Losses from before the leave are not its outcome.
-  struct Baseline {
-    Time began{};
-    std::uint64_t fault = 0;
-    std::uint64_t lost_tells = 0;
-  };
-
   bool hand_over();
   void part();
   void admit(Senders senders) const;
 
   Parts node_;
   Time deadline_;
-  std::shared_ptr<Baseline> baseline_ = std::make_shared<Baseline>();  // used within passes
+  std::shared_ptr<Baseline> baseline_;  // used within passes
   bool left_ = false;
 };
 

@@ -446,12 +446,15 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
 
 Status NodeCore::leave(milliseconds deadline) {
   if (inside_callback()) return {Errc::would_deadlock, "leave() inside a callback or handler"};
-  return stopped() ? Status() : leave_by(leave_deadline(deadline));
+  if (!stopped()) return leave_by(leave_deadline(deadline));
+  (void)halt();  // another thread may still be stopping it
+  return {};
 }
 
 std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Status)> done) {
   auto run = [self = shared_from_this(), was_stopped = stopped(), until = leave_deadline(deadline),
               done = std::move(done)]() mutable {
+    if (was_stopped) (void)self->halt();
     const Status left = was_stopped ? Status() : self->leave_by(until);
     if (!done) return;
     const std::string failure = failure_of([&] { done(left); });
@@ -461,7 +464,7 @@ std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Sta
 }
 
 Status NodeCore::leave_by(Time deadline) {
-  GracefulStop leave({*link_, *control_, log_, senders_, stopped_}, deadline);
+  GracefulStop leave({*link_, *control_, log_, senders_, stopped_}, deadline, before_leave_);
   if (!stopped()) leave.run();
   return halt(&leave);
 }

@@ -99,6 +99,8 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   BlockingPool store_calls_{1};
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
+  std::shared_ptr<GracefulStop::Baseline> before_leave_ =
+      std::make_shared<GracefulStop::Baseline>();
   std::mutex halting_;
   Status halted_{Errc::stopped, "the node was stopped before its leave had ended"};  // by halting_
   std::atomic<bool> stopped_{false};
