@@ -222,6 +222,12 @@ class Caller:
             raise
         return result
 
+    async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
+                        operation: Optional[EntityId], reply_type: Any = None,
+                        retry: Optional[RetryPolicy] = None) -> Any:
+        return await Entity(self, *address).ask_async(method, value, timeout, operation,
+                                                      reply_type=reply_type, retry=retry)
+
     def tell(self, address: tuple, method: str, value: Any, operation: Optional[EntityId],
              waiting: Optional[WaitingTell] = None) -> None:
         try:

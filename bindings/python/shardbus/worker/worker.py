@@ -13,7 +13,7 @@ import sys
 import threading
 from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
 
-from .. import behaviour, checks, wire
+from .. import behaviour, checks, clock, wire
 from ..concurrency import blocking
 from ..concurrency.ask_limit import AskLimit
 from .binding import EntityClass
@@ -257,6 +257,15 @@ class Worker(Caller):
             control.stop()
             await asyncio.shield(asyncio.wrap_future(closed))
             stopped.result()
+
+    def answer(self, envelope: bytes, epoch: int) -> None:
+        """Sends a reply or error of the session `epoch`. Kept for programs written for 0.2.0."""
+        self._protocol.post_answer(envelope, epoch)
+
+    def command(self, envelope: bytes, epoch: int) -> None:
+        """Like `answer`, for an envelope that needs no credit."""
+        self.link.call(lambda: self._session.answer_free(envelope, clock.now())
+                       if epoch == self._protocol.epoch else None)
 
     def __enter__(self) -> Worker:
         return self.start()
