@@ -25,6 +25,8 @@ def test_arguments_and_replies_keep_their_types():
             worker.entity(Till, "a").call.echo(1, value=2)
         with pytest.raises(shardbus.Expired):
             worker.entity(Till, "a").with_options(timeout=0).call.echo()
+        with pytest.raises(shardbus.Expired):
+            worker.entity(Till, "a").with_options(timeout=0).with_options(operation="o").call.echo()
         with pytest.raises(shardbus.InvalidArgument, match="not marked"):
             worker.entity(dict, "a")
 

@@ -39,6 +39,7 @@ from ..values import convert, packing
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
 HANDLER_TELL_PATIENCE = 30.0
+_KEEP: Any = ...  # an option that stays as it was
 Hosted = TypeVar("Hosted")
 _Typed = TypeVar("_Typed", bound="_HasClass")
 
@@ -396,12 +397,14 @@ class _HasClass(Entity, Generic[Hosted]):
         self._cls = cls
         self._options: dict[str, Any] = {}
 
-    def with_options(self: _Typed, *, timeout: Optional[float] = DEFAULT_TIMEOUT,
-                     operation: Optional[EntityId] = None,
-                     retry: Optional[RetryPolicy] = None) -> _Typed:
+    def with_options(self: _Typed, *, timeout: Optional[float] = _KEEP,
+                     operation: Optional[EntityId] = _KEEP,
+                     retry: Optional[RetryPolicy] = _KEEP) -> _Typed:
         """Returns the same address, whose `call` and `call_async` pass these to `ask`."""
         other = copy.copy(self)
-        other._options = {"timeout": timeout, "operation": operation, "retry": retry}
+        given = {"timeout": timeout, "operation": operation, "retry": retry}
+        other._options = self._options | {key: one for key, one in given.items()
+                                          if one is not _KEEP}
         return other
 
     @property
