@@ -3,9 +3,13 @@
 import asyncio
 import concurrent.futures
 import contextvars
+import signal
+import sys
+import threading
 
 import pytest
 import shardbus
+import zmq
 from fake_broker import NODE, TELL, FakeBroker, pack
 from shardbus.concurrency import loop_driver
 from turn_broker import DONE, INVOKE, TurnBroker
@@ -46,6 +50,55 @@ def test_a_future_does_not_wait_for_the_loop(monkeypatch):
         with_driving_loop(node, check)
 
 
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_handler_that_exits_does_not_repeat_a_tell(monkeypatch, number):
+    send, armed, told = zmq.Socket.send, [True], []
+
+    def interrupted_send(socket, data, *flags, **options):
+        send(socket, data, *flags, **options)
+        if threading.current_thread() is threading.main_thread() and b"add" in data and armed:
+            armed.clear()
+            signal.raise_signal(number)
+
+    async def main():
+        await counter.ask_async("get")
+        signal.signal(number, lambda *_: sys.exit())
+        for _ in range(100):
+            told.append(counter.tell("add", {"amount": 1}))
+            await counter.ask_async("get")
+        signal.raise_signal(number)
+
+    monkeypatch.setattr(zmq.Socket, "send", interrupted_send)
+    with FakeBroker() as node, shardbus.connect(node.address) as bus:
+        counter, before = bus.entity("counter", "c"), signal.getsignal(number)
+        try:
+            with pytest.raises(SystemExit):
+                asyncio.run(main())
+        finally:
+            signal.signal(number, before)
+        assert counter.ask("get") == len(told)
+
+
+def test_signals_that_the_loop_handles_do_not_keep_it_from_the_link(monkeypatch):
+    async def main():
+        for number in (signal.SIGINT, signal.SIGTERM):
+            asyncio.get_running_loop().add_signal_handler(number, print)
+        for _ in range(1000):
+            await bus.entity("counter", "c").ask_async("get")
+            if bus.link._driver is not None:
+                return
+        pytest.fail("the loop never got the link")
+
+    # The test runner may handle the other signals.
+    monkeypatch.setattr(loop_driver, "SIGNALS", (signal.SIGINT, signal.SIGTERM))
+    before = signal.getsignal(signal.SIGTERM)
+    with FakeBroker() as node, shardbus.connect(node.address) as bus:
+        try:
+            asyncio.run(main())
+        finally:
+            signal.signal(signal.SIGTERM, before)
+
+
 @shardbus.host("probe")
 class Probe:
     kept = []
@@ -55,7 +108,11 @@ class Probe:
 
     async def plain(self):
         assert MINE.get() is None and asyncio.current_task() not in self.kept
+        assert asyncio.current_task().get_name() != "mine"
         MINE.set(self)
+
+    async def name_task(self):
+        asyncio.current_task().set_name("mine")
 
     async def keep_task(self):
         self.kept.append(asyncio.current_task())
@@ -71,7 +128,7 @@ class Probe:
         MINE.reset(token)
 
 
-@pytest.mark.parametrize("first", ["plain", "keep_task", "cancel_task", "suspend"])
+@pytest.mark.parametrize("first", ["plain", "keep_task", "name_task", "cancel_task", "suspend"])
 def test_the_handlers_of_one_frame_do_not_affect_each_other(first):
     def send(start, *methods):
         node.send_to_all(b"".join(

@@ -295,7 +295,7 @@ class Entity:
             if inbox is None or inbox.loop is not loop:  # as after a fork
                 link = caller._own_link()
                 inbox = link.inbox = Inbox(loop)
-            link.invited, ask = inbox.driving_loop, _AwaitedAsk(inbox, link)
+            link.invited, ask = inbox, _AwaitedAsk(inbox, link)
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
                              ask.done, ask)

@@ -6,11 +6,11 @@ import asyncio
 import collections
 import contextlib
 import contextvars
-import functools
+import threading
 from collections.abc import Callable
 from typing import Any
 
-from .loop_driver import raises_on_ctrl_c
+from .loop_driver import signals_interrupt
 
 BATCH = 256  # callbacks per loop iteration, so that I/O and timers are not starved
 
@@ -20,6 +20,8 @@ class Inbox:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
+        self._gets_signals = (asyncio._get_running_loop() is loop
+                              and threading.current_thread() is threading.main_thread())
         self.calls: collections.deque[tuple[Callable[..., None], Any]] = collections.deque()
         self._scheduled = False
 
@@ -36,10 +38,9 @@ class Inbox:
         else:
             self.post(function, *arguments)
 
-    @functools.cached_property
-    def driving_loop(self) -> asyncio.AbstractEventLoop | None:
-        """Read on the loop. None if Ctrl-C could leave a link's step half done there."""
-        return None if raises_on_ctrl_c() else self.loop
+    def may_drive(self) -> bool:
+        """False if a signal could leave a link's step half done on the loop. Thread-safe."""
+        return not (self._gets_signals and signals_interrupt())
 
     def _schedule(self) -> None:
         self._scheduled = True

@@ -12,12 +12,24 @@ import weakref
 from collections.abc import Callable
 
 WATCH_SECONDS = 0.01
+SIGNALS = [one for one in signal.Signals
+           if one.name in ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGALRM")]
+_DEFERRING = ("asyncio", "uvloop", "uvicorn")  # their signal handlers leave the work to the loop
 
 
 def raises_on_ctrl_c() -> bool:
     """True if KeyboardInterrupt can be raised at any point of the calling thread."""
     return (threading.current_thread() is threading.main_thread()
             and signal.getsignal(signal.SIGINT) is signal.default_int_handler)
+
+
+def signals_interrupt() -> bool:
+    """True if a signal handler may raise, or wait for a link, at any point of the main thread."""
+    for handler in filter(callable, map(signal.getsignal, SIGNALS)):
+        module = getattr(getattr(handler, "func", handler), "__module__", None)
+        if str(module).partition(".")[0] not in _DEFERRING:
+            return True
+    return False
 
 
 class LoopDriver:
@@ -41,13 +53,13 @@ class LoopDriver:
         self._variables = contextvars.Context()
         self._pid = os.getpid()
 
-    def watch(self) -> None:
+    def watch(self, may_drive: Callable[[], bool]) -> None:
         """Called by the link's thread. Once it returns, the loop runs no further step."""
         with contextlib.suppress(RuntimeError):  # the loop is closed
             self.loop.call_soon_threadsafe(self._attach, context=self._variables)
         while not self._ended.wait(WATCH_SECONDS):
             with self._stepping:
-                if not self._stepped:
+                if not self._stepped or not may_drive():
                     self.end()
                 self._stepped = False
         with self._stepping, contextlib.suppress(RuntimeError):

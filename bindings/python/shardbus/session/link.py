@@ -65,7 +65,7 @@ class Link(threading.Thread):
         self._stop_by = math.inf  # then a stop gives up, even if the node responds
         self._over = threading.Event()  # see `runs`
         self._resolver = Resolver(self.call)
-        self.invited: Optional[asyncio.AbstractEventLoop] = None  # set by a loop that uses the link
+        self.invited: Optional[Inbox] = None  # set by a loop that uses the link
         self.inbox: Optional[Inbox] = None  # of the loop that last awaited an ask
         self.operations = itertools.count(int.from_bytes(os.urandom(16), "big") >> 1)  # their ids
         self.futures: set = set()  # of open asks; their callbacks must not run on an event loop
@@ -263,17 +263,18 @@ class Link(threading.Thread):
         return bool(self.futures) or self._stopping or self._final is not None
 
     def _lend(self) -> bool:
-        loop, self.invited = self.invited, None
+        inbox, self.invited = self.invited, None
         before, self._invited_at = self._invited_at, clock.now()
         if self._invited_at - before > WATCH_SECONDS:  # a lone message is not worth the handover
             return False
-        if loop is None or self._poller.descriptor is None or self._needs_thread():
+        if (inbox is None or self._poller.descriptor is None or self._needs_thread()
+                or not inbox.may_drive()):
             return False
         try:
-            self._driver = LoopDriver(loop, self._poller.descriptor, self._step_on_loop)
+            self._driver = LoopDriver(inbox.loop, self._poller.descriptor, self._step_on_loop)
         except OSError:  # out of descriptors
             return False
-        self._driver.watch()
+        self._driver.watch(inbox.may_drive)
         self._driver = self.invited = None
         return True
 

@@ -86,7 +86,7 @@ class Executor:
         if self._closed or not self._for_loop:
             return
         loop.has_queue, self._budget = True, BATCH
-        self._link.invited = loop.driving_loop
+        self._link.invited = loop
         for _ in range(count := min(count, len(self._for_loop), BATCH)):
             # Not through the task factory: an eager task would start inside the link's step.
             asyncio.Task(self._run_turns(), loop=loop.loop)
@@ -96,6 +96,7 @@ class Executor:
         task: Any = asyncio.current_task(self._loop.loop)
         self._loop.tasks.add(task)
         queue, alone = self._for_loop, (_references(task), weakref.getweakrefcount(task))
+        name = task.get_name()
         try:
             while queue and self._budget and not self._closed:
                 self._budget -= 1
@@ -104,7 +105,7 @@ class Executor:
                 awaited = variables.run(next, steps, _ENDED)
                 if awaited is not _ENDED:
                     return await self._resume(turn, steps, variables, awaited)
-                if (task._must_cancel or task._callbacks
+                if (task._must_cancel or task._callbacks or task.get_name() != name
                         or (_references(task), weakref.getweakrefcount(task)) != alone):
                     return
         except asyncio.CancelledError:  # while it waited for its gate, so it has not begun
