@@ -39,6 +39,7 @@ from ..values import convert, packing
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
 HANDLER_TELL_PATIENCE = 30.0
+_KEEP: Any = ...  # an option that stays as it was
 Hosted = TypeVar("Hosted")
 _Typed = TypeVar("_Typed", bound="_HasClass")
 
@@ -222,6 +223,12 @@ class Caller:
             raise
         return result
 
+    async def ask_async(self, address: tuple, method: str, value: Any, timeout: Optional[float],
+                        operation: Optional[EntityId], reply_type: Any = None,
+                        retry: Optional[RetryPolicy] = None) -> Any:
+        return await Entity(self, *address).ask_async(method, value, timeout, operation,
+                                                      reply_type=reply_type, retry=retry)
+
     def tell(self, address: tuple, method: str, value: Any, operation: Optional[EntityId],
              waiting: Optional[WaitingTell] = None) -> None:
         try:
@@ -288,7 +295,7 @@ class Entity:
             if inbox is None or inbox.loop is not loop:  # as after a fork
                 link = caller._own_link()
                 inbox = link.inbox = Inbox(loop)
-            link.invited, ask = inbox.driving_loop, _AwaitedAsk(inbox, link)
+            link.invited, ask = inbox, _AwaitedAsk(inbox, link)
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
                              ask.done, ask)
@@ -390,12 +397,14 @@ class _HasClass(Entity, Generic[Hosted]):
         self._cls = cls
         self._options: dict[str, Any] = {}
 
-    def with_options(self: _Typed, *, timeout: Optional[float] = DEFAULT_TIMEOUT,
-                     operation: Optional[EntityId] = None,
-                     retry: Optional[RetryPolicy] = None) -> _Typed:
+    def with_options(self: _Typed, *, timeout: Optional[float] = _KEEP,
+                     operation: Optional[EntityId] = _KEEP,
+                     retry: Optional[RetryPolicy] = _KEEP) -> _Typed:
         """Returns the same address, whose `call` and `call_async` pass these to `ask`."""
         other = copy.copy(self)
-        other._options = {"timeout": timeout, "operation": operation, "retry": retry}
+        given = {"timeout": timeout, "operation": operation, "retry": retry}
+        other._options = self._options | {key: one for key, one in given.items()
+                                          if one is not _KEEP}
         return other
 
     @property
