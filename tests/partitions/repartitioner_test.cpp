@@ -50,6 +50,7 @@ class RepartitionerTest : public testing::Test, public ShardControl {
     peer.key = key;
     peer.name = std::move(name);
     peer.traits.features = features_of({}, {});
+    peer.hosts = {{type_.type().type, type_.type().shard_count}};
   }
   void step() {
     std::vector<Output> out;
