@@ -102,7 +102,7 @@ func newDriver(p *peer) (d *driver, err *Error) {
 		return nil, err
 	}
 	hello := map[string]any{"version": []int{1, 0}, "role": "client", "cluster": config.Cluster,
-		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": maxBatch,
+		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": frameBatch,
 		"features": []string{"lifecycle", "calls"}}
 	p.hosted.announce(hello)
 	d = &driver{peer: p, hello: control(kindHello, hello)}

@@ -59,7 +59,7 @@ func (s *session) send(envelope []byte) {
 	}
 	s.envelopes.Add(1)
 	last := len(s.frames) - 1
-	if last >= 0 && s.inLastFrame < s.welcome.batch &&
+	if last >= 0 && s.inLastFrame < least(frameBatch, s.welcome.batch) &&
 		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
 		s.frames[last] = append(s.frames[last], envelope...)
 		s.inLastFrame++
