@@ -1,6 +1,7 @@
 """The limits on handshakes, rate and memory: quick typed refusals, and no lost tell."""
 
 import contextlib
+import os
 import select
 import time
 
@@ -157,6 +158,8 @@ def test_a_workers_calls_are_exempt_from_the_rate(keys):
         assert answered(worker)[0] == 150
 
 
+@pytest.mark.skipif(os.environ.get("SHARDBUS_SANITIZER") == "thread",
+                    reason="the thread sanitizer's shadow memory alone exceeds the limit")
 @pytest.mark.parametrize("release", ["$passivate", pytest.param("delete", marks=pytest.mark.full)])
 def test_above_the_memory_limit_asks_are_refused_and_tells_are_kept(keys, release):
     with keys.daemon() as idle:
