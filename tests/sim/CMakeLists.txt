@@ -44,9 +44,10 @@ shardbus_seeds(splits_foreign_route --splits --durable --plain --seed 2987 --see
 # In this one a node rejoins, and its worker attaches to another.
 shardbus_seeds(rejoin_without_worker --durable --seed 248850481601 --seeds 1)
 
-# In these two, a handler delays a merge while it asks the other shard, which has no worker.
+# In these, a handler delays a merge while it asks the other shard, which has no worker.
 shardbus_seeds(merge_with_unused_shard --splits --seed 612277975 --seeds 1)
 shardbus_seeds(merge_without_host --splits --seed 612273907 --seeds 1)
+shardbus_seeds(merge_from_no_host --splits --seed 712270145 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

@@ -160,16 +160,16 @@ std::string Repartitioner::objection(const Round& round) const {
   const auto owner = std::ranges::find(round.peers, change_->node, &Peer::key);
   if (owner == round.peers.end() || owner->dead) return "the shard's owner is gone; try again";
   if (change_->phase == Phase::changing) return {};
-  // The change would keep a shard where nothing runs, and the other's handlers may wait for it.
-  if (change_->phase == Phase::gathering && owner->heard && !owner->leaving &&
-      find_hosted(owner->hosts, type_.type) == nullptr)
-    return "node '" + owner->name + "' no longer hosts " + type_.type + "; try again";
   std::string late;
   for (const Peer& peer : round.peers) {
     const std::string node = "node '" + peer.name + "' ";
     const bool owns =
         peer.key == change_->node || peer.key == round.shards.entry(change_->from).owner;
     if (owns && (peer.leaving || peer.dead)) return node + "is leaving; try again";
+    // The change would keep a shard where nothing runs, and the other's handlers may wait for it.
+    if (owns && change_->phase == Phase::gathering && peer.heard &&
+        find_hosted(peer.hosts, type_.type) == nullptr)
+      return node + "no longer hosts " + type_.type + "; try again";
     if (peer.dead) continue;
     if (peer.heard && !has_partitions_feature(peer))
       return node + "cannot split shards; upgrade it";
