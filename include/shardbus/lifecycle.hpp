@@ -29,6 +29,17 @@ enum class StopReason : std::uint8_t {
   failed,     // OnFailure::restart, or a durable entity that is rolled back
 };
 
+// How often a reminder or an outbox message runs if its handler fails. A rejection is final.
+struct Redelivery {
+  std::uint32_t max_attempts = 5;  // including the first; 1..1'000'000
+  // The wait after a failure doubles from `backoff` up to `max_backoff`. Each is at most a year.
+  std::chrono::milliseconds backoff{100};
+  std::chrono::milliseconds max_backoff{60'000};
+  std::string method{};  // empty: every method without a policy of its own
+
+  friend bool operator==(const Redelivery&, const Redelivery&) = default;
+};
+
 // Settings of a type on one node; nodes may differ. Passivation discards an entity's state, unless
 // it is durable.
 struct LifecycleOptions {
@@ -49,6 +60,10 @@ struct LifecycleOptions {
   std::vector<std::string> singletons{};
   // Handlers of the type that may be in progress on this node, up to 1'000'000; 0: no limit.
   std::uint32_t max_concurrency = 0;
+  // For the stored messages that the type receives. Without a policy, a failure is final.
+  std::vector<Redelivery> redelivery{};
+  // The method of a durable type that gets an UndeliveredMessage for each of its dead letters.
+  std::string on_dead_letter{};
 
   friend bool operator==(const LifecycleOptions&, const LifecycleOptions&) = default;
 };

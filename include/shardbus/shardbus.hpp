@@ -13,4 +13,5 @@
 #include "shardbus/read_cache.hpp"         // IWYU pragma: export
 #include "shardbus/split_key.hpp"          // IWYU pragma: export
 #include "shardbus/status.hpp"             // IWYU pragma: export
-#include "shardbus/version.hpp"            // IWYU pragma: export
+#include "shardbus/undelivered_message.hpp"
+#include "shardbus/version.hpp"  // IWYU pragma: export

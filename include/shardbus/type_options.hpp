@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "shardbus/durability.hpp"
 #include "shardbus/lifecycle.hpp"
@@ -51,6 +52,8 @@ struct TypeOptions {
   // For `entity_type<T>`: a handoff may not drop a field either, every member of a stored struct
   // must be listed in its macro, and a member `state` is the whole state. See lib/docs/values.md.
   bool strict_state = false;
+  // Further roles that a node needs. Joined by commas, all roles have at most 64 bytes.
+  std::vector<std::string> roles{};
 };
 
 }  // namespace shardbus

@@ -177,6 +177,11 @@ Status validate(const EntityType& type) {
     return bad("role of type " + type.name, "\"" + type.options.role + "\"",
                "0 to 64 of letters, digits and . _ : -");
   }
+  const std::string roles = roles_of(type);
+  if (!std::ranges::all_of(type.options.roles, is_name) || roles.size() > wire::kNodeNameBytesMax) {
+    return bad("roles of type " + type.name, "\"" + roles + "\"",
+               "names of letters, digits and . _ : -, with 64 bytes in all");
+  }
   if (!type.refusal) return {type.refusal.code(), "type " + type.name + ": " + type.refusal.text()};
   if (type.options.persistence == Persistence::state && !type.saves) {
     return {Errc::invalid_argument, "type " + type.name +

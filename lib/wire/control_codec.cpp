@@ -11,15 +11,17 @@ namespace {
 // --- commands ---
 
 template <class Command>
-void write_command(Writer& out, Kind kind, const Command& command, NodeKey other) {
-  out.envelope(kind, 4);
+void write_command(Writer& out, Kind kind, const Command& command, NodeKey other,
+                   bool flag = false) {
+  out.envelope(kind, flag ? 5 : 4);
   write_shard(out, command.shard);
   write_generation(out, command.generation);
   write_key(out, other);
+  if (flag) out.boolean(true);
 }
 
 void write(Writer& out, const BeginHandoff& m) {
-  write_command(out, Kind::begin, m, m.next);
+  write_command(out, Kind::begin, m, m.next, m.patient);
 }
 void write(Writer& out, const PrepareHandoff& m) {
   write_command(out, Kind::prepare, m, m.from);
@@ -34,6 +36,8 @@ Errc read_command(const Envelope& in, Command& out, NodeKey& other) {
   read_shard(from, out.shard);
   out.generation = read_generation(from);
   other = read_key(from);
+  if constexpr (std::is_same_v<Command, BeginHandoff>)
+    out.patient = in.body_items > 4 && from.boolean();
   return from.error();
 }
 

@@ -169,6 +169,8 @@ struct Hello {
   bool pressure = false;                          // the feature, PRESSURE.md
   bool calls = false;                             // the feature, CALLS.md
   bool patches = false;
+  bool workers = false;  // the feature, WORKERS.md
+  WorkerProcess process{};
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -195,6 +197,7 @@ struct Welcome {
   bool pressure = false;
   bool calls = false;
   bool patches = false;
+  bool workers = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -5,6 +5,7 @@
 #include "base/model/table.hpp"
 #include "wire/partition_codec.hpp"
 #include "wire/text.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::wire {
 bool is_node_name(std::string_view name) {
@@ -98,7 +99,8 @@ void read_hosted_type(Cursor& in, HostedType& out) {
   if (count > 6) read_string(in, kCustomIdBytesMax, out.placement.partitioner);
   if (count > 7) read_rebalance(in, out.placement.rebalance);
   if (count > 8) read_persistence(in, out.placement);
-  if (count > 9) in.skip(count - 9);
+  if (count > 9) read_workforce(in, out.workers);
+  if (count > 10) in.skip(count - 10);
 }
 
 }  // namespace
@@ -261,13 +263,14 @@ void read_traits(Cursor& in, NodeTraits& out) {
 void write_types(Writer& out, const std::vector<HostedType>& types) {
   out.array(types.size());
   for (const HostedType& type : types) {
-    const bool settings = type.placement != PlacementSettings{};
+    const bool staffed = type.workers != Workforce{};
+    const bool settings = staffed || type.placement != PlacementSettings{};
     const RebalancePolicy& policy = type.placement.rebalance;
     const bool durable =
-        type.placement.persistence != Persistence::none || !type.placement.store.empty();
+        staffed || type.placement.persistence != Persistence::none || !type.placement.store.empty();
     const bool extended =
         durable || !type.placement.partitioner.empty() || policy != RebalancePolicy{};
-    out.array(extended ? (durable ? 9 : 8) : (settings ? 6 : 2));
+    out.array((extended ? (durable ? 9U : 8U) : (settings ? 6U : 2U)) + (staffed ? 1U : 0U));
     out.str(type.name);
     out.uint(type.shard_count);
     if (!settings) continue;
@@ -282,6 +285,7 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
     out.array(2);
     out.uint(static_cast<std::uint64_t>(type.placement.persistence));
     out.str(type.placement.store);
+    if (staffed) write_workforce(out, type.workers);
   }
 }
 

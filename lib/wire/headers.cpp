@@ -49,6 +49,10 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.traceparent = value.bytes(kHeadersBytesMax);
     } else if (key == "tracestate") {
       out.tracestate = value.bytes(kHeadersBytesMax);
+    } else if (key == "$tries" && value.array() >= 3) {
+      out.tries = Tries{value.narrow<std::uint32_t>(), value.narrow<std::uint32_t>(),
+                        static_cast<std::int64_t>(value.uint())};
+      if (!value.ok()) out.tries.reset();
     }
   }
   return out;
@@ -118,6 +122,29 @@ std::string with_outbox(std::string_view headers, std::string_view after) {
   if (after.empty()) return out;
   out = with_header_key(out, "$after");
   Writer(out).bin(after);
+  return out;
+}
+
+std::string with_tries(std::string_view headers, const Tries& tries) {
+  std::string others;
+  std::size_t count = 0;
+  Cursor in(headers);
+  for (std::uint32_t pairs = in.map(); pairs > 0 && in.ok(); --pairs) {
+    const std::string_view key = in.raw();
+    const std::string_view value = in.raw();
+    if (Cursor(key).bytes(kHeadersBytesMax) == "$tries") continue;
+    others.append(key).append(value);
+    ++count;
+  }
+  std::string out;
+  Writer to(out);
+  to.map(count + 1);
+  to.raw(others);
+  to.str("$tries");
+  to.array(3);
+  to.uint(tries.failures);
+  to.uint(tries.deaths);
+  to.uint(static_cast<std::uint64_t>(tries.due_ms));
   return out;
 }
 

@@ -13,6 +13,14 @@ inline constexpr std::size_t kOperationBytesMax = 64;
 // With the largest payload, an envelope must still fit a frame.
 inline constexpr std::size_t kChainBytesMax = 2048;
 
+// The failed attempts of an outbox message; see WORKERS.md.
+struct Tries {
+  std::uint32_t failures = 0;
+  std::uint32_t deaths = 0;  // of its workers, since its handler last ended
+  std::int64_t due_ms = 0;   // by the store's clock
+  friend bool operator==(const Tries&, const Tries&) = default;
+};
+
 // Views point into the raw map.
 struct Headers {
   std::optional<std::string_view> operation;
@@ -26,6 +34,7 @@ struct Headers {
   std::optional<std::string_view> reminder;
   std::optional<std::string_view> traceparent;  // empty if it is not a string
   std::string_view tracestate;
+  std::optional<Tries> tries;  // none from an outbox that does not count
 };
 
 // A handler that waits for the message, directly or through the later links.
@@ -58,6 +67,8 @@ std::string with_from(std::string_view headers, std::string_view type, std::stri
 std::string with_repeat(std::string_view headers);
 // `after` may be empty.
 std::string with_outbox(std::string_view headers, std::string_view after);
+// Replaces any earlier ones.
+std::string with_tries(std::string_view headers, const Tries& tries);
 std::string with_reminder(std::string_view headers, std::string_view name);
 std::string with_text_header(std::string_view headers, std::string_view key, std::string_view text);
 

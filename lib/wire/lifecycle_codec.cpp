@@ -66,6 +66,58 @@ constexpr std::pair<std::string_view, milliseconds LifecycleOptions::*> kDelayKe
     {"restart_backoff_max_ms", &LifecycleOptions::restart_backoff_max},
     {"slow_handler_ms", &LifecycleOptions::slow_handler}};
 
+// The keys of WORKERS.md.
+bool read_deployment_key(Cursor& in, std::string_view key, Behaviour& out) {
+  if (key == "version") {
+    out.version = in.narrow<std::uint32_t>();
+  } else if (key == "handlers") {
+    read_list(in, kBatchMax, out.handlers.emplace(),
+              [&](std::string& name) { name = in.text(kMethodBytesMax); });
+  } else if (key == "on_dead_letter") {
+    out.lifecycle.on_dead_letter = in.text(kMethodBytesMax);
+  } else if (key == "redelivery") {
+    read_list(in, kBatchMax, out.lifecycle.redelivery, [&](Redelivery& policy) {
+      read_array(in, 4, [&] {
+        policy.method = in.text(kMethodBytesMax);
+        policy.max_attempts = in.narrow<std::uint32_t>();
+        policy.backoff = read_delay(in);
+        policy.max_backoff = read_delay(in);
+      });
+    });
+  } else {
+    return false;
+  }
+  return true;
+}
+
+std::size_t deployment_keys(const Behaviour& behaviour) {
+  const LifecycleOptions& options = behaviour.lifecycle;
+  if (behaviour.handlers) return 4;
+  return behaviour.version != 0 || !options.on_dead_letter.empty() || !options.redelivery.empty()
+             ? 3
+             : 0;
+}
+
+void write_deployment_keys(Writer& out, const Behaviour& behaviour) {
+  out.str("version");
+  out.uint(behaviour.version);
+  out.str("on_dead_letter");
+  out.str(behaviour.lifecycle.on_dead_letter);
+  out.str("redelivery");
+  out.array(behaviour.lifecycle.redelivery.size());
+  for (const Redelivery& policy : behaviour.lifecycle.redelivery) {
+    out.array(4);
+    out.str(policy.method);
+    out.uint(policy.max_attempts);
+    write_delay(out, policy.backoff);
+    write_delay(out, policy.max_backoff);
+  }
+  if (!behaviour.handlers) return;
+  out.str("handlers");
+  out.array(behaviour.handlers->size());
+  for (const std::string& name : *behaviour.handlers) out.str(name);
+}
+
 bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
   LifecycleOptions& options = out.lifecycle;
   for (const auto& [name, field] : kDelayKeys) {
@@ -107,7 +159,7 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
       if (items > 4) in.skip(items - 4);
     });
   } else {
-    return false;
+    return read_deployment_key(in, key, out);
   }
   return true;
 }
@@ -118,7 +170,8 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
                       behaviour.durability.reads != Reads::checked;
   const bool trims = behaviour.durability.keep_events >= 0;
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
-          (options.max_concurrency > 0 ? 1 : 0));
+          (options.max_concurrency > 0 ? 1 : 0) + deployment_keys(behaviour));
+  if (deployment_keys(behaviour) > 0) write_deployment_keys(out, behaviour);
   if (options.max_concurrency > 0) {
     out.str("max_concurrency");
     out.uint(options.max_concurrency);

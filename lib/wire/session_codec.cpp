@@ -4,6 +4,7 @@
 #include "wire/fields.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/text.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::wire {
 namespace {
@@ -22,13 +23,14 @@ template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
   out.str("features");
   out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U) +
-            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U));
+            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U) + (from.workers ? 1U : 0U));
   out.str("lifecycle");
   if (from.durable) out.str("durable");
   if (from.transfer) out.str("transfer");
   if (from.pressure) out.str("pressure");
   if (from.calls) out.str("calls");
   if (from.patches) out.str("patches");
+  if (from.workers) out.str("workers");
 }
 
 template <class Handshake>
@@ -41,12 +43,14 @@ void read_features(Cursor& in, Handshake& out) {
     out.pressure = out.pressure || feature == "pressure";
     out.calls = out.calls || feature == "calls";
     out.patches = out.patches || feature == "patches";
+    out.workers = out.workers || feature == "workers";
   }
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
   out.pressure = out.pressure && out.lifecycle;
   out.calls = out.calls && out.lifecycle;
   out.patches = out.patches && out.durable;
+  out.workers = out.workers && out.lifecycle;
 }
 
 void read_side(Cursor& in, ClusterSide& out) {
@@ -101,6 +105,8 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
     read_features(in, out);
   } else if (key == "behaviours") {
     read_behaviours(in, out.behaviours);
+  } else if (key == "process") {
+    read_process(in, out.process);
   } else if (key == "table") {
     out.wants_table = in.boolean();
   } else if (key == "credit") {
@@ -191,9 +197,10 @@ void write_refusal(Writer& out, std::uint16_t code, std::string_view text) {
 void encode(std::string& out, const Hello& hello) {
   Writer to(out);
   const bool is_node = hello.role == Role::node;
+  const bool described = hello.process != WorkerProcess{};
   to.envelope(Kind::hello, 1);
   to.map((hello.to == kNoNode ? 9U : 10U) + (hello.lifecycle ? 1U : 0U) +
-         (hello.behaviours.empty() ? 0U : 1U));
+         (hello.behaviours.empty() ? 0U : 1U) + (described ? 1U : 0U));
   to.str("version");
   to.array(2);
   to.uint(hello.major);
@@ -215,6 +222,10 @@ void encode(std::string& out, const Hello& hello) {
   to.str("credit");
   write_credit(to, hello.credit);
   if (hello.lifecycle) write_features(to, hello);
+  if (described) {
+    to.str("process");
+    write_process(to, hello.process);
+  }
   if (!hello.behaviours.empty()) {
     to.str("behaviours");
     write_behaviours(to, hello.behaviours);

@@ -114,6 +114,7 @@ struct BeginHandoff {  // to the owner
   ShardName shard;
   Generation generation;  // of the next owner
   NodeKey next;
+  bool patient = false;  // it will be tried again, so the owner may put it off
   friend bool operator==(const BeginHandoff&, const BeginHandoff&) = default;
 };
 struct PrepareHandoff {  // to the next owner

@@ -1,5 +1,6 @@
 #include "base/model/behaviour.hpp"
 
+#include <set>
 #include "shardbus/entity.hpp"
 
 namespace shardbus {
@@ -8,6 +9,14 @@ Behaviour behaviour_of(const EntityType& type) {
   const TypeOptions& options = type.options;
   return {options.lifecycle,   options.mailbox_messages, type.methods,    type.hooks,
           options.persistence, options.durability,       options.remember};
+}
+
+std::string roles_of(const EntityType& type) {
+  std::set<std::string> roles(type.options.roles.begin(), type.options.roles.end());
+  roles.insert(type.options.role);
+  std::string joined;
+  for (const std::string& role : roles) joined += (joined.empty() ? "" : ",") + role;
+  return joined;
 }
 
 Status check_behaviour(const Behaviour& behaviour) {
@@ -29,6 +38,18 @@ Status check_behaviour(const Behaviour& behaviour) {
                             {"number of singletons", std::ssize(options.singletons), 0, 256}};
   for (const std::string& id : options.singletons) {
     ranges.push_back({"length of a singleton's id", std::ssize(id), 0, 256});
+  }
+  for (const Redelivery& policy : options.redelivery) {
+    ranges.push_back({"max_attempts of a redelivery", policy.max_attempts, 1, 1'000'000});
+    ranges.push_back({"backoff ms of a redelivery", policy.backoff.count(), 0, year});
+    ranges.push_back({"max_backoff ms of a redelivery", policy.max_backoff.count(), 0, year});
+  }
+  const std::string& hook = options.on_dead_letter;
+  ranges.push_back({"length of on_dead_letter", std::ssize(hook), 0, 128});
+  if (!hook.empty() && behaviour.persistence == Persistence::none) {
+    return {Errc::invalid_argument,
+            "on_dead_letter is " + hook +
+                ", but only a durable type has dead letters; set persistence"};
   }
   for (const MethodOptions& method : behaviour.methods) {
     if (method.name.starts_with('$')) {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,12 +26,17 @@ struct Behaviour {
   Persistence persistence = Persistence::none;
   DurabilityOptions durability{};
   bool remember = false;
+  // What a worker has declared; see Profile.
+  std::uint32_t version = 0;
+  std::optional<std::vector<std::string>> handlers{};
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };
 
 struct EntityType;
 Behaviour behaviour_of(const EntityType& type);
+// Sorted, and joined by commas.
+std::string roles_of(const EntityType& type);
 
 // Errors: invalid_argument, naming the option, its value and its range.
 Status check_behaviour(const Behaviour& behaviour);

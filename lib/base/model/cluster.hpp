@@ -13,6 +13,7 @@
 
 #include "base/ids.hpp"
 #include "base/model/busy.hpp"
+#include "base/model/workforce.hpp"
 #include "shardbus/durability.hpp"
 #include "shardbus/placement.hpp"
 
@@ -98,6 +99,10 @@ struct HostedType {
   std::uint32_t shard_count = 0;
   PlacementSettings placement = {};
   bool attached = false;  // by workers only, which come and go; known to their own node alone
+  Workforce workers = {};
+  // Only in a node's summary of the cluster, where `workers` has the profiles of the other members:
+  // the number of hosts on each of those that could have any.
+  std::vector<std::uint32_t> hosts_elsewhere = {};
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 
@@ -117,10 +122,14 @@ inline const HostedType* find_hosted(const std::vector<HostedType>& types, std::
   return found == types.end() ? nullptr : &*found;
 }
 
-// Every node has the role "".
-inline bool has_role(const NodeTraits& traits, std::string_view role) {
-  return role.empty() ||
-         std::find(traits.roles.begin(), traits.roles.end(), role) != traits.roles.end();
+// `roles` are joined by commas, and the node needs all of them.
+inline bool has_role(const NodeTraits& traits, std::string_view roles) {
+  while (!roles.empty()) {
+    const std::string_view role = roles.substr(0, roles.find(','));
+    if (std::ranges::count(traits.roles, role) == 0) return false;
+    roles.remove_prefix(std::min(role.size() + 1, roles.size()));
+  }
+  return true;
 }
 
 // That a member heard a digest of an owner of strict types, and has it in its member set.

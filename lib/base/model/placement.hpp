@@ -16,8 +16,9 @@ struct PlacementNode {
   NodeKey key;
   std::uint64_t total = 0;  // shards of all other types on this node: breaks ties
   NodeTraits traits = {};
-  std::string name = {};  // the same after a restart, as the key is not
-  double busy = 0;        // with all other types; see PlacementLoad
+  std::string name = {};      // the same after a restart, as the key is not
+  double busy = 0;            // with all other types; see PlacementLoad
+  std::uint32_t workers = 0;  // of this type
 };
 
 // For the load-aware strategy: smoothed handler time, in seconds per second.

@@ -13,9 +13,15 @@ constexpr std::size_t kMoveTimes = 64;
 // Looking at every shard is dear, and needless while nothing has changed: this is a net.
 constexpr Duration kLook = std::chrono::seconds(1);
 
+bool same_host(HostedType a, const HostedType& b) {
+  a.workers.unmet = b.workers.unmet;
+  return a == b;
+}
+
 bool same_homes(const std::vector<Peer>& a, const std::vector<Peer>& b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](const Peer& x, const Peer& y) {
-    return x.key == y.key && x.state == y.state && x.leaving == y.leaving && x.hosts == y.hosts;
+    return x.key == y.key && x.state == y.state && x.leaving == y.leaving &&
+           std::ranges::equal(x.hosts, y.hosts, same_host);
   });
 }
 

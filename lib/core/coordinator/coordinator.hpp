@@ -20,6 +20,7 @@
 #include "core/coordinator/coordinator_types.hpp"
 #include "core/coordinator/load_balancer.hpp"
 #include "core/coordinator/repartitioner.hpp"
+#include "core/coordinator/shard_needs.hpp"
 #include "core/coordinator/stored_map_book.hpp"
 #include "shardbus/status.hpp"
 
@@ -121,6 +122,7 @@ class Coordinator {
 
     std::vector<Shard> shards;  // `count`, and those that are or have been split off
     Repartitioner map;
+    ShardNeeds needs;
     bool awaits_map = false;
     Time unhosted_since = kNever;
     bool strict = false;
@@ -180,7 +182,7 @@ class Coordinator {
                      const PlacementSnapshot& snapshot);
   void wait_for_former(Time now, Shard& shard, NodeKey owner);
   void ask_former(Time now, std::vector<Output>& out);
-  void allow_one_stranded(const Type& type, PlacementSnapshot& view) const;
+  void allow_one_stranded(Time now, const Type& type, PlacementSnapshot& view) const;
   void apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
                   Loads& totals);
   Op& start(Time now, Shard& shard, OpKind kind, NodeKey from, NodeKey to, NodeKey prefer,

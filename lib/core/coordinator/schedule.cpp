@@ -13,6 +13,11 @@ namespace {
 // commit, so each durable type has this limit instead of those of the cluster and its nodes.
 constexpr std::size_t kDurableMoves = 64;
 
+// The planner comes back to these moves, and no deadline depends on them.
+bool can_wait(Cause cause) {
+  return cause == Cause::balance || cause == Cause::pinned || cause == Cause::drained;
+}
+
 bool is_durable(const std::vector<Peer>& peers, const std::string& type) {
   for (const Peer& peer : peers) {
     const HostedType* hosted = find_hosted(peer.hosts, type);
@@ -172,6 +177,7 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
     if (now < shard.rests_until) deadline_ = std::min(deadline_, shard.rests_until);
     if (now < shard.retry_at) deadline_ = std::min(deadline_, shard.retry_at);
   }
+  type.needs.note(name, peers_);
   PlacementSnapshot view = snapshot(now, name, type, totals, budget);
   if (view.nodes.empty()) return drop_unhosted(now, name, type, view);
   type.unhosted_since = kNever;
@@ -191,7 +197,7 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
         type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::handoff; }));
     view.move_limit = std::min(before, most - std::min(most, open));
   }
-  if (view.move_limit == 0) allow_one_stranded(type, view);
+  if (view.move_limit == 0) allow_one_stranded(now, type, view);
   apply_plan(now, name, type, view, totals);
   if (durable) return;
   std::size_t used = 0;
@@ -203,13 +209,13 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
 
 // A shard is stranded when its owner has no host for it any more. The moves that fill the limit may
 // wait for handlers that wait for it, so one such shard of each type may always move.
-void Coordinator::allow_one_stranded(const Type& type, PlacementSnapshot& view) const {
+void Coordinator::allow_one_stranded(Time now, const Type& type, PlacementSnapshot& view) const {
   const auto lost_host = [&](NodeKey key) {
     const Peer* owner = find(key);
     return owner != nullptr && !owner->dead && find_hosted(owner->hosts, view.type) == nullptr;
   };
   const auto leaves_it = [&](const Shard& shard) {
-    return shard.op.kind == OpKind::handoff && lost_host(shard.op.from);
+    return shard.op.kind == OpKind::handoff && lost_host(shard.op.from) && now < slow_at(shard.op);
   };
   if (std::ranges::any_of(type.shards, leaves_it)) return;
   std::vector<bool> others = view.fixed;
@@ -234,6 +240,7 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
     const auto total = totals.find(peer->key);
     view.nodes.push_back(PlacementNode{peer->key, total == totals.end() ? 0 : total->second,
                                        peer->traits, peer->name});
+    view.nodes.back().workers = find_hosted(peer->hosts, name)->workers.count;
   }
   for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
     const Shard& shard = type.shards[i];
@@ -248,6 +255,7 @@ PlacementSnapshot Coordinator::snapshot(Time now, const std::string& name, const
     const Cut* const cut = find_cut(type.map.type().map, id);
     view.roots.push_back(cut == nullptr ? ShardId{} : cut->root);
   }
+  type.needs.constrain(homes, view);
   // The totals count this type too; what is left are the others.
   for (PlacementNode& node : view.nodes) {
     const auto own = std::count(view.owners.begin(), view.owners.end(), node.key);
@@ -349,7 +357,7 @@ void Coordinator::ask_former(Time now, std::vector<Output>& out) {
 
 Cause Coordinator::cause_of(const PlacementSnapshot& view, const PlacementMove& move) const {
   const Peer* owner = find(move.from);
-  if (view.pins[move.shard.value] == move.to) return Cause::pinned;
+  if (pin_of({view.type, move.shard}) == move.to) return Cause::pinned;
   if (owner != nullptr && !owner->leaving && draining(*owner)) return Cause::drained;
   const bool stays = std::any_of(view.nodes.begin(), view.nodes.end(),
                                  [&](const PlacementNode& node) { return node.key == move.from; });
@@ -492,7 +500,8 @@ void Coordinator::send_due(Time now, const ShardName& name, Shard& shard,
       case OpKind::handoff:
         // The next owner first: then it is usually ready when the stream comes.
         out.emplace_back(Command{op.to, PrepareHandoff{name, op.generation, op.from}});
-        out.emplace_back(Command{op.from, BeginHandoff{name, op.generation, op.to}});
+        out.emplace_back(
+            Command{op.from, BeginHandoff{name, op.generation, op.to, can_wait(op.cause)}});
         break;
       case OpKind::freeze:
         out.emplace_back(Command{op.to, FreezeShard{name, op.generation, op.prefer}});

@@ -1,3 +1,4 @@
 shardbus_module(runtime_backends
-  SOURCES local_backend.cpp local_storage.cpp local_turn.cpp remote_backend.cpp shard_protocol.cpp
+  SOURCES suspects.cpp worker_balancer.cpp worker_router.cpp
+  local_backend.cpp local_storage.cpp local_turn.cpp remote_backend.cpp shard_protocol.cpp
   turn_protocol.cpp worker_directory.cpp worker_parts.cpp)

@@ -17,7 +17,6 @@ class LocalBackend final : public Backend {
   LocalBackend(DataContext& context, EntityRuntime& entities, Executor* executor)
       : context_(context), entities_(entities), executor_(executor) {}
 
-  Pause check(EntityShard& /*shard*/, std::size_t /*bytes*/) override { return Pause::none; }
   std::shared_ptr<Turn> make_turn(EntityShard& shard) override;
   void start(const std::shared_ptr<Turn>& turn) override;
   void abort(const std::shared_ptr<Turn>& turn) override;

@@ -4,15 +4,30 @@
 
 namespace shardbus::runtime {
 
-Pause RemoteBackend::check(EntityShard& shard, std::size_t bytes) {
+Pause RemoteBackend::credit(const Worker& worker, const EntityShard& shard, std::size_t bytes) {
   // With the letter's own overhead, at least what an envelope adds to a message.
   constexpr std::size_t kEnvelopeOverhead = 72;
-  const Worker* const worker = workers_.assign(shard);
-  if (worker == nullptr) return Pause::no_host;
-  if (by_shard_.is_releasing(shard)) return Pause::no_credit;
   const std::size_t needed = bytes + kEnvelopeOverhead + shard.kind.info->name.size();
-  return bytes == 0 || sessions_.has_credit(worker->session, needed) ? Pause::none
-                                                                     : Pause::no_credit;
+  return sessions_.has_credit(worker.session, needed) ? Pause::none : Pause::no_credit;
+}
+
+Pause RemoteBackend::check(EntityShard& shard) {
+  if (workers_.assign(shard) == nullptr) return Pause::no_host;
+  return by_shard_.is_releasing(shard) ? Pause::no_credit : Pause::none;
+}
+
+Pause RemoteBackend::route(Work& work, const Letter* letter) {
+  routed_ = router_.route(work, letter);
+  if (routed_ == nullptr) return Pause::entity;
+  if (letter == nullptr) return Pause::none;
+  if (letter->traits.suspect && !suspects_.admit(*routed_, work, *letter)) return Pause::entity;
+  return credit(*routed_, *work.shard, letter->bytes);
+}
+
+void RemoteBackend::tick() {
+  by_shard_.tick();
+  router_.tick();
+  balancer_.tick();
 }
 
 // Messages that only wait in the worker must leave credit for those that could run there, above all
@@ -24,12 +39,19 @@ bool RemoteBackend::may_pipeline(const Work& work, std::size_t bytes) {
   const std::size_t ahead = work.turns.size();
   return ahead < std::min(kPerEntity, work.shard->kind.behaviour.mailbox_messages) &&
          ahead * bytes <= kBytesPerEntity && by_turn_.in_flight() < kPerNode &&
-         sessions_.has_spare_credit(workers_.assigned(*work.shard)->session, bytes);
+         sessions_.has_spare_credit(workers_.activations().of(*work.cell)->worker->session, bytes);
 }
 
 void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
-  Worker& worker = *workers_.assigned(*turn->shard);
-  worker.lifecycle ? by_turn_.start(worker, turn) : by_shard_.start(worker, *turn);
+  Worker* worker = routed_;
+  if (turn->kind == Turn::Kind::deactivate) {
+    worker = workers_.activations().of(*turn->cell)->worker;
+  } else if (turn->keeps) {  // it only loads the state of an arriving shard
+    worker = workers_.assigned(*turn->shard);
+  }
+  if (!worker->lifecycle) return by_shard_.start(*worker, *turn);
+  Suspects::on_started(*worker, *turn);
+  by_turn_.start(*worker, turn);
 }
 
 // An interrupted activation would skip the reentrant calls that its handlers are waiting for.
@@ -43,13 +65,17 @@ void RemoteBackend::forget(Cell& cell) {
 }
 
 void RemoteBackend::interrupt(EntityShard& shard, std::string_view why) {
-  const Worker* const worker = workers_.assigned(shard);
-  if (worker != nullptr) entities_.calls.fail_assigned(worker->key(), shard.key(), why);
+  entities_.calls.fail_assigned(std::nullopt, shard.key(), why);
 }
 
 void RemoteBackend::drain(EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   if (worker != nullptr && !worker->lifecycle) by_shard_.release(*worker, shard);
+}
+
+bool RemoteBackend::host_leaves(const EntityShard& shard) {
+  const Worker* const worker = workers_.assigned(shard);
+  return worker != nullptr && worker->leaving;
 }
 
 bool RemoteBackend::keeps_objects(const EntityShard& shard) {
@@ -69,7 +95,7 @@ void RemoteBackend::detach(EntityShard& shard, Ending ending) {
   if (ending == Ending::timed_out) {
     workers_.report_timeout(*worker, shard);
   } else if (ending != Ending::drained) {
-    entities_.calls.fail_assigned(worker->key(), shard.key(), kMovedFromWorker);
+    entities_.calls.fail_assigned(std::nullopt, shard.key(), kMovedFromWorker);
   }
   workers_.unassign(shard);
 }
@@ -78,7 +104,9 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
   if (envelope.kind == wire::Kind::completed) {
     wire::Completed completed;
     if (wire::decode(envelope, completed) != Errc::ok) return false;
-    by_turn_.on_completed(session, completed);
+    Worker& worker = *workers_.find(session);
+    by_turn_.on_completed(worker, completed);
+    suspects_.on_completed(worker);
   } else if (envelope.kind == wire::Kind::part) {
     wire::Part part;
     if (wire::decode(envelope, part) != Errc::ok) return false;
@@ -100,18 +128,23 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
   return true;
 }
 
-void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::string> unsent) {
+void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::string> unsent,
+                                   std::string_view cause) {
   const Raised queue_only(context_.in_user_code);
   Worker& worker = *workers_.find(session);
   if (!worker.lifecycle) by_shard_.on_worker_gone(worker, catalog_, std::move(unsent));
-  while (!worker.shards.empty()) {
-    EntityShard& shard = *worker.shards.begin()->second;
-    entities_.moves.host_lost(shard);
-    workers_.unassign(shard);
+  const std::string why = std::string(kWorkerGone) + std::string(cause);
+  WorkerActivations& activations = workers_.activations();
+  for (const std::uint64_t number : activations.in(worker)) {
+    const WorkerActivation* const one = activations.find(number);
+    if (one == nullptr) continue;
+    const bool is_fallback = activations.of(*one->cell) != one;
+    is_fallback ? activations.close(*one) : entities_.moves.host_lost(*one->shard, *one->cell, why);
   }
+  invariant(worker.activations == 0, "no activation outlives its worker");
   by_turn_.on_worker_gone(session);
-  entities_.calls.fail_assigned(worker.key(), std::nullopt,
-                                "the worker that had the message is gone");
+  suspects_.on_worker_gone(worker);
+  entities_.calls.fail_assigned(worker.key(), std::nullopt, why);
   workers_.remove(worker);
 }
 

@@ -6,7 +6,10 @@
 #include <vector>
 
 #include "runtime/backends/shard_protocol.hpp"
+#include "runtime/backends/suspects.hpp"
 #include "runtime/backends/turn_protocol.hpp"
+#include "runtime/backends/worker_balancer.hpp"
+#include "runtime/backends/worker_router.hpp"
 
 namespace shardbus::runtime {
 
@@ -21,7 +24,11 @@ class RemoteBackend final : public Backend {
         by_turn_(context, sessions, entities, workers_),
         by_shard_(context, sessions, entities, workers_) {}
 
-  Pause check(EntityShard& shard, std::size_t bytes) override;
+  Pause check(EntityShard& shard) override;
+  bool may_batch(const EntityShard& shard, std::size_t bytes) override {
+    return bytes <= wire::kPayloadBytesMax && credit(*routed_, shard, bytes) == Pause::none;
+  }
+  Pause route(Work& work, const Letter* letter) override;
   std::shared_ptr<Turn> make_turn(EntityShard& /*shard*/) override {
     return std::allocate_shared<Turn>(CachedAllocator<Turn>());
   }
@@ -37,25 +44,32 @@ class RemoteBackend final : public Backend {
   void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;
   bool keeps(const EntityShard& shard) override { return workers_.lingers(shard); }
+  bool host_leaves(const EntityShard& shard) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;
   void detach(EntityShard& shard, Ending ending) override;
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
+  [[nodiscard]] WorkerBalancer& balancer() { return balancer_; }
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
-  // `unsent`: the frames that its socket did not take.
-  void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent);
+  // `unsent`: the frames that its socket did not take. `cause` is added to the errors of its calls.
+  void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent,
+                      std::string_view cause);
   [[nodiscard]] TurnProtocol::Sender sender_of(std::uint64_t session,
                                                const wire::Message& message) const {
     return by_turn_.sender_of(session, message);
   }
-  void tick() { by_shard_.tick(); }
-  [[nodiscard]] Time next_deadline() const { return by_shard_.next_deadline(); }
+  void tick();
+  [[nodiscard]] Time next_deadline() const {
+    return std::min(by_shard_.next_deadline(), balancer_.next_deadline());
+  }
 
  private:
+  Pause credit(const Worker& worker, const EntityShard& shard, std::size_t bytes);
+
   DataContext& context_;
   Catalog& catalog_;
   Sessions& sessions_;
@@ -63,6 +77,10 @@ class RemoteBackend final : public Backend {
   WorkerDirectory workers_;
   TurnProtocol by_turn_;
   ShardProtocol by_shard_;
+  WorkerRouter router_{context_, catalog_, entities_, workers_};
+  WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
+  Suspects suspects_{entities_};
+  Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows
 };
 
 }  // namespace shardbus::runtime

@@ -5,7 +5,7 @@
 
 namespace shardbus::runtime {
 
-void ShardProtocol::start(const Worker& worker, Turn& turn) {
+void ShardProtocol::start(Worker& worker, Turn& turn) {
   const std::string& type = turn.shard->kind.info->name;
   if (turn.state && turn.state->size() > wire::kPayloadBytesMax) {
     return entities_.turns.complete(turn, TurnOutcome::inactive, kStateTooLargeForWorker);
@@ -22,6 +22,7 @@ void ShardProtocol::start(const Worker& worker, Turn& turn) {
     message.correlation = entities_.calls.assign(letter->call.get(), worker.key());
     wire::encode(envelope, message);
     sessions_.send_on_credit(worker.session, envelope);
+    worker.meter.add(context_.now, 1, false);
   }
   entities_.turns.complete(turn, TurnOutcome::done);
 }

@@ -17,7 +17,7 @@ class ShardProtocol {
                 WorkerDirectory& workers)
       : context_(context), sessions_(sessions), entities_(entities), workers_(workers) {}
 
-  void start(const Worker& worker, Turn& turn);
+  void start(Worker& worker, Turn& turn);
   // Asks for the shard unless that is under way. Nothing may be sent for it until it is back.
   void release(const Worker& worker, EntityShard& shard);
   [[nodiscard]] bool is_releasing(const EntityShard& shard) const {

@@ -13,20 +13,26 @@ constexpr std::size_t kInlineStateBytes = 4096;
 }  // namespace
 
 void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
+  const WorkerActivation* current = activations_.of(*turn->cell);
+  if (current != nullptr && current->worker != &worker) {
+    invariant(turn->resumes, "only a dormant entity changes its worker");
+    turn->resumes = false;
+    turn->state = turn->cell->work->state.saved();
+  }
   if (turn->state && !worker.transfer && turn->state->size() > wire::kPayloadBytesMax) {
     return entities_.turns.complete(*turn, TurnOutcome::inactive, kStateTooLargeForWorker);
   }
-  std::uint64_t& activation = numbers_[turn->cell];
-  if (activation == 0) {
-    activation = ++last_activation_;
-    ++worker.activations;
-    activations_[activation] = {worker.session, turn->shard, turn->cell};
-  }
+  if (current == nullptr || current->worker != &worker)
+    current = &activations_.open(worker, *turn->shard, *turn->cell,
+                                 workers_.assigned(*turn->shard)->session);
+  const std::uint64_t activation = current->number;
   sent_[turn->number] = {turn, worker.session, activation};
   const wire::TurnHead head{turn->number, activation, turn->shard->kind.info->name,
                             turn->cell->id()};
+  if (turn->kind == Turn::Kind::invoke) ++worker.invokes;
   if (turn->kind == Turn::Kind::invoke) return invoke(worker, head, *turn);
   if (turn->kind == Turn::Kind::activate) return activate(worker, head, *turn);
+  turn->keeps = turn->keeps && worker.transfer && !worker.leaving;
   const std::uint64_t limit =
       std::clamp<std::uint64_t>(context_.config.max_state_bytes, 1, kMaxWireInteger);
   std::string envelope;
@@ -77,24 +83,59 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn
 }
 
 void TurnProtocol::cancel(const Cell& cell, bool discard) {
-  const auto found = numbers_.find(&cell);
-  if (found == numbers_.end()) return;
+  const WorkerActivation* const activation = activations_.of(cell);
+  if (activation == nullptr) return;
   std::string envelope;
-  wire::encode(envelope, wire::Cancel{found->second, discard});
-  const Activation& activation = activations_.at(found->second);
-  sessions_.send_state(activation.session, envelope);
-  if (!discard || activation.shard->kind.durable == nullptr) return;
+  wire::encode(envelope, wire::Cancel{activation->number, discard});
+  sessions_.send_state(activation->worker->session, envelope);
+  if (!discard || activation->shard->kind.durable == nullptr) return;
   // A message from outside its turns may be crossing the cancel.
   constexpr std::size_t kDiscardedMax = std::size_t{1} << 18;
   if (discarded_.size() == kDiscardedMax) discarded_.erase(discarded_.begin());
-  discarded_.insert(found->second);
+  discarded_.insert(activation->number);
 }
 
 void TurnProtocol::forget(const Cell& cell) {
-  const auto taken = numbers_.extract(&cell);
-  if (taken.empty()) return;
-  const Activation ended = activations_.extract(taken.mapped()).mapped();
-  --workers_.find(ended.session)->activations;
+  const WorkerActivation* const activation = activations_.of(cell);
+  if (activation == nullptr) return;
+  if (const WorkerActivation* const fallback = activations_.find(activation->fallback))
+    discard(*fallback);
+  activations_.close(*activation);
+}
+
+void TurnProtocol::discard(const WorkerActivation& activation) {
+  std::string envelope;
+  wire::encode(envelope, wire::Cancel{activation.number, true});
+  sessions_.send_state(activation.worker->session, envelope);
+  activations_.close(activation);
+}
+
+// True: the activation has failed, and its turn now resumes the object that it was to replace.
+bool TurnProtocol::falls_back(const Sent& sent, const TurnResult& result) {
+  const WorkerActivation* const trial = activations_.find(sent.activation);
+  if (trial == nullptr || trial->fallback == 0 || sent.turn->resumes) return false;
+  WorkerActivation* const fallback = activations_.find(trial->fallback);
+  if (result.outcome == TurnOutcome::done) {
+    if (fallback != nullptr) discard(*fallback);
+    return false;
+  }
+  if (fallback == nullptr) {  // its worker has died, so only the saved state is left
+    if (trial->cell->work->state.drop_object()) --trial->shard->dormant;
+    return false;
+  }
+  const bool skipped = result.outcome == TurnOutcome::skipped;
+  if (!skipped) {
+    entities_.faults.refuse(*trial->shard, entity_name(*trial->shard, *trial->cell) +
+                                               " could not be loaded by worker " +
+                                               trial->worker->label + ": " + result.error);
+    fallback->home = trial->home;
+    fallback->stuck = true;
+  }
+  discard(*trial);
+  if (skipped) return false;
+  sent.turn->resumes = true;
+  start(*fallback->worker, sent.turn);
+  return true;
 }
 
 void TurnProtocol::abort(const Turn& turn) {
@@ -105,17 +146,22 @@ void TurnProtocol::abort(const Turn& turn) {
   sessions_.send_raw(session->number, envelope);
 }
 
-bool TurnProtocol::follows_invoke(const Turn& turn) const {
-  const std::uint64_t session = sent_.at(turn.number).session;
-  return std::ranges::any_of(sent_, [&](const auto& other) {
-    const Sent& sent = other.second;
-    return other.first < turn.number && sent.session == session && sent.turn != nullptr &&
-           sent.turn->kind == Turn::Kind::invoke;
-  });
+bool TurnProtocol::follows_invoke(const Turn& turn) {
+  if (std::exchange(surveyed_, context_.now) != context_.now) {
+    first_invokes_.clear();
+    for (const auto& [number, sent] : sent_) {
+      if (sent.turn == nullptr || sent.turn->kind != Turn::Kind::invoke) continue;
+      std::uint64_t& first = first_invokes_.try_emplace(sent.session, number).first->second;
+      first = std::min(first, number);
+    }
+  }
+  const auto first = first_invokes_.find(sent_.at(turn.number).session);
+  return first != first_invokes_.end() && first->second < turn.number;
 }
 
 void TurnProtocol::abandon(const Turn& turn) {
   Sent& sent = sent_.at(turn.number);
+  workers_.find(sent.session)->on_ended(turn);
   if (turn.kind == Turn::Kind::activate && parts_.withdraw(sent.session, turn.number)) {
     sent_.erase(turn.number);
     return;
@@ -131,11 +177,11 @@ void TurnProtocol::unfence(std::uint64_t activation) {
 TurnProtocol::Sender TurnProtocol::sender_of(std::uint64_t session,
                                              const wire::Message& message) const {
   const std::uint64_t number = wire::parse_headers(message.headers).activation;
-  const auto found = activations_.find(number);
-  if (found == activations_.end())
+  const WorkerActivation* const found = activations_.find(number);
+  if (found == nullptr)
     return {.discarded = fenced_.contains(number) || discarded_.contains(number)};
-  if (found->second.session != session) return {};
-  return {found->second.shard, found->second.cell};
+  if (found->worker->session != session) return {};
+  return {found->shard, found->cell};
 }
 
 void TurnProtocol::on_worker_gone(std::uint64_t session) {
@@ -146,15 +192,15 @@ void TurnProtocol::on_worker_gone(std::uint64_t session) {
   });
 }
 
-void TurnProtocol::on_completed(std::uint64_t session, const wire::Completed& completed) {
+void TurnProtocol::on_completed(Worker& worker, const wire::Completed& completed) {
   for (const wire::Completed::Entry& report : completed.entries) {
     const auto found = sent_.find(report.turn);
-    if (found == sent_.end() || found->second.session != session) {
+    if (found == sent_.end() || found->second.session != worker.session) {
       context_.count(Count::late_answers);
       continue;
     }
     Sent sent = std::move(sent_.extract(found).mapped());
-    sent.turn == nullptr ? unfence(sent.activation) : complete(sent, report);
+    sent.turn == nullptr ? unfence(sent.activation) : complete(worker, sent, report);
   }
 }
 
@@ -213,7 +259,7 @@ std::string TurnProtocol::check_outbox(const Sent& sent, const Changes& changes)
   return {};
 }
 
-void TurnProtocol::complete(Sent& sent, const wire::Completed::Entry& report) {
+void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::Entry& report) {
   Turn& turn = *sent.turn;
   TurnResult result{report.outcome};
   TurnOutcome& outcome = *result.outcome;
@@ -229,6 +275,12 @@ void TurnProtocol::complete(Sent& sent, const wire::Completed::Entry& report) {
     outcome = TurnOutcome::failed;
     result.changes = {};
   }
+  worker.on_ended(turn);
+  if (turn.kind == Turn::Kind::invoke && has_run(outcome))
+    worker.meter.add(context_.now, turn.letters.size(), outcome == TurnOutcome::failed);
+  if (turn.durable && result.changes.alters_entity())
+    workers_.learn_version(worker, turn.shard->kind.info->index, result.changes.version);
+  if (turn.kind == Turn::Kind::activate && falls_back(sent, result)) return;
   // An outcome that does not fit its turn counts as a failure, so that nothing is retried forever.
   if (turn.kind == Turn::Kind::deactivate) {
     if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
@@ -244,16 +296,16 @@ void TurnProtocol::complete(Sent& sent, const wire::Completed::Entry& report) {
 }
 
 void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {
-  const auto found = activations_.find(request.activation);
-  if (found == activations_.end() || found->second.session != session) {
+  const WorkerActivation* const found = activations_.find(request.activation);
+  if (found == nullptr || found->worker->session != session ||
+      activations_.of(*found->cell) != found) {
     return context_.count(Count::stale_messages);
   }
-  Cell& cell = *found->second.cell;
+  Cell& cell = *found->cell;
   if (cell.phase() == core::Phase::inactive)
     return context_.count(Count::stale_messages);  // dormant
-  if (request.effect.kind == Effect::Kind::save)
-    return entities_.request_save(*found->second.shard, cell);
-  entities_.activations.apply(*found->second.shard, cell, std::move(request.effect));
+  if (request.effect.kind == Effect::Kind::save) return entities_.request_save(*found->shard, cell);
+  entities_.activations.apply(*found->shard, cell, std::move(request.effect));
 }
 
 }  // namespace shardbus::runtime

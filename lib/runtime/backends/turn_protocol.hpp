@@ -22,15 +22,16 @@ class TurnProtocol {
         workers_(workers),
         parts_(context, sessions) {}
 
+  // An activation in another worker than the dormant object's falls back to that if it fails.
   void start(Worker& worker, const std::shared_ptr<Turn>& turn);
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
   void abort(const Turn& turn);
-  [[nodiscard]] bool follows_invoke(const Turn& turn) const;
+  [[nodiscard]] bool follows_invoke(const Turn& turn);
   void abandon(const Turn& turn);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
 
-  void on_completed(std::uint64_t session, const wire::Completed& completed);
+  void on_completed(Worker& worker, const wire::Completed& completed);
   void on_part(std::uint64_t session, const wire::Part& part);
   void on_part_ack(std::uint64_t session, const wire::PartAck& ack);
   void on_effect(std::uint64_t session, wire::EffectRequest request);
@@ -44,11 +45,6 @@ class TurnProtocol {
   void on_worker_gone(std::uint64_t session);
 
  private:
-  struct Activation {
-    std::uint64_t session = 0;
-    EntityShard* shard = nullptr;
-    Cell* cell = nullptr;
-  };
   struct Sent {
     std::shared_ptr<Turn> turn;  // null once abandoned
     std::uint64_t session = 0;
@@ -62,7 +58,9 @@ class TurnProtocol {
   static std::string read_changes(Sent& sent, std::string_view data, Changes& changes);
   std::string check_outbox(const Sent& sent, const Changes& changes);
   std::string read_state(Sent& sent, std::optional<std::string_view> data, TurnResult& result);
-  void complete(Sent& sent, const wire::Completed::Entry& report);
+  void discard(const WorkerActivation& activation);
+  bool falls_back(const Sent& sent, const TurnResult& result);
+  void complete(Worker& worker, Sent& sent, const wire::Completed::Entry& report);
   void unfence(std::uint64_t activation);
 
   DataContext& context_;
@@ -70,12 +68,12 @@ class TurnProtocol {
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
   WorkerParts parts_;
-  std::unordered_map<const Cell*, std::uint64_t> numbers_;
-  std::unordered_map<std::uint64_t, Activation> activations_;
+  WorkerActivations& activations_ = workers_.activations();
   std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
   std::set<std::uint64_t> discarded_;                      // the latest durable activations
-  std::uint64_t last_activation_ = 0;
+  std::map<std::uint64_t, std::uint64_t> first_invokes_;   // by session, as of `surveyed_`
+  Time surveyed_{};
   std::string envelope_;  // reused for invokes
 };
 

@@ -1,4 +1,5 @@
 #include "runtime/backends/worker_directory.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -25,14 +26,16 @@ std::string WorkerDirectory::objection(const HostedType& offered,
          " use lifecycle options that this one lacks; upgrade it";
 }
 
-Worker& WorkerDirectory::add(const FrontSession& session,
-                             std::map<std::string, Behaviour> behaviours) {
+Worker& WorkerDirectory::add(const FrontSession& session, wire::Hello& hello) {
   Worker& worker = workers_[session.number];
   worker.session = session.number;
   worker.label = session.label;
   worker.lifecycle = session.lifecycle;
   worker.transfer = session.transfer;
-  if (worker.lifecycle) worker.behaviours = std::move(behaviours);
+  worker.takes_losses = session.workers;
+  worker.process = std::move(hello.process);
+  worker.attached = context_.now;
+  if (worker.lifecycle) worker.behaviours = std::move(hello.behaviours);
   resize_backlog();
   return worker;
 }
@@ -54,9 +57,54 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
   if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
-  catalog_.attach(type, *catalog_.with_storage(offered, worker.behaviours[type.name]));
-  entities_.activations.configure(entities_.table.kind(type), worker.behaviours[type.name]);
+  const Behaviour& declared = worker.behaviours[type.name];
+  worker.profiles[type.index] = Profile::of(declared.version, declared.handlers);
+  catalog_.attach(type, *catalog_.with_storage(offered, declared));
+  configure(type);
+  count_workers(type.index);
   entities_.table.unpause(Pause::no_host);
+}
+
+// The newest worker sets the behaviour. The others add the options of the methods that it lacks.
+void WorkerDirectory::configure(const TypeInfo& type) {
+  const std::vector<Worker*>& hosts = hosts_[type.index];
+  if (hosts.empty() || type.local) return;
+  Behaviour merged = hosts.back()->behaviours[type.name];
+  const Profile& newest = hosts.back()->profiles[type.index];
+  const auto add_missing = [&newest](auto& into, const auto& from, auto name) {
+    for (const auto& one : from) {
+      if (!newest.meets({0, method_hash(one.*name)}) &&
+          std::ranges::count(into, one.*name, name) == 0)
+        into.push_back(one);
+    }
+  };
+  for (Worker* const host : hosts) {
+    const Behaviour& other = host->behaviours[type.name];
+    add_missing(merged.methods, other.methods, &MethodOptions::name);
+    add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
+    std::string& hook = merged.lifecycle.on_dead_letter;
+    if (hook.empty()) hook = other.lifecycle.on_dead_letter;
+  }
+  merged.version = 0;
+  merged.handlers.reset();
+  entities_.activations.configure(entities_.table.kind(type), std::move(merged));
+}
+
+void WorkerDirectory::count_workers(std::uint32_t type) {
+  Workforce& workforce = catalog_.at(type).workers;
+  workforce.count = static_cast<std::uint32_t>(hosts_[type].size());
+  workforce.profiles.clear();
+  for (Worker* const host : hosts_[type]) workforce.add(host->profiles[type]);
+  catalog_.note_releases();
+}
+
+// A worker of release 0.2.0 declares no version, but names it in every change.
+void WorkerDirectory::learn_version(Worker& worker, std::uint32_t type, std::uint32_t version) {
+  std::uint32_t& known = worker.profiles[type].version;
+  if (known != 0 || version == 0) return;
+  known = version;
+  count_workers(type);
+  catalog_.announce();
 }
 
 // A type with no other host stays announced until the worker has `finished`. Otherwise its shards
@@ -66,6 +114,7 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
   for (const std::uint32_t index : worker.types) {
     TypeInfo& type = catalog_.at(index);
     std::erase(hosts_[index], &worker);
+    count_workers(index);
     if (finished || node_leaves_ || type.owned_elsewhere) type.attached = !hosts_[index].empty();
   }
   if (finished) worker.types.clear();
@@ -82,22 +131,79 @@ void WorkerDirectory::begin_leave() {
 void WorkerDirectory::retire(Worker& worker) {
   worker.leaving = true;
   withdraw_types(worker, worker.activations == 0);
+  evacuate(worker);
+}
+
+void WorkerDirectory::evacuate(Worker& worker) {
+  using Mode = EntityShard::Mode;
   for (const auto& [key, shard] : std::map(worker.shards)) {
-    if (shard->backend != nullptr) entities_.moves.drain(*shard, EntityShard::Mode::rehosting);
+    if (shard->backend == nullptr || assigned(*shard) != &worker) continue;
+    Worker* const heir =
+        worker.lifecycle && shard->kind.local == nullptr ? least_loaded(*shard, true) : nullptr;
+    if (heir != nullptr && (shard->mode == Mode::serving || shard->mode == Mode::rehosting)) {
+      set_home(*shard, *heir);
+      if (shard->draining()) entities_.moves.call_off(*shard);
+    } else {
+      entities_.moves.drain(*shard, Mode::rehosting);
+    }
+  }
+  for (const std::uint64_t number : activations_.in(worker)) {
+    const WorkerActivation* const one = activations_.find(number);
+    if (one == nullptr || one->shard->draining()) continue;
+    Work* const work = one->cell->work;
+    if (work != nullptr && work->state.load_failed() && work->turns.empty()) {
+      Activations::drop_dormant(*work);
+    } else if (activations_.of(*one->cell) == one) {
+      move_when_idle(*one);
+    }
   }
   say_goodbye_if_done(worker);
 }
 
+void WorkerDirectory::move_when_idle(const WorkerActivation& activation) {
+  if (activation.cell->phase() == core::Phase::inactive) return;
+  Work& work = entities_.table.work(*activation.shard, *activation.cell);
+  work.state.request_stop(EntityState::Stop::when_idle, StopReason::moved);
+  entities_.table.schedule(work);
+}
+
+// A successor that attaches at once may still get them, but the worker cannot wait to learn that.
+std::map<std::string, std::size_t> WorkerDirectory::orphaned_states(const Worker& worker) {
+  std::map<std::string, std::size_t> states;
+  if (!worker.takes_losses || node_leaves_) return states;
+  for (const EntityShard* const shard : entities_.table.shards()) {
+    const TypeInfo& type = *shard->kind.info;
+    if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
+        catalog_.hosted_elsewhere(type.name))
+      continue;
+    for (const Cell::Owner& cell : shard->cells) {
+      if (cell->work != nullptr && cell->work->state.saved()) ++states[type.name];
+    }
+  }
+  return states;
+}
+
 void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
-  if (!worker.shards.empty() || !std::exchange(worker.leaving, false)) return;
+  if (!worker.shards.empty() || worker.activations > 0 || !std::exchange(worker.leaving, false))
+    return;
   if (!worker.types.empty()) withdraw_types(worker, true);
   std::string envelope;
-  wire::encode_empty(envelope, wire::Kind::goodbye);
+  wire::encode_goodbye(envelope, orphaned_states(worker));
   sessions_.send_raw(worker.session, envelope);
 }
 
 void WorkerDirectory::remove(Worker& worker) {
+  worker.leaving = false;
   withdraw_types(worker, true);
+  for (const auto& [key, shard] : std::map(worker.shards)) {
+    unassign(*shard);
+    for (const Cell::Owner& cell : shard->cells) {
+      const WorkerActivation* const survivor = activations_.of(*cell);
+      if (survivor != nullptr && assigned(*shard) == nullptr) set_home(*shard, *survivor->worker);
+    }
+  }
+  for (const auto& [type, profile] : worker.profiles) configure(catalog_.at(type));
+  entities_.table.unpause(Pause::no_credit);
   workers_.erase(std::uint64_t{worker.session});
   resize_backlog();
 }
@@ -116,14 +222,20 @@ Worker* WorkerDirectory::assigned(const EntityShard& shard) const {
   return found == assigned_.end() ? nullptr : found->second;
 }
 
+Worker* WorkerDirectory::least_loaded(const EntityShard& shard, bool needs_lifecycle) {
+  const std::uint32_t type = shard.kind.info->index;
+  const auto load = [&](const Worker* worker) {
+    return std::tuple(needs_lifecycle && !worker->lifecycle, worker->spare,
+                      worker->shards_of(type));
+  };
+  if (hosts_[type].empty()) return nullptr;
+  Worker* const least = *std::ranges::min_element(hosts_[type], {}, load);
+  return needs_lifecycle && !least->lifecycle ? nullptr : least;
+}
+
 Worker* WorkerDirectory::choose(const EntityShard& shard) {
   const std::uint32_t type = shard.kind.info->index;
-  const std::uint64_t first = shard.key() - shard.id.value;
-  const auto load = [&](const Worker* worker) {
-    return std::distance(worker->shards.lower_bound(first),
-                         worker->shards.lower_bound(first + wire::kShardCountMax));
-  };
-  if (!hosts_[type].empty()) return *std::ranges::min_element(hosts_[type], {}, load);
+  if (Worker* const least = least_loaded(shard, false)) return least;
   for (auto& [session, worker] : workers_) {  // see `lingers`
     if (worker.activations > 0 && worker.types.contains(type)) return &worker;
   }
@@ -166,6 +278,21 @@ bool WorkerDirectory::lingers(const EntityShard& shard) {
          hosts_[shard.kind.info->index].empty();
 }
 
+void WorkerDirectory::set_home(EntityShard& shard, Worker& to) {
+  if (Worker* const from = std::exchange(assigned_[shard.key()], &to))
+    from->shards.erase(shard.key());
+  to.shards[shard.key()] = &shard;
+  entities_.table.unpause(shard);
+}
+
+void WorkerDirectory::reassign(EntityShard& shard, Worker& to) {
+  set_home(shard, to);
+  for (const Cell::Owner& cell : shard.cells) {
+    const WorkerActivation* const activation = activations_.of(*cell);
+    if (activation != nullptr && activation->worker != &to) move_when_idle(*activation);
+  }
+}
+
 void WorkerDirectory::unassign(EntityShard& shard) {
   const auto taken = assigned_.extract(shard.key());
   if (taken.empty()) return;
@@ -186,7 +313,7 @@ std::uint32_t WorkerDirectory::time_left_ms(const Letter& letter) const {
 std::string WorkerDirectory::report_timeout(const Worker& worker, const EntityShard& shard) {
   constexpr std::size_t kNamed = 8;
   std::set<std::string> running =
-      entities_.calls.fail_assigned(worker.key(), shard.key(), kMovedFromWorker);
+      entities_.calls.fail_assigned(std::nullopt, shard.key(), kMovedFromWorker);
   std::size_t saved = 0;
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->phase() != core::Phase::inactive) running.emplace(cell->id());

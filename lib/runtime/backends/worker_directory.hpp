@@ -6,26 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "runtime/backends/worker_activations.hpp"
 #include "runtime/entity/entity_runtime.hpp"
 #include "runtime/net/sessions.hpp"
 
 namespace shardbus::runtime {
 
-struct Worker {
-  // Pending asks name the node that has them; a worker gets a number that no node can have.
-  [[nodiscard]] NodeKey key() const { return NodeKey{session | (std::uint64_t{1} << 63)}; }
-
-  std::uint64_t session = 0;
-  std::string label;
-  bool lifecycle = false;
-  bool transfer = false;
-  bool leaving = false;  // until it has our GOODBYE
-  std::size_t activations = 0;
-  std::map<std::string, Behaviour> behaviours;
-  std::set<std::uint32_t> types;                 // by TypeInfo::index
-  std::map<std::uint64_t, EntityShard*> shards;  // by EntityShard::key
-};
-
+// A shard with activations always has a worker, its home. Some of its entities may be in others,
+// because they are still moving or need another release.
 class WorkerDirectory {
  public:
   WorkerDirectory(DataContext& context, Catalog& catalog, Sessions& sessions,
@@ -35,14 +23,20 @@ class WorkerDirectory {
   // Why a worker may not host this type; empty if it may. `behaviours`: null without the feature.
   [[nodiscard]] std::string objection(const HostedType& offered,
                                       const std::map<std::string, Behaviour>* behaviours);
-  Worker& add(const FrontSession& session, std::map<std::string, Behaviour> behaviours);
+  Worker& add(const FrontSession& session, wire::Hello& hello);
   void host(Worker& worker, TypeInfo& type, const HostedType& offered);
-  // It gets no new shards, and those that it has are drained. GOODBYE follows the last.
+  // It gets no new shards, and gives up those that it has. GOODBYE follows its last entity.
   void retire(Worker& worker);
+  // Repeats what `retire` does, for the entities and hosts that have come since.
+  void evacuate(Worker& worker);
+  void learn_version(Worker& worker, std::uint32_t type, std::uint32_t version);
   void begin_leave();  // of this node
-  // It must have no shards.
+  // It must have no activations.
   void remove(Worker& worker);
   [[nodiscard]] Worker* find(std::uint64_t session);
+  [[nodiscard]] std::map<std::uint64_t, Worker>& all() { return workers_; }
+  [[nodiscard]] WorkerActivations& activations() { return activations_; }
+  [[nodiscard]] bool node_leaves() const { return node_leaves_; }
   [[nodiscard]] std::vector<Worker*> hosts_of(const TypeInfo& type);
 
   [[nodiscard]] Worker* assigned(const EntityShard& shard) const;
@@ -53,6 +47,9 @@ class WorkerDirectory {
   const Worker* assign_loader(EntityShard& shard, bool large);
   // Whether the shard must stay with its leaving worker, whose handlers may still call into it.
   [[nodiscard]] bool lingers(const EntityShard& shard);
+  // Each entity follows when it is between two turns, so the shard goes on serving. Both workers
+  // must have the lifecycle feature.
+  void reassign(EntityShard& shard, Worker& to);
   void unassign(EntityShard& shard);
 
   [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
@@ -62,7 +59,13 @@ class WorkerDirectory {
 
  private:
   void withdraw_types(Worker& worker, bool finished);
+  void configure(const TypeInfo& type);
+  void count_workers(std::uint32_t type);
+  void set_home(EntityShard& shard, Worker& to);
+  void move_when_idle(const WorkerActivation& activation);
+  Worker* least_loaded(const EntityShard& shard, bool needs_lifecycle);
   Worker* choose(const EntityShard& shard);
+  [[nodiscard]] std::map<std::string, std::size_t> orphaned_states(const Worker& worker);
   void say_goodbye_if_done(Worker& worker);
   void resize_backlog();
 
@@ -73,6 +76,7 @@ class WorkerDirectory {
   std::map<std::uint64_t, Worker> workers_;
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::map<std::uint64_t, Worker*> assigned_;
+  WorkerActivations activations_;
   bool node_leaves_ = false;
 };
 

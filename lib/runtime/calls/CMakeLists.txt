@@ -1,1 +1,2 @@
-shardbus_module(runtime_calls SOURCES calls.cpp memory_history.cpp)
+shardbus_module(runtime_calls SOURCES attempts.cpp
+  calls.cpp memory_history.cpp)

@@ -13,6 +13,12 @@ struct Caller {
   Time deadline = kNever;
 };
 
+// Of an outbox message whose sender counts its attempts.
+struct Attempt {
+  wire::Tries tries;
+  std::optional<std::chrono::milliseconds> backoff;  // before the next; none: this is the last
+};
+
 struct Call {
   enum class Stage : std::uint8_t {
     direct,         // not durable: its reply leaves at once
@@ -34,6 +40,7 @@ struct Call {
   std::string operation;  // empty: none
   std::uint64_t fingerprint = 0;
   std::weak_ptr<CallHistory> history;  // with an operation
+  std::optional<Attempt> attempt;
 };
 using CallPtr = std::shared_ptr<Call>;
 

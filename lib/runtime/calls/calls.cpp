@@ -3,6 +3,7 @@
 #include "base/block_cache.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/calls/fingerprint.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -23,6 +24,15 @@ CallPtr Calls::begin(const Request& request) {
     if (const auto objection = history->objection(headers)) {
       asks_.answer(request.caller.address, objection->view());
       return nullptr;
+    }
+    if (request.from_outbox && headers.tries && request.redelivery != nullptr) {
+      if (const OwnedReply* const ended = attempts_.find(*headers.operation, *headers.tries)) {
+        asks_.answer(request.caller.address, ended->view());
+        return nullptr;
+      }
+      call->attempt = {
+          *headers.tries,
+          Attempts::backoff(*request.redelivery, request.message.method, headers.tries->failures)};
     }
     call->operation = *headers.operation;
     call->fingerprint = fingerprint_of(request.message, context_.fingerprints);
@@ -90,6 +100,9 @@ void Calls::close_slot(Call& call) {
 
 void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
   if (std::exchange(call->slot, 0) == 0) return;
+  if (call->attempt && call->stage < Call::Stage::uncommitted) {
+    if (const auto again = redelivery(*call, reply)) return finish(call, again->view());
+  }
   if (call->stage == Call::Stage::direct) return finish(call, reply);
   if (call->stage == Call::Stage::acknowledging)
     return finish(call, reply.error == Errc::timeout ? ReplyView{Errc::no_reply, {}, {}} : reply);
@@ -132,6 +145,20 @@ void Calls::fail(Call& call, Errc code, std::string_view text) {
   answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
 }
 
+std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& reply) {
+  if (!call.attempt || !call.attempt->backoff || reply.error != Errc::handler_failed)
+    return std::nullopt;
+  OwnedReply again{Errc::overloaded, wire::redelivery_text(*call.attempt->backoff, reply.text)};
+  attempts_.record(call, again);
+  return again;
+}
+
+void Calls::suspect(Call& call) {
+  if (call.attempt)
+    attempts_.record(call, {Errc::unknown_outcome, std::string(wire::kDiedWhileRunning)});
+  fail(call, Errc::unknown_outcome, wire::kDiedWhileRunning);
+}
+
 void Calls::withdraw(Call& call) {
   close_slot(call);
   forget_operation(call);
@@ -171,11 +198,14 @@ std::optional<Caller> Calls::take_back(std::uint64_t slot, NodeKey worker) {
   return caller;
 }
 
-std::set<std::string> Calls::fail_assigned(NodeKey worker, std::optional<std::uint64_t> shard,
+std::set<std::string> Calls::fail_assigned(std::optional<NodeKey> worker,
+                                           std::optional<std::uint64_t> shard,
                                            std::string_view text) {
   std::set<std::string> entities;
   const auto wanted = [&](const Asks::Ask& ask) {
-    return ask.target == worker && (!shard || ask.origin.call->shard == *shard);
+    const bool assigned = worker ? ask.target == *worker
+                                 : ask.origin.call != nullptr && ask.target != context_.self();
+    return assigned && (!shard || ask.origin.call->shard == *shard);
   };
   asks_.slots().close_if(wanted, [&](Asks::Ask&& ask) {
     entities.insert(ask.origin.call->entity);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/asks/ask_table.hpp"
+#include "runtime/calls/attempts.hpp"
 #include "runtime/calls/call.hpp"
 
 namespace shardbus::runtime {
@@ -17,6 +18,7 @@ class Calls {
     CallHistory* history = nullptr;  // null: it is not deduplicated
     bool durable = false;
     bool from_outbox = false;
+    const std::vector<Redelivery>* redelivery = nullptr;
   };
 
   Calls(DataContext& context, AskTable& asks) : context_(context), asks_(asks) {}
@@ -33,6 +35,10 @@ class Calls {
   void release(const CallPtr& call);
   // Its operation may run again.
   void fail(Call& call, Errc code, std::string_view text);
+  // What its outbox is told instead of `reply`, if that is a failure which may be tried again.
+  std::optional<OwnedReply> redelivery(const Call& call, const ReplyView& reply);
+  // For an outbox message whose worker has died.
+  void suspect(Call& call);
   // Undoes `begin` for a message that did not run.
   void withdraw(Call& call);
   static void forget_operation(Call& call);
@@ -43,9 +49,10 @@ class Calls {
   wire::Correlation assign(const Call* call, NodeKey worker);
   // Withdraws the call of a slot; nothing if the worker no longer has it.
   std::optional<Caller> take_back(std::uint64_t slot, NodeKey worker);
-  // Fails the calls that a worker has, of one shard or of all. Returns the ids of their entities.
-  std::set<std::string> fail_assigned(NodeKey worker, std::optional<std::uint64_t> shard,
-                                      std::string_view text);
+  // Fails the calls that one worker or any has, of one shard or of all. Returns the ids of their
+  // entities.
+  std::set<std::string> fail_assigned(std::optional<NodeKey> worker,
+                                      std::optional<std::uint64_t> shard, std::string_view text);
 
  private:
   void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);
@@ -57,6 +64,7 @@ class Calls {
 
   DataContext& context_;
   AskTable& asks_;
+  Attempts attempts_;
 };
 
 }  // namespace shardbus::runtime

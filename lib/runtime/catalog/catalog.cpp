@@ -87,7 +87,7 @@ HostedType hosted_type(const EntityType& definition,
     strategy = std::string(kCustomStrategy) + options.allocation_strategy;
   return {definition.name,
           options.shard_count,
-          {std::move(strategy), options.role, options.spread_zones,
+          {std::move(strategy), roles_of(definition), options.spread_zones,
            options.consistency == Consistency::strict,
            partitioner == nullptr ? "" : partitioner->id, options.rebalance}};
 }
@@ -150,7 +150,9 @@ void Catalog::set_placement(TypeInfo& type, const PlacementSettings& settings) {
 void Catalog::announce() {
   std::vector<HostedType> hosted;
   for (const TypeInfo& type : types_) {
-    if (type.hosted()) hosted.push_back({type.name, type.shard_count, type.placement, !type.local});
+    if (!type.hosted()) continue;
+    hosted.push_back({type.name, type.shard_count, type.placement, !type.local});
+    if (!type.local) hosted.back().workers = type.workers;
   }
   std::ranges::sort(hosted, {}, &HostedType::name);
   context_.listener->on_hosted_types(std::move(hosted));
@@ -184,6 +186,26 @@ Result<HostedType> Catalog::with_storage(HostedType type, const Behaviour& behav
   settings.store =
       store.kind + " " + store.identity + (store.shared ? "" : " on " + config.self.name);
   return type;
+}
+
+bool Catalog::hosted_elsewhere(std::string_view type) const {
+  const HostedType* const others = known(type);
+  return others != nullptr && std::ranges::any_of(others->hosts_elsewhere,
+                                                  [](std::uint32_t hosts) { return hosts > 0; });
+}
+
+void Catalog::note_releases() {
+  for (TypeInfo& type : types_) {
+    const HostedType* const others = known(type.name);
+    Workforce all = others == nullptr ? Workforce{} : others->workers;
+    for (const Profile& profile : type.workers.profiles) all.add(profile);
+    type.releases.set_running(context_.now, all.profiles);
+  }
+}
+
+bool Catalog::deploying() const {
+  return std::ranges::any_of(
+      types_, [this](const TypeInfo& type) { return type.releases.deploying(context_.now); });
 }
 
 bool Catalog::is_durable(std::string_view type) const {
@@ -228,6 +250,7 @@ std::string Catalog::differs(const HostedType& asked, const std::string& who) co
 
 std::vector<Catalog::Conflict> Catalog::set_known_types(std::vector<HostedType> types) {
   known_types_ = std::move(types);
+  note_releases();
   std::vector<Conflict> conflicts;
   for (const HostedType& known : known_types_) {
     const TypeInfo* const type = find(known.name);

@@ -11,6 +11,7 @@
 #include "base/hash.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/partition.hpp"
+#include "core/placement/release_book.hpp"
 #include "runtime/shared/context.hpp"
 #include "shardbus/entity.hpp"
 
@@ -54,6 +55,8 @@ struct TypeInfo {
   const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
   bool indirect = false;                           // it has a partitioner or cuts
   bool splitting = false;                          // this node is changing its map
+  Workforce workers;                               // of this node
+  shardbus::placement::ReleaseBook releases;
 
  private:
   [[nodiscard]] std::optional<ShardId> find_indirect_shard(std::string_view id) const;
@@ -87,6 +90,15 @@ class Catalog {
 
   // Adds the persistence, and this node's store. Errors: invalid_argument (the node lacks a store).
   Result<HostedType> with_storage(HostedType type, const Behaviour& behaviour) const;
+  // As the cluster hosts it; null if nobody does.
+  [[nodiscard]] const HostedType* known(std::string_view type) const {
+    return find_hosted(known_types_, type);
+  }
+  [[nodiscard]] bool hosted_elsewhere(std::string_view type) const;
+  // After the workers of this node have changed.
+  void note_releases();
+  // Whether any type has several releases.
+  [[nodiscard]] bool deploying() const;
   // Anywhere in the cluster.
   [[nodiscard]] bool is_durable(std::string_view type) const;
 

@@ -26,7 +26,8 @@ void Directory::note(const Digest& digest) {
   if (added) context_.stale.look_again();
   if (peer.leaving != digest.leaving || peer.unreachable != digest.unreachable)
     context_.stale.look_again();
-  context_.stale.types = context_.stale.types || peer.hosts != digest.hosts;
+  context_.stale.types = context_.stale.types || peer.hosts != digest.hosts ||
+                         peer.leaving != digest.leaving || peer.traits != digest.traits;
   peer = digest;
   peer.set = brief_of(digest.set);
   peer.busy.reset();

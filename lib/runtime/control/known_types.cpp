@@ -38,7 +38,8 @@ void KnownTypes::learn() {
   }
   std::sort(known_types_.begin(), known_types_.end(),
             [](const HostedType& a, const HostedType& b) { return a.name < b.name; });
-  for (const HostedType& type : known_types_) {
+  for (HostedType& type : known_types_) {
+    summarise_others(type);
     const std::string why = missing_feature("this node", context_.config.traits.features, type);
     if (!why.empty()) differences.push_back(why);
     if (own_differences_.empty()) own_differences_ = why;
@@ -49,6 +50,22 @@ void KnownTypes::learn() {
     if (!told) outbox_.event(Severity::error, "placement.settings_differ", text);
   }
   differences_ = std::move(differences);
+}
+
+void KnownTypes::summarise_others(HostedType& type) const {
+  type.workers = {};
+  for (const Member& member : roster_.set().members) {
+    const Digest* const heard = directory_.digest_of(member.node.key);
+    if (member.node.key == context_.self || heard == nullptr || heard->leaving ||
+        member.state != MemberState::up || !has_role(heard->traits, type.placement.role))
+      continue;
+    const HostedType* const hosted = find_hosted(heard->hosts, type.name);
+    // A node that runs the type itself, or does not count its workers, needs no more of them.
+    const std::uint32_t count = hosted == nullptr ? 0 : hosted->workers.count;
+    type.hosts_elsewhere.push_back(hosted != nullptr && count == 0 ? UINT32_MAX : count);
+    if (hosted == nullptr) continue;
+    for (const Profile& profile : hosted->workers.profiles) type.workers.add(profile);
+  }
 }
 
 // Who differs in a type's settings runs none of its entities: it might take a strict one for

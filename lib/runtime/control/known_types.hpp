@@ -24,6 +24,8 @@ class KnownTypes {
   [[nodiscard]] const std::string& own_difference() const { return own_differences_; }
 
  private:
+  void summarise_others(HostedType& type) const;
+
   ControlContext& context_;
   Outbox& outbox_;
   const Directory& directory_;

@@ -42,7 +42,9 @@ void OwnTypes::announce() {
   std::string withheld;
   const bool was_on_probation = std::exchange(on_probation_, false);
   for (const HostedType& type : offered_) {
-    const bool known = std::ranges::count(hosts_, type) > 0;
+    const HostedType* const before = find_hosted(hosts_, type.name);
+    const bool known = before != nullptr && before->shard_count == type.shard_count &&
+                       before->placement == type.placement;
     if (!known && left_to_others(type)) {
       on_probation_ = true;
       continue;

@@ -21,6 +21,7 @@ void ClusterCommands::on_table(const AllocationTable& table) {
                                rows.name + "'");
   }
   parts_.topology.on_table(table);
+  parts_.remote.balancer().set_suspended(table.orders.suspended);
   for (const Type& type : parts_.shards.types())
     parts_.partition_commands.dismiss_old_workers(*type.info);
 }

@@ -14,6 +14,8 @@ constexpr std::uint32_t kBadFramesMax = 16;
 constexpr Duration kQuiet = milliseconds(100);  // for what was sent before our goodbye arrived
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
+constexpr std::string_view kWasSilent =
+    ": it was silent for too long; if a handler may block its process, raise its max_pause";
 constexpr Duration kSessionSweep = milliseconds(100);
 
 bool only_workers_send(wire::Kind kind) {
@@ -240,7 +242,7 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
 
 // --- sessions ---
 
-void FrontDoor::close(FrontSession& session, bool kick) {
+void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) {
   const std::uint64_t number = session.number;
   const std::uint64_t sender = session.sender;
   const std::uint32_t connection = session.connection;
@@ -248,7 +250,7 @@ void FrontDoor::close(FrontSession& session, bool kick) {
   dispatch_.on_closing(session);
   std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);
-  if (worker) remote_.on_worker_gone(number, std::move(unsent));
+  if (worker) remote_.on_worker_gone(number, std::move(unsent), cause);
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
 
@@ -319,6 +321,8 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->patches = hello.patches;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
+    session->workers = hello.workers;
+    session->max_pause = milliseconds(hello.process.max_pause_ms);
     session->takes_reports = hello.pressure;
     session->pressed = core::PressedTargets(Pressure::overflow);
   }
@@ -333,7 +337,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   welcome(*session);
   if (session->role == wire::Role::worker) {
     next_sweep_ = context_.now;  // it may be the successor of one that died without a word
-    remote_.workers().add(*session, std::move(hello.behaviours));
+    remote_.workers().add(*session, hello);
     offer(*session, hello.types);
   }
 }
@@ -362,6 +366,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.lifecycle = session.lifecycle;
   answer.calls = session.calls;
   answer.patches = session.patches;
+  answer.workers = session.workers;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
   answer.pressure = session.takes_reports;
@@ -429,9 +434,11 @@ void FrontDoor::tick() {
   if (next_sweep_ > context_.now) return;
   next_sweep_ = context_.now + std::min<Duration>(kSessionSweep, context_.config.ping_interval / 4);
   const bool scarce = sessions_.size() > context_.config.sessions / 2;
-  std::vector<FrontSession*> gone;
+  std::vector<std::pair<FrontSession*, std::string_view>> gone;
   for (auto& [number, session] : sessions_.all()) {
-    const Duration patience = session->implicit ? kImplicitIdle : 4 * context_.config.ping_interval;
+    const Duration patience = session->implicit
+                                  ? kImplicitIdle
+                                  : std::max(4 * context_.config.ping_interval, session->max_pause);
     const bool silent = context_.now - std::max(session->heard, session->drained) > patience &&
                         session->in_flight == 0 && session->deferred.empty();
     if (!session->dirty && context_.now - session->heard > kSessionSweep) {
@@ -448,10 +455,10 @@ void FrontDoor::tick() {
       const char* reason = deaf ? "does_not_read" : cut ? "disconnected" : "silent";
       context_.listener->log(LogLevel::info, "front.closed",
                              "client=" + session->label + " reason=" + reason);
-      gone.push_back(session);
+      gone.emplace_back(session, deaf || cut ? std::string_view() : kWasSilent);
     }
   }
-  for (FrontSession* session : gone) close(*session, true);
+  for (const auto& [session, cause] : gone) close(*session, true, cause);
 }
 
 Time FrontDoor::next_deadline() const {

@@ -78,7 +78,7 @@ class FrontDoor {
   void on_message(FrontSession*& session, wire::Envelope& envelope);
   void on_reply(FrontSession& session, const wire::Envelope& envelope);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
-  void close(FrontSession& session, bool kick);
+  void close(FrontSession& session, bool kick, std::string_view cause = {});
   [[nodiscard]] core::CreditGrant first_credit(const FrontSession& session) const;
   [[nodiscard]] bool is_deaf(const FrontSession& session) const;
   void offer(const FrontSession& session, const std::vector<HostedType>& types);

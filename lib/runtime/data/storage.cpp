@@ -82,4 +82,8 @@ void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const
   gauges.add("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
 }
 
+std::optional<milliseconds> Storage::oldest_outbox_message() const {
+  return durable_ ? durable_->outbox().oldest() : std::nullopt;
+}
+
 }  // namespace shardbus::runtime

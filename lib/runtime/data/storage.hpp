@@ -36,6 +36,7 @@ class Storage {
   [[nodiscard]] bool closed() const;
   void abandon(std::string_view why);
 
+  [[nodiscard]] std::optional<milliseconds> oldest_outbox_message() const;
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 
  private:

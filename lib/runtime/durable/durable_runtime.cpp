@@ -12,7 +12,8 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, const Catalog& catalog, 
       entities_(entities),
       link_(context_, entities_.table.completions()),
       table_(context_, entities_.outputs),
-      outbox_(context_, catalog, link_, table_, std::move(ask)),
+      outbox_(context_, catalog, link_, table_, std::move(ask),
+              [this](Record& record, const std::string& name) { reminders_.remove(record, name); }),
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, links, link_, table_),
       loader_(read_parts()),
@@ -67,7 +68,7 @@ Time DurableRuntime::next_deadline() const {
 void DurableRuntime::release_when_idle() {
   std::set<const EntityShard*> busy;
   for (const std::unique_ptr<Work>& work : entities_.table.works()) {
-    if (work->cell != nullptr && !work->mailbox.empty() && work->shard->pause != Pause::no_host)
+    if (work->cell != nullptr && !work->mailbox.empty() && !work->lacks_host())
       busy.insert(work->shard);
   }
   closed_ = std::ranges::all_of(committers_, &Committer::idle);

@@ -22,6 +22,7 @@ class DurableRuntime final : public DurablePort {
   void receive();
   void send();
   [[nodiscard]] Time next_deadline() const;
+  [[nodiscard]] const Outbox& outbox() const { return outbox_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] const DurableTable& table() const { return table_; }
 
@@ -39,6 +40,7 @@ class DurableRuntime final : public DurablePort {
   bool prepare(Work& work, const Letter* letter) override {
     return loader_.prepare(record_of(work), work, letter);
   }
+  std::uint32_t stored_version(const Work& work) override { return record_of(work).version; }
   CallHistory& history(Work& work) override { return table_.history(record_of(work)); }
   void open(Turn& turn) override;
   void commit(Turn& turn, TurnResult& result) override;

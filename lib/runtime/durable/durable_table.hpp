@@ -71,6 +71,7 @@ struct Record : std::enable_shared_from_this<Record> {
   DurableShard& shard;
   const std::string id;
   Recovery stored;
+  std::uint32_t version = 0;  // the newest that an activation has to read
   std::uint64_t committed_revision = 0;
   std::uint64_t activation = 0;    // the latest; see ActivationName
   std::uint32_t write = kNoWrite;  // index in the shard's open batch

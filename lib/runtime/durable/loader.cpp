@@ -151,6 +151,9 @@ void Loader::send_loads(std::uint32_t database) {
 void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   record.loading = false;
   parts_.table.may_evict(record);
+  record.version = stored.state.data ? stored.state.version : 0;
+  for (const store::Event& event : stored.events)
+    record.version = std::max(record.version, event.version);
   if (!stored.events.empty() && wire::is_patch(stored.events[0].data))
     record.patch_log().load(stored);
   if (const std::string damage = damage_of(stored); !damage.empty())

@@ -1,8 +1,20 @@
 #include "runtime/durable/outbox.hpp"
 
 #include "wire/headers.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
+
+namespace {
+
+// A reminder that is waiting for its next attempt may be cancelled, and then holds up nothing.
+constexpr milliseconds kLongestSleep{1000};
+
+wire::Tries tries_of(const store::OutboxMessage& message) {
+  return wire::parse_headers(message.headers).tries.value_or(wire::Tries{});
+}
+
+}  // namespace
 
 bool Outbox::has_room(const Record& sender, bool drains) const {
   const auto within = [share = drains ? 1U : 2U](const Usage& used, const Usage& limit) {
@@ -45,7 +57,7 @@ void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages)
 
 void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages) {
   for (const store::OutboxMessage& message : messages) {
-    sender.mail->committed_sequence = message.sequence;
+    sender.mail->committed_sequence = std::max(sender.mail->committed_sequence, message.sequence);
     const auto lane = sender.mail->lanes.find({message.type, message.id});
     if (lane != sender.mail->lanes.end()) queue(lane->second);
   }
@@ -54,20 +66,35 @@ void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage
 void Outbox::withdraw_tick(Record& sender, std::string_view name) {
   const auto tick = sender.mail->ticks.find(name);
   if (tick == sender.mail->ticks.end()) return;
-  const std::uint64_t sequence = tick->second;
-  if (sequence > sender.mail->committed_sequence) {
-    std::erase_if(table_.write(sender, 0).outbox,
-                  [&](const auto& one) { return one.sequence == sequence; });
-  }
-  remove(Lane(sender.mail->lanes.at({sender.shard.type(), sender.id})), sequence);
+  remove(Lane(sender.mail->lanes.at({sender.shard.type(), sender.id})), tick->second);
 }
 
 void Outbox::queue(const Lane& lane) {
   constexpr std::uint32_t kDoublingsMax = 7;
   if (lane->in_flight > 0 || lane->messages.empty() || std::exchange(lane->queued, true)) return;
-  if (lane->failures == 0) return ready_.push_back(lane);
-  backing_off_.emplace(context_.now + milliseconds(10 << std::min(lane->failures, kDoublingsMax)),
-                       lane);
+  Duration wait = wait_for(lane->messages.begin()->second);
+  if (lane->failures > 0) wait += milliseconds(10 << std::min(lane->failures, kDoublingsMax));
+  if (wait == Duration::zero()) return ready_.push_back(lane);
+  backing_off_.emplace(context_.now + wait, lane);
+}
+
+Duration Outbox::wait_for(const store::OutboxMessage& message) const {
+  const milliseconds left(tries_of(message).due_ms - link_.store_time(context_.now));
+  return std::clamp(left, milliseconds(0), kLongestSleep);
+}
+
+std::optional<milliseconds> Outbox::oldest() const {
+  if (table_.outbox().items == 0) return std::nullopt;
+  const std::int64_t now = link_.store_time(context_.now);
+  std::int64_t first = now;
+  for (const DurableShard& shard : table_.shards()) {
+    for (const auto& [id, record] : shard.records) {
+      if (record->mail == nullptr) continue;
+      for (const auto& [to, lane] : record->mail->lanes)
+        first = std::min(first, lane->messages.begin()->second.created_ms);
+    }
+  }
+  return milliseconds(now - first);
 }
 
 bool Outbox::has_window() const {
@@ -100,7 +127,8 @@ void Outbox::send_round(const Lane& lane) {
   constexpr std::uint32_t kRoundMax = 256;
   constexpr std::uint32_t kDoublingsMax = 6;
   lane->queued = false;
-  if (!lane->sender.shard.serves()) return;
+  if (!lane->sender.shard.serves() || lane->messages.empty()) return;
+  if (wait_for(lane->messages.begin()->second) > Duration::zero()) return queue(lane);
   // The last tenth leaves time for a delivery to arrive while its first attempt is still on record.
   const milliseconds retention = context_.config.store.operation_retention;
   const std::int64_t oldest = link_.store_time(context_.now - retention * 9 / 10);
@@ -116,10 +144,12 @@ void Outbox::send_round(const Lane& lane) {
               "not acknowledged within operation_retention; it may or may not have been applied");
       continue;
     }
-    const bool alone = message.method.starts_with('$') || !catalog_.is_durable(message.type);
-    if (alone && !previous.empty()) break;
     const wire::Headers stored = wire::parse_headers(message.headers);
+    const bool alone =
+        stored.tries || message.method.starts_with('$') || !catalog_.is_durable(message.type);
+    if (alone && !previous.empty()) break;
     std::string headers = wire::with_outbox(message.headers, previous);
+    if (!stored.tries) headers = wire::with_tries(headers, {});
     if (!stored.reminder)
       headers = wire::with_from(headers, lane->sender.shard.type(), lane->sender.id,
                                 wire::kHeadersBytesMax);
@@ -148,6 +178,10 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     remove(lane, sequence);
   } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
+  } else if (code == Errc::unknown_outcome && reply.text == wire::kDiedWhileRunning) {
+    on_death(lane, sequence);
+  } else if (const auto delay = wire::redelivery_delay(reply.text)) {
+    postpone(*lane, sequence, {tries_of(lane->messages.at(sequence)).failures + 1}, *delay);
   } else if (sequence == lane->messages.begin()->first) {
     constexpr std::uint32_t kFirstWarning = 3, kWarningEvery = 100;
     if (++lane->failures % kWarningEvery == kFirstWarning)
@@ -155,6 +189,42 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     if (code == Errc::timeout) ++lane->timeouts;
   }
   queue(lane);
+}
+
+// From its second death, a message runs apart from other suspects. So the later ones are its own.
+void Outbox::on_death(const Lane& lane, std::uint64_t sequence) {
+  constexpr std::uint32_t kDeathsMax = 4;
+  const store::OutboxMessage& message = lane->messages.at(sequence);
+  wire::Tries tries = tries_of(message);
+  if (++tries.deaths < kDeathsMax)
+    return postpone(*lane, sequence, tries, milliseconds(50 << tries.deaths));
+  std::string text = std::to_string(kDeathsMax) + " workers died while it ran; fix its handler";
+  if (const auto reminder = wire::parse_headers(message.headers).reminder) {
+    end_reminder_(lane->sender, std::string(*reminder));
+    text += ", and set the reminder again";
+  }
+  give_up(lane, sequence, Errc::handler_failed, text);
+}
+
+void Outbox::postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay) {
+  store::OutboxMessage& message = lane.messages.at(sequence);
+  UsageShare& usage = lane.sender.mail->usage;
+  unwrite(lane.sender, message);
+  usage.remove(0, bytes_of(message));
+  tries.due_ms = link_.store_time(context_.now + delay) + 1;
+  message.headers = wire::with_tries(message.headers, tries);
+  usage.add(0, bytes_of(message));
+  table_.write(lane.sender, bytes_of(message)).outbox.push_back(message);
+  lane.failures = 0;
+}
+
+// A commit removes before it adds, so a copy that the open write adds has to go too.
+void Outbox::unwrite(Record& sender, const store::OutboxMessage& message) {
+  const std::uint64_t sequence = message.sequence;
+  store::EntityWrite& write = table_.write(sender, sizeof sequence);
+  const bool recent = sequence > sender.mail->committed_sequence || tries_of(message).due_ms != 0;
+  const auto is_copy = [sequence](const auto& one) { return one.sequence == sequence; };
+  if (!recent || std::erase_if(write.outbox, is_copy) == 0) write.remove_outbox.push_back(sequence);
 }
 
 void Outbox::log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
@@ -173,6 +243,16 @@ void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::s
   log("outbox.dead_letter", *lane, sequence, {code, std::string(text)});
   table_.write(sender, bytes_of(message))
       .dead_letters.push_back({message, code, std::string(text)});
+  const std::string& hook = sender.shard.entities.kind.options().on_dead_letter;
+  const bool is_report =
+      message.method == hook && message.id == sender.id && message.type == sender.shard.type();
+  if (!hook.empty() && !is_report)
+    add(sender, {0,
+                 sender.shard.type(),
+                 sender.id,
+                 hook,
+                 {},
+                 wire::encode_dead_letter(message, code, text)});
   remove(lane, sequence);
 }
 
@@ -180,7 +260,7 @@ void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::s
 void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
   Mail& mail = *lane->sender.mail;
   const store::OutboxMessage message = std::move(lane->messages.extract(sequence).mapped());
-  table_.write(lane->sender, sizeof sequence).remove_outbox.push_back(sequence);
+  unwrite(lane->sender, message);
   mail.usage.remove(1, bytes_of(message));
   if (const auto reminder = wire::parse_headers(message.headers).reminder)
     mail.ticks.erase(std::string(*reminder));

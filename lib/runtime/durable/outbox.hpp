@@ -14,13 +14,19 @@ namespace shardbus::runtime {
 class Outbox {
  public:
   using Ask = std::function<void(const Outgoing&, milliseconds, ReplyCallback)>;
+  using EndReminder = std::function<void(Record&, const std::string&)>;
 
   static constexpr Usage kNodeLimit{std::size_t{1} << 20, std::size_t{512} << 20};
   static constexpr Usage kEntityLimit{std::size_t{1} << 18, std::size_t{128} << 20};
 
   Outbox(DataContext& context, const Catalog& catalog, StoreLink& link, DurableTable& table,
-         Ask ask)
-      : context_(context), catalog_(catalog), link_(link), table_(table), ask_(std::move(ask)) {}
+         Ask ask, EndReminder end_reminder)
+      : context_(context),
+        catalog_(catalog),
+        link_(link),
+        table_(table),
+        ask_(std::move(ask)),
+        end_reminder_(std::move(end_reminder)) {}
 
   // Whether a turn may add messages. Half of each limit is kept for turns that handle an outbox
   // message, so that entities which tell each other can always drain.
@@ -33,6 +39,8 @@ class Outbox {
 
   void send();
   [[nodiscard]] Time next_deadline() const;
+  // The age of the oldest message in memory.
+  [[nodiscard]] std::optional<milliseconds> oldest() const;
 
  private:
   using Lane = std::shared_ptr<OutboxLane>;
@@ -42,6 +50,11 @@ class Outbox {
   void queue(const Lane& lane);
   void send_round(const Lane& lane);
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
+  void on_death(const Lane& lane, std::uint64_t sequence);
+  void postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay);
+  // Until the message is due, but at most kLongestSleep.
+  [[nodiscard]] Duration wait_for(const store::OutboxMessage& message) const;
+  void unwrite(Record& sender, const store::OutboxMessage& message);
   void log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
            const Status& error);
   void give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text);
@@ -52,6 +65,7 @@ class Outbox {
   StoreLink& link_;
   DurableTable& table_;
   Ask ask_;
+  EndReminder end_reminder_;
   std::deque<std::weak_ptr<OutboxLane>> ready_;
   std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
   Usage in_flight_;

@@ -23,6 +23,7 @@ class Reminders {
   // does
   // not put off an equal periodic reminder, or that might never fire.
   void apply(Record& record, Effect change, bool from_hook);
+  void remove(Record& record, const std::string& name);
   void cancel_all(Record& record);
   void restore(Record& record, std::vector<store::Reminder> reminders);
   // Schedules the entity's next reminder if it is within the horizon.
@@ -33,7 +34,6 @@ class Reminders {
 
  private:
   void put(Record& record, store::Reminder reminder);
-  void remove(Record& record, const std::string& name);
   void schedule(Record& record, std::int64_t due_ms);
   void fire_due(Record& record, std::int64_t now_ms);
 

@@ -92,7 +92,8 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
       (turn.durable->stores_events || !record.can_recover() ||
        !record.patch_log().fits(record.stored.state, changes))) {
     return OwnedReply{Errc::handler_failed,
-                      "the handler's `$patch` does not fit the stored state, and was discarded"};
+                      "the handler's `$patch` does not fit the stored state, and was discarded; "
+                      "report the whole state instead"};
   }
   if (!changes.erase && has_patch(changes) &&
       record.patches->outgrows(record.stored.state, changes.events[0]))
@@ -115,6 +116,8 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
     Call& call = *letter.call;
     if (call.is_tell && result.outcome == TurnOutcome::done) parts_.calls.answer({}, error.view());
     if (!has_refusal(call) || record.spoiled) parts_.calls.set_reply(call, error);
+    if (auto again = parts_.calls.redelivery(call, call.reply->view()))
+      call.reply = std::move(again);
     // A refusal may be tried again, unless the outbox is about to report it as final.
     const ErrorInfo& info = error_info(call.reply->code);
     const bool final = (is_final(info.code) && info.code != Errc::cancelled) ||
@@ -158,6 +161,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
     write.events.push_back({++write.revision, changes.version, std::move(event)});
   }
   if (changes.erase) changes.state = nullptr;
+  record.version = changes.erase ? 0 : changes.version;
   if (changes.erase || (changes.state && behaviour.persistence == Persistence::state))
     ++write.revision;
   record.stored.revision = write.revision;

@@ -184,6 +184,8 @@ void Activations::change_timer(EntityShard& shard, Cell& cell, Effect effect) {
 void Activations::handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
                                  std::string_view error) {
   context_.count(Count::handler_failures);
+  failures_.add(shard.kind.info->name, method,
+                {std::string(cell.id()), std::string(error), context_.now});
   context_.listener->log(
       LogLevel::warn, "entity.handler_failed",
       describe(shard, cell) + " method=" + std::string(method) + " error=" + std::string(error));

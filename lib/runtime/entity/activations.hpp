@@ -7,6 +7,7 @@
 
 #include "core/shard/timer_table.hpp"
 #include "runtime/entity/entity_table.hpp"
+#include "runtime/entity/failure_log.hpp"
 
 namespace shardbus::runtime {
 
@@ -36,6 +37,7 @@ class Activations {
   void request_stop(EntityShard& shard, Cell& cell, StopReason reason);
   void handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
                       std::string_view error);
+  [[nodiscard]] const FailureLog& failures() const { return failures_; }
   void log_slow(const EntityShard& shard, const Cell& cell, std::string_view method, Duration took);
 
   void expire_idle();
@@ -52,6 +54,7 @@ class Activations {
   DataContext& context_;
   EntityTable& table_;
   core::TimerTable timers_;
+  FailureLog failures_;
   std::vector<EntityKind*> idling_;  // with an idle timeout
   Time trace_until_{};
 };

@@ -1,4 +1,5 @@
 #include "runtime/entity/drain_deadlines.hpp"
+#include "runtime/entity/move_faults.hpp"
 
 #include <algorithm>
 
@@ -7,7 +8,27 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr Duration kHandlerGrace = milliseconds(100);
+constexpr Duration kLongHandlerCheck = milliseconds(50);
+constexpr Duration kStatesReserve = std::chrono::seconds(3);
 constexpr Duration kTransferReserve = std::chrono::seconds(1);
+
+// The oldest turn that is a handler, or may be waiting for the thread of one.
+const Turn* oldest_handler(const EntityShard& shard) {
+  const Turn* oldest = nullptr;
+  if (shard.turns == 0) return oldest;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr || cell->work->turns.empty()) continue;
+    const Turn& turn = *cell->work->turns.front();
+    if (turn.kind != Turn::Kind::invoke && !shard.backend->may_be_queued(turn)) continue;
+    if (oldest == nullptr || turn.since < oldest->since) oldest = &turn;
+  }
+  return oldest;
+}
+
+std::string still_running(const Turn& turn) {
+  return entity_name(*turn.shard, *turn.cell) + " is still running " + std::string(turn.method()) +
+         "; try again when it has ended, or restart its host";
+}
 
 bool only_saves_or_loads(const EntityShard& shard) {
   if (shard.turns == 0 || shard.local()) return false;
@@ -26,8 +47,10 @@ void DrainDeadlines::leave_by(Time deadline) {
   const Duration quarter = (std::max(deadline, context_.now) - context_.now) / 4;
   forced_from_ =
       std::min(forced_from_, context_.now + std::min(quarter, context_.config.handoff_timeout));
-  if (deadline != kNever)
-    cutoff_ = std::min(cutoff_, deadline - std::min(quarter, kTransferReserve));
+  if (deadline == kNever) return;
+  cutoff_ = std::min(cutoff_, deadline - std::min(quarter, kTransferReserve));
+  patient_until_ =
+      std::min({patient_until_, cutoff_, deadline - std::min(quarter, kStatesReserve)});
 }
 
 void DrainDeadlines::begin(EntityShard& shard) const {
@@ -37,12 +60,44 @@ void DrainDeadlines::begin(EntityShard& shard) const {
 
 Time DrainDeadlines::due(const EntityShard& shard) const {
   const Time since = shard.progress.advanced;
-  return std::min(since + context_.config.handoff_timeout,
-                  std::max(cutoff_, since + kHandlerGrace));
+  return std::min(
+      since + context_.config.handoff_timeout,
+      std::max(shard.progress.overdue ? patient_until_ : cutoff_, since + kHandlerGrace));
+}
+
+// Under a steady load of slow handlers there is always one, so each new one doubles the limit.
+std::string DrainDeadlines::why_put_off(EntityShard& shard) const {
+  MovePatience& patience = shard.patience;
+  if (!patience.applies || forced_from_ != kNever || !shard.backend->keeps_objects(shard))
+    return {};
+  const Turn* const turn = oldest_handler(shard);
+  patience.limit = std::min(patience.limit, context_.config.handoff_timeout);
+  if (turn == nullptr || context_.now - turn->since < patience.limit) return {};
+  if (std::exchange(patience.blamed, turn->number) != turn->number) patience.limit *= 2;
+  return still_running(*turn);
+}
+
+// For a shard whose time is up. A stop waits until its own deadline, and a move is put off. An
+// operator's move does end a handler of this process, since nothing else but a restart could.
+bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
+  const Turn* const turn = oldest_handler(shard);
+  if (turn == nullptr) return false;
+  if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
+  if (shard.backend->host_leaves(shard)) return true;
+  if (shard.mode != EntityShard::Mode::moving || !shard.backend->keeps_objects(shard) ||
+      (shard.local() && !shard.patience.applies))
+    return false;
+  shard.progress.put_off = still_running(*turn);
+  return true;
 }
 
 bool DrainDeadlines::expire(EntityShard& shard) const {
   const Time now = context_.now;
+  DrainProgress& progress = shard.progress;
+  if (progress.put_off.empty() && now - progress.examined >= kLongHandlerCheck) {
+    progress.examined = now;
+    progress.put_off = why_put_off(shard);
+  }
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
   const bool saving = only_saves_or_loads(shard);
@@ -51,7 +106,9 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   const bool flowing = context_.state_flowed > std::max(now - timeout, shard.draining_since);
   const bool waits = flowing && (saving || now < cutoff_);
   const bool slow_save = saving && !forced() && shard.backend->keeps_objects(shard);
-  if (!waits && !(slow_save && ++shard.progress.extensions < kStatePatience)) return true;
+  progress.overdue = !waits && spares_handlers(shard);
+  if (!waits && !progress.overdue && !(slow_save && ++progress.extensions < kStatePatience))
+    return true;
   shard.progress.advanced = waits ? context_.state_flowed : now;
   return false;
 }

@@ -19,13 +19,19 @@ class DrainDeadlines {
 
   void begin(EntityShard& shard) const;
   [[nodiscard]] Time due(const EntityShard& shard) const;
-  // Whether its turns must be abandoned now. May grant more time instead.
+  // Whether its turns must be abandoned now. May grant more time, or put the move off, instead.
   [[nodiscard]] bool expire(EntityShard& shard) const;
 
+  // Why a move that can wait should do so; empty if no handler of the shard takes that long.
+  [[nodiscard]] std::string why_put_off(EntityShard& shard) const;
+
  private:
+  [[nodiscard]] bool spares_handlers(EntityShard& shard) const;
+
   DataContext& context_;
   Time forced_from_ = kNever;
-  Time cutoff_ = kNever;  // for handlers
+  Time cutoff_ = kNever;         // for handlers
+  Time patient_until_ = kNever;  // for those that outlast handoff_timeout
 };
 
 }  // namespace shardbus::runtime

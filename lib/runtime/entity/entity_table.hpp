@@ -41,9 +41,13 @@ struct Work {
     bool may_have_nested = false;
     std::uint64_t ticket = 0;  // while it waits in the HandlerLimit
     Time probed{};
+    // Why no worker can take its next message. The Watchdog has the scheduler try again.
+    enum class Waits : std::uint8_t { no, for_suspect, for_version, for_method } waits = Waits::no;
+    Time reviewed{};  // for messages that cannot wait any longer
   };
 
   [[nodiscard]] QueueSize queued() const { return {mailbox.size(), mailbox.bytes()}; }
+  [[nodiscard]] bool lacks_host() const;
   // Turns that wait in a worker, behind the one that it runs.
   [[nodiscard]] std::size_t pipelined() const {
     const auto follows = [this](const auto& turn) {
@@ -110,6 +114,16 @@ struct DrainProgress {
   std::uint32_t extensions = 0;
   // For entities that were called during the drain: the deactivation hooks that led to that.
   std::map<std::string, wire::CallChain, std::less<>> woken_by{};
+  Time examined{};        // for long handlers
+  bool overdue = false;   // one has outlasted handoff_timeout
+  std::string put_off{};  // why the move has to wait; empty: it need not
+};
+
+// How long a move that can wait holds up a shard for a handler.
+struct MovePatience {
+  bool applies = false;  // to the move in progress
+  Duration limit = milliseconds(500);
+  std::uint64_t blamed = 0;  // the turn that put off the last one
 };
 
 struct EntityShard {
@@ -147,6 +161,7 @@ struct EntityShard {
   std::size_t dormant = 0;
   Time draining_since{};
   DrainProgress progress;
+  MovePatience patience;
   Time paused_since{};
   Backend* backend = nullptr;  // null while the shard is not on this node
   Backlog* backlog = nullptr;
@@ -158,6 +173,15 @@ struct EntityShard {
   std::unique_ptr<HandlerEnvironment> environment;  // of inline calls
   CellMap cells;                                    // last: destructors may use the gate
 };
+
+inline bool Work::lacks_host() const {
+  return shard->pause == Pause::no_host || hints.waits > Hints::Waits::for_suspect;
+}
+
+// The text of no_such_type for a type that has been hosted.
+inline std::string no_worker_hosts(const std::string& type) {
+  return "no worker hosts " + type + "; start one, or a node that hosts the type";
+}
 
 // "type=... id=...", for logs.
 std::string describe(const EntityShard& shard, const Cell& cell);

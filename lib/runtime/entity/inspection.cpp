@@ -30,7 +30,7 @@ std::uint64_t owed_messages(const EntityTable& table, Time began, Time now) {
 
 bool owes_messages(const EntityTable& table, Time began, Time now) {
   return std::ranges::any_of(table.works(), [&](const std::unique_ptr<Work>& work) {
-    return count_owed(*work, began, now, 1) > 0 && work->shard->pause != Pause::no_host;
+    return count_owed(*work, began, now, 1) > 0 && !work->lacks_host();
   });
 }
 

@@ -14,8 +14,8 @@ Calls::Request request_of(Work& work, const Letter& letter) {
   CallHistory* history = nullptr;
   if (letter.traits.has_operation)
     history = durable ? &kind.durable->history(work) : kind.history.get();
-  return {work.shard->key(), letter.message(), letter.caller(),
-          history,           durable,          letter.traits.outbox};
+  return {work.shard->key(), letter.message(),     letter.caller(),           history,
+          durable,           letter.traits.outbox, &kind.options().redelivery};
 }
 
 bool is_repeat(Work& work, const Letter& letter) {
@@ -138,6 +138,7 @@ void Scheduler::step(EntityShard& shard) {
     work.wakes.pop_front();
     return shard.backend->resume(wake.turn, wake.task);
   }
+  work.hints.waits = Work::Hints::Waits::no;
   Letter* const letter = pick(work);
   if (letter != nullptr && !can_start(work, letter)) return;
   if (letter != nullptr && phase == core::Phase::inactive && is_moot(work, *letter)) {
@@ -212,6 +213,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
       traits.reminder)
     return false;
+  if (traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty())) return false;
   return letter.progress.tick == 0 && (shard.kind.durable != nullptr || !is_repeat(work, letter));
 }
 
@@ -219,10 +221,13 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
 bool Scheduler::can_start(Work& work, const Letter* letter) {
   EntityShard& shard = *work.shard;
   const bool unleased = shard.strict && !context_.strict_right->holds();
-  Pause why = unleased ? Pause::no_lease
-                       : shard.backend->check(shard, letter == nullptr ? 0 : letter->bytes);
+  Pause why = unleased ? Pause::no_lease : shard.backend->check(shard);
   if (why == Pause::none && shard.kind.durable != nullptr) why = shard.kind.durable->check(shard);
-  if (why == Pause::none) return is_prepared(work, letter);
+  if (why == Pause::none) {
+    if (!is_prepared(work, letter)) return false;
+    why = shard.backend->route(work, letter);
+  }
+  if (why == Pause::none || why == Pause::entity) return why == Pause::none;
   if (shard.draining()) {
     work.hints.may_have_admitted = false;  // until the next probe; a drain must not pause
   } else {
@@ -317,9 +322,9 @@ void Scheduler::invoke(Work& work, Letter& letter) {
     Letter& next = *work.mailbox.front();
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
+    if (letter.traits.suspect || next.traits.suspect) break;
     if (!is_prepared(work, &next) || is_repeat(work, next)) break;
-    if (!shard.local() && bytes > wire::kPayloadBytesMax) break;
-    if (shard.backend->check(shard, bytes) != Pause::none) break;
+    if (!shard.backend->may_batch(shard, bytes)) break;
     take(work, next, letters);
   }
   if (!letter.traits.special && letter.progress.tick == 0 && may_call(shard, *work.cell)) {

@@ -96,6 +96,8 @@ std::vector<StoppedShard> ShardMoves::take_together(const std::vector<EntityShar
 }
 
 void ShardMoves::call_off(EntityShard& shard) {
+  shard.patience.applies = false;
+  shard.progress.put_off.clear();
   // So that it is claimed again, which restarts the entities that had no state.
   if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
   resume(shard);
@@ -178,6 +180,7 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
     parts_.table.release(work);
   }
   shard.cells = CellMap(context_.config.id_secret);
+  shard.patience = {};
   shard.backend = nullptr;
   shard.mode = Mode::serving;
   shard.sealed = false;
@@ -307,12 +310,12 @@ void ShardMoves::force(Work& work, StopReason reason) {
 
 void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
   const bool hosted = shard.kind.info->hosted();
+  const std::string text = hosted ? std::string(why) : no_worker_hosts(shard.kind.info->name);
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
     parts_.faults.lose_tells(cell->work->mailbox);
     for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
-      parts_.turns.refuse(letters.pop(), hosted ? Errc::stale_owner : Errc::no_such_type,
-                          hosted ? why : "nobody here hosts it any more");
+      parts_.turns.refuse(letters.pop(), hosted ? Errc::stale_owner : Errc::no_such_type, text);
     }
   }
 }
@@ -397,14 +400,11 @@ void ShardMoves::drop_all(std::string_view why) {
   }
 }
 
-void ShardMoves::host_lost(EntityShard& shard) {
+void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why) {
   const Raised queue_only(context_.in_user_code);
-  for (Cell* const cell : cells_of(shard)) {
-    if (cell->phase() == core::Phase::active) {
-      parts_.activations.timers().cancel_all(shard.key(), cell->id());
-    }
-    discard(shard, *cell, "the worker that had the message is gone");
-  }
+  if (cell.phase() == core::Phase::active)
+    parts_.activations.timers().cancel_all(shard.key(), cell.id());
+  discard(shard, cell, why);
   parts_.table.unpause(shard);
 }
 

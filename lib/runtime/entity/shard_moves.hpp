@@ -66,8 +66,8 @@ class ShardMoves {
 
   // The shard has another owner already (`fenced`), or none.
   void drop(EntityShard& shard, bool fenced);
-  // Its worker is gone with the active entities. Queued messages and saved states stay.
-  void host_lost(EntityShard& shard);
+  // The entity's worker is gone. Queued messages and a saved state stay.
+  void host_lost(EntityShard& shard, Cell& cell, std::string_view why);
   // Discards the active entities of a durable shard, and fences their output. Queued messages stay.
   void interrupt(EntityShard& shard, std::string_view why);
   // Ends an activation without waiting for its code. The rest of its shard goes on serving.

@@ -34,7 +34,8 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // Of a prepared entity.
+  // Both are for a prepared entity.
+  virtual std::uint32_t stored_version(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;
   virtual void open(Turn& turn) = 0;
   // Adds a turn whose code has run to the next commit, with its calls, or rolls it back. Changes

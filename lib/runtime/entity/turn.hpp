@@ -30,6 +30,7 @@ struct LetterTraits {
   bool has_operation = false;
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
   bool reminder = false;
+  bool suspect = false;  // several workers have died while it ran
   bool traced = false;
   bool coalesce = false;
   bool cancellable = false;
@@ -115,16 +116,24 @@ struct Turn {
   std::uint32_t weight = 0;  // as a sample of EntityKind::timings
 };
 
-// Why a shard cannot start a turn.
-enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store };
+// Why a shard cannot start a turn. `entity` concerns only one, and never pauses its shard.
+enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store, entity };
+
+// The start of the reason for abandoning the turns of a worker whose session has ended.
+inline constexpr std::string_view kWorkerGone = "the worker that had the message is gone";
 
 // Runs turns, and reports each to Turns::submit, during `start` or later.
 class Backend {
  public:
   virtual ~Backend() = default;
 
-  // Whether a turn with so many bytes of messages could start now; 0 for a turn without any.
-  virtual Pause check(EntityShard& shard, std::size_t bytes) = 0;
+  // Whether the shard could start a turn now.
+  virtual Pause check(EntityShard& /*shard*/) { return Pause::none; }
+  // Chooses the host of a prepared entity's next turn, after `check`. Unless it returns `none`, it
+  // may have refused queued messages, including `letter`.
+  virtual Pause route(Work& /*work*/, const Letter* /*letter*/) { return Pause::none; }
+  // Whether that host takes so many bytes of messages in the turn.
+  virtual bool may_batch(const EntityShard& /*shard*/, std::size_t /*bytes*/) { return true; }
   virtual std::shared_ptr<Turn> make_turn(EntityShard& shard) = 0;
   virtual void start(const std::shared_ptr<Turn>& turn) = 0;
   // Completes the entity's turns that have not started as skipped, now or later.
@@ -155,6 +164,8 @@ class Backend {
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.
   virtual bool keeps(const EntityShard& /*shard*/) { return false; }
+  // Whether its host is stopping, and will end the handlers at its own deadline.
+  virtual bool host_leaves(const EntityShard& /*shard*/) { return false; }
   // Whether the shard's host can keep dormant objects, and will go on hosting it.
   virtual bool keeps_objects(const EntityShard& shard) = 0;
   // Picks a host to load the states of an arriving shard, if there is one. `large`: a state exceeds

@@ -1,6 +1,7 @@
 #include "runtime/entity/turns.hpp"
 
 #include "base/raised.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -121,7 +122,8 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     work.state.on_activated(cell.life);
     work.hints.use_counted = turn.letters.empty();
     // Otherwise the message that it was activated for would activate it again, without end.
-    if (work.state.must_stop() && !work.mailbox.empty() && turn.letters.empty()) {
+    if (work.state.must_stop() && work.state.stop_reason(false) != StopReason::moved &&
+        !work.mailbox.empty() && turn.letters.empty()) {
       refuse(work.mailbox.pop(), Errc::handler_failed, "the entity passivated while it started");
     }
   } else {
@@ -248,6 +250,10 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
+    const bool died = why.starts_with(kWorkerGone);
+    const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
+    if (died && cause != nullptr && cause->traits.outbox)
+      refuse(work.mailbox.pop(), Errc::unknown_outcome, wire::kDiedWhileRunning);
     end_sharers(*turn);
     if (turn->durable) parts_.outputs.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
@@ -256,7 +262,9 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
       const ReplyAddress caller = letter.reply_address(context_.self());
       const CallPtr call = std::move(letter.call);
       // Only the store and the outbox can have it run again.
-      if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
+      if (died && call && call->from_outbox && (turn->durable || call->slot != 0)) {
+        parts_.calls.suspect(*call);
+      } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
         parts_.calls.fail(*call, Errc::unknown_outcome, why);
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
         parts_.calls.answer(caller, {Errc::unknown_outcome, why, {}});

@@ -21,7 +21,7 @@ void Watchdog::sweep() {
     }
     if (work.state.restart_at() > context_.now) {
       table_.sweep_by(work.state.restart_at());
-    } else if (work.cell->life.has_failed()) {
+    } else if (work.cell->life.has_failed() || work.hints.waits != Work::Hints::Waits::no) {
       table_.schedule(work);
     }
     check_turns(work);
@@ -49,10 +49,12 @@ void Watchdog::check_turns(Work& work) {
 
 // A hook that holds up no message, is saving a state or may not have started gets more time.
 void Watchdog::bound_stop(Work& work) {
-  const Turn& turn = *work.turns.front();
+  Turn& turn = *work.turns.front();
   if (context_.now - turn.since < context_.config.handoff_timeout) return;
-  const bool urgent = !work.mailbox.empty() && !work.shard->backend->may_be_queued(turn) &&
-                      turn.reason != StopReason::moved;
+  const bool queued = work.shard->backend->may_be_queued(turn);
+  const bool moves = turn.reason == StopReason::moved;
+  if (queued && moves) turn.since = context_.now;  // a long handler must not cost it its state
+  const bool urgent = !work.mailbox.empty() && !queued && !moves;
   const Duration limit =
       context_.config.handoff_timeout * (urgent ? 1 : DrainDeadlines::kStatePatience);
   if (context_.now - turn.since >= limit) moves_.force(work, turn.reason);
@@ -95,7 +97,7 @@ void Watchdog::expire_stalled(Work& work, Pause why) {
   });
   if (late.empty()) return;
   const bool no_host = why == Pause::no_host;
-  const std::string text = no_host ? "no host of " + work.shard->kind.info->name + " is left"
+  const std::string text = no_host ? no_worker_hosts(work.shard->kind.info->name)
                                    : "the node of a strict entity has no majority";
   while (!late.empty()) {
     turns_.refuse(late.pop(), no_host && !leaving_ ? Errc::no_such_type : Errc::expired, text);

@@ -57,6 +57,8 @@ struct FrontSession {
   bool transfer = false;
   bool calls = false;
   bool patches = false;
+  bool workers = false;
+  Duration max_pause{};
   bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};

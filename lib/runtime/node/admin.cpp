@@ -9,6 +9,7 @@
 #include "base/model/table.hpp"
 #include "runtime/node/admin_entities.hpp"
 #include "runtime/node/admin_traffic.hpp"
+#include "runtime/node/admin_workers.hpp"
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "shardbus/version.hpp"
@@ -349,6 +350,10 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return answer_result(plane, to, admin_move_faults(call.payload, plane));
   } else if (call.method == "stats") {
     return answer_result(plane, to, admin_stats(plane));
+  } else if (call.method == "workers") {
+    return answer_result(plane, to, admin_workers(plane));
+  } else if (call.method == "failures") {
+    return answer_result(plane, to, admin_failures(plane));
   } else if (call.method == "entity") {
     return answer_result(plane, to, admin_entity(call.payload, plane));
   } else if (call.method == "traffic") {
@@ -361,7 +366,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, down, order, plan, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
-         "deduplicates, partitions, repartition and store_*",
+         "workers, failures, deduplicates, partitions, repartition and store_*",
          {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});

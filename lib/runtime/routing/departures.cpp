@@ -17,6 +17,10 @@ Clearance Departures::clear(EntityShard& shard, bool stopped) {
   if (shards_.types()[shard.kind.info->index].shards[shard.id.value].repartitions)
     return Clearance::wait;
   const core::Region& region = region_of(shard);
+  if (!stopped && region.stopping() && !shard.progress.put_off.empty()) {
+    report_delay(shard, shard.progress.put_off);
+    return Clearance::stay;
+  }
   if (!region.stopping() || region.next() == context_.self()) {  // called off
     sender_.remove(shard);
     if (region.stopping() && (shard.dormant > 0 || shard.sealed)) return Clearance::stay;
@@ -29,6 +33,21 @@ Clearance Departures::clear(EntityShard& shard, bool stopped) {
     sender_.remove(shard);
   }
   return examine(shard, region, stopped);
+}
+
+bool Departures::puts_off(EntityShard& shard) {
+  const std::string why = shard.draining() ? "" : entities_.deadlines.why_put_off(shard);
+  if (why.empty()) return false;
+  report_delay(shard, why);
+  shard.patience.applies = false;
+  return true;
+}
+
+void Departures::report_delay(const EntityShard& shard, const std::string& why) {
+  if (!shard.patience.applies) return entities_.faults.refuse(shard, why);
+  context_.listener->log(LogLevel::info, "move.put_off",
+                         "type=" + shard.kind.info->name +
+                             " shard=" + std::to_string(shard.id.value) + " reason=" + why);
 }
 
 // Why the entity's state cannot go there, with the remedy; empty if it can.

@@ -20,6 +20,8 @@ class Departures {
         entities_(entities),
         sender_(context, links) {}
 
+  // Whether a move should not even begin, because of a long handler.
+  bool puts_off(EntityShard& shard);
   // See ShardMoves::Clear.
   Clearance clear(EntityShard& shard, bool stopped);
   // For a shard that goes. States that were not sent ahead become items of its stream.
@@ -28,6 +30,7 @@ class Departures {
   void tick();
 
  private:
+  void report_delay(const EntityShard& shard, const std::string& why);
   [[nodiscard]] const core::Region& region_of(const EntityShard& shard) const;
   Clearance examine(EntityShard& shard, const core::Region& region, bool stopped);
   Clearance follow(const StateSender::Transfer& transfer);

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/raised.hpp"
+#include "runtime/entity/entity_table.hpp"
+#include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
 
@@ -164,10 +166,17 @@ void HeldQueues::drop_held_tells(Errc code) {
   end(over);
 }
 
+bool HeldQueues::was_hosted(const std::string& type) {
+  const std::shared_ptr<Store>& store = context_.config.store.custom;
+  return shards_.find_type(type) != nullptr ||
+         (store != nullptr && std::ranges::count(store->describe().types, type) > 0);
+}
+
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
   for (const HeldMessage& held : over) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
-    const std::string type(envelope.message.type);
+    std::string type(envelope.message.type);
+    if (held.ends_in == Errc::no_such_type && was_hosted(type)) type = no_worker_hosts(type);
     if (held.slot == 0) {
       if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, held.ends_in, type);
     } else if (auto ask = asks_.slots().close(held.slot)) {

@@ -38,6 +38,7 @@ class HeldQueues {
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
  private:
+  bool was_hosted(const std::string& type);
   void adopt(Type& type, HeldMessages queue);
   bool take_room(const HeldMessage& held);
   void end(const std::vector<HeldMessage>& over);  // each in its `ends_in`

@@ -119,6 +119,7 @@ std::string PartitionOwner::objection(const Type& type, const Change& change) co
   for (const EntityShard* const shard : change.shards) {
     if (!type.shards[shard->id.value].region.serves() || shard->mode != EntityShard::Mode::moving)
       return "the owner has lost the shard; try again";
+    if (!shard->progress.put_off.empty()) return shard->progress.put_off;
     if (shard->untracked)
       return "a worker of " + type.name + " lacks the lifecycle feature; upgrade it";
   }

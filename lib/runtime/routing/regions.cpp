@@ -104,6 +104,18 @@ void Regions::finish_moves() {
   if (!context_.in_user_code) arrivals_.poll();
 }
 
+void Regions::stop_entities(Type& type, ShardId id) {
+  Shard& shard = type.shards[id.value];
+  EntityShard& entities = entities_of(type, id);
+  entities.patience.applies = shard.move_can_wait;
+  if (!departures_.puts_off(entities))
+    return entities_.moves.drain(entities, EntityShard::Mode::moving);
+  core::Region::Outputs outputs;
+  shard.region.refuse(outputs);
+  shard.region.on_stopped({}, {}, outputs);
+  carry_out(type, id, outputs);
+}
+
 bool Regions::take_stopped() {
   std::optional<StoppedShard> stopped = entities_.moves.take_stopped(
       [this](EntityShard& shard, bool idle) { return departures_.clear(shard, idle); });
@@ -142,6 +154,8 @@ void Regions::tick_moves() {
 void Regions::begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out) {
   constexpr Duration kRecent = std::chrono::seconds(1);
   if (links_.gone().contains(command.next)) return;  // the states would go nowhere
+  shards_.find_type(command.shard.type)->shards[command.shard.shard.value].move_can_wait =
+      command.patient;
   region.begin(command.generation, command.next, out);
   // Queued messages and records can take long too.
   if (region.state() == RegionState::sending && region.generation() == command.generation &&
@@ -258,9 +272,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
 void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) {
   std::visit(
       Overloaded{
-          [&](core::StopEntities&) {
-            entities_.moves.drain(entities_of(type, id), EntityShard::Mode::moving);
-          },
+          [&](core::StopEntities&) { stop_entities(type, id); },
           [&](core::SendItem& o) { send_item(type, id, o); },
           [&](core::AckStream& o) {
             wire::StreamEnd ack{{type.name, id}, o.generation, o.index, context_.self()};

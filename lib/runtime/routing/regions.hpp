@@ -86,6 +86,7 @@ class Regions {
   [[nodiscard]] std::string_view why_not_parked(const core::Region& region, wire::Kind kind,
                                                 std::size_t bytes) const;
   void release_to_drain(Type& type, ShardId id);
+  void stop_entities(Type& type, ShardId id);
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);

@@ -39,7 +39,8 @@ struct Shard {
   // Smart clients' messages take this node's route, never its region: their fences know only the
   // original shards, so they could not keep the order across a split.
   bool proxies = false;
-  bool repartitions = false;  // its entities are stopping because ids change their shard
+  bool repartitions = false;   // its entities are stopping because ids change their shard
+  bool move_can_wait = false;  // see BeginHandoff::patient
   core::Region region;
 };
 

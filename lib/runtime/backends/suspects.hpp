@@ -1,0 +1,28 @@
+// Finds the message that kills its worker, among those that were running with it.
+#pragma once
+
+#include "runtime/backends/worker.hpp"
+#include "runtime/entity/entity_runtime.hpp"
+
+namespace shardbus::runtime {
+
+// A worker runs one suspect at a time. Other messages are not held up.
+class Suspects {
+ public:
+  explicit Suspects(EntityRuntime& entities) : entities_(entities) {}
+
+  // Whether the suspect may start. If not, it waits or goes back to its outbox.
+  bool admit(const Worker& worker, Work& work, const Letter& letter);
+  static void on_started(Worker& worker, const Turn& turn);
+  // Wakes the next one if the worker is free for it.
+  void on_completed(const Worker& worker);
+  void on_worker_gone(const Worker& worker) { waiting_.erase(worker.session); }
+
+ private:
+  using Name = std::pair<std::uint64_t, std::string>;  // EntityShard::key and id
+
+  EntityRuntime& entities_;
+  std::map<std::uint64_t, std::set<Name>> waiting_;  // by session
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,73 @@
+// One attached worker, as its node knows it.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "runtime/entity/entity_table.hpp"
+
+namespace shardbus::runtime {
+
+// Counts the calls that a worker has finished.
+class CallMeter {
+ public:
+  void add(Time now, std::size_t calls, bool failed) {
+    if (now >= second_ends_) {
+      last_second_ = rate(now);
+      second_ends_ = (now < second_ends_ + kSecond ? second_ends_ : now) + kSecond;
+      before_ = calls_;
+    }
+    calls_ += calls;
+    if (failed) errors_ += calls;
+  }
+  [[nodiscard]] std::uint64_t calls() const { return calls_; }
+  [[nodiscard]] std::uint64_t errors() const { return errors_; }
+  // In the last whole second.
+  [[nodiscard]] std::uint64_t rate(Time now) const {
+    if (now < second_ends_) return last_second_;
+    return now < second_ends_ + kSecond ? calls_ - before_ : 0;
+  }
+
+ private:
+  static constexpr Duration kSecond = std::chrono::seconds(1);
+
+  std::uint64_t calls_ = 0, errors_ = 0, before_ = 0, last_second_ = 0;
+  Time second_ends_{};
+};
+
+struct Worker {
+  // Pending asks name the node that has them; a worker gets a number that no node can have.
+  [[nodiscard]] NodeKey key() const { return NodeKey{session | (std::uint64_t{1} << 63)}; }
+  [[nodiscard]] auto first_shard_of(std::uint32_t type) const {
+    return shards.lower_bound(std::uint64_t{type} << 32);
+  }
+  [[nodiscard]] std::size_t shards_of(std::uint32_t type) const {
+    return static_cast<std::size_t>(std::distance(first_shard_of(type), first_shard_of(type + 1)));
+  }
+
+  void on_ended(const Turn& turn) {
+    if (turn.kind == Turn::Kind::invoke) --invokes;
+    if (turn.number == suspect_turn) suspect_turn = 0;
+  }
+
+  std::uint64_t session = 0;
+  std::string label;
+  WorkerProcess process;
+  Time attached{};
+  bool lifecycle = false;
+  bool transfer = false;
+  bool takes_losses = false;  // in GOODBYE
+  bool leaving = false;       // until it has our GOODBYE
+  bool spare = false;         // it is being emptied, to be sent to another node
+  std::size_t activations = 0;
+  std::size_t invokes = 0;  // that it has not reported
+  std::uint64_t suspect_turn = 0;
+  CallMeter meter;
+  std::map<std::string, Behaviour> behaviours;
+  std::set<std::uint32_t> types;                 // by TypeInfo::index
+  std::map<std::uint32_t, Profile> profiles;     // likewise, of every type that it has hosted
+  std::map<std::uint64_t, EntityShard*> shards;  // by EntityShard::key
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,137 @@
+#include "runtime/node/admin_workers.hpp"
+
+#include "runtime/node/admin_writer.hpp"
+#include "shardbus/store.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+// A shard gets its worker with its first message. Until then it counts for the one that is next.
+std::size_t share_of(DataParts& parts, const Worker& worker, const TypeInfo& type) {
+  const std::vector<Worker*> hosts = parts.remote.workers().hosts_of(type);
+  const auto own = std::ranges::find(hosts, &worker);
+  if (own == hosts.end()) return worker.shards_of(type.index);
+  std::vector<std::size_t> shares(hosts.size());
+  std::ranges::transform(hosts, shares.begin(),
+                         [&](const Worker* one) { return one->shards_of(type.index); });
+  for (const Shard& shard : parts.shards.types()[type.index].shards) {
+    const bool assigned =
+        shard.entities != nullptr && parts.remote.workers().assigned(*shard.entities) != nullptr;
+    if (shard.region.owns() && !assigned) ++*std::ranges::min_element(shares);
+  }
+  return shares[static_cast<std::size_t>(own - hosts.begin())];
+}
+
+void write_worker(AdminWriter& out, DataParts& parts, const Worker& worker) {
+  out.map(13);
+  out.entry("session", worker.session);
+  out.entry("name", worker.label);
+  out.entry("id", worker.process.id);
+  out.entry("language", worker.process.language);
+  out.entry("package", worker.process.package);
+  out.entry("state",
+            worker.leaving || worker.spare || worker.types.empty() ? "leaving" : "serving");
+  out.entry("uptime_ms", (parts.context.now - worker.attached) / milliseconds(1));
+  out.entry("entities", worker.activations);
+  out.entry("running", worker.invokes);
+  out.entry("calls", worker.meter.calls());
+  out.entry("errors", worker.meter.errors());
+  out.entry("rate", worker.meter.rate(parts.context.now));
+  out.value(std::string_view("types"));
+  out.array(worker.profiles.size());
+  for (const auto& [index, profile] : worker.profiles) {
+    const TypeInfo& type = parts.catalog.at(index);
+    out.map(3);
+    out.entry("type", type.name);
+    out.entry("shards", share_of(parts, worker, type));
+    out.value(std::string_view("version"));
+    profile.version == 0 ? out.nil() : out.value(profile.version);
+  }
+}
+
+std::set<std::string> unhosted_types(DataParts& parts) {
+  std::set<std::string> names;
+  for (const TypeTable& type : parts.shards.table().types) names.insert(type.name);
+  if (const std::shared_ptr<Store>& store = parts.context.config.store.custom) {
+    const std::vector<std::string> stored = store->describe().types;
+    names.insert(stored.begin(), stored.end());
+  }
+  std::erase_if(names, [&](const std::string& name) {
+    const TypeInfo* const own = parts.catalog.find(name);
+    return name.starts_with('$') || parts.catalog.known(name) != nullptr ||
+           (own != nullptr && own->hosted());
+  });
+  return names;
+}
+
+void write_waiting(AdminWriter& out, const EntityTable& table) {
+  using Waits = Work::Hints::Waits;
+  std::map<std::pair<std::string, Waits>, std::uint64_t> counts;
+  for (const std::unique_ptr<Work>& work : table.works()) {
+    if (work->cell != nullptr && work->hints.waits > Waits::for_suspect)
+      ++counts[{work->shard->kind.info->name, work->hints.waits}];
+  }
+  out.array(counts.size());
+  for (const auto& [key, count] : counts) {
+    out.map(3);
+    out.entry("type", key.first);
+    out.entry("entities", count);
+    out.entry("why", key.second == Waits::for_version ? "no worker has their stored version"
+                                                      : "no worker has the method that was called");
+  }
+}
+
+void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
+  const auto ago = [&parts](Time at) { return (parts.context.now - at) / milliseconds(1); };
+  const FailureLog::Methods& methods = parts.entities.activations.failures().methods();
+  out.array(methods.size());
+  for (const auto& [name, method] : methods) {
+    out.map(with_texts ? 5 : 4);
+    out.entry("type", name.first);
+    out.entry("method", name.second);
+    out.entry("count", method.count);
+    out.entry("ago_ms", ago(method.latest.back().at));
+    if (!with_texts) continue;
+    out.value(std::string_view("latest"));
+    out.array(method.latest.size());
+    for (const FailureLog::Failure& one : method.latest) {
+      out.map(3);
+      out.entry("text", one.text);
+      out.entry("ago_ms", ago(one.at));
+      out.value(std::string_view("id"));
+      out.bytes(one.id);
+    }
+  }
+}
+
+}  // namespace
+
+std::string admin_workers(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  AdminWriter out;
+  out.map(7);
+  out.entry("node", plane.config().self.name);
+  out.value(std::string_view("workers"));
+  out.array(parts.remote.workers().all().size());
+  for (const auto& [session, worker] : parts.remote.workers().all())
+    write_worker(out, parts, worker);
+  out.entry("unhosted", unhosted_types(parts));
+  out.value(std::string_view("waiting"));
+  write_waiting(out, parts.entities.table);
+  out.value(std::string_view("failures"));
+  write_failures(out, parts, false);
+  out.entry("dead_letters", parts.context.counted(Count::dead_letters));
+  const auto oldest = parts.storage ? parts.storage->oldest_outbox_message() : std::nullopt;
+  out.value(std::string_view("outbox_oldest_ms"));
+  oldest ? out.value(oldest->count()) : out.nil();
+  return std::string(out.result());
+}
+
+std::string admin_failures(DataPlane& plane) {
+  AdminWriter out;
+  write_failures(out, plane.parts(), true);
+  return std::string(out.result());
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,138 @@
+#include "wire/workforce_codec.hpp"
+
+#include <charconv>
+
+#include "base/model/behaviour.hpp"
+#include "wire/text.hpp"
+
+namespace shardbus::wire {
+
+namespace {
+
+constexpr std::string_view kRedeliverIn = "redeliver in ";
+
+void read_profile(Cursor& in, Profile& out) {
+  out.version = in.narrow<std::uint32_t>();
+  if (in.take_nil()) return;
+  std::vector<std::uint32_t>& methods = out.methods.emplace();
+  read_list(in, kBatchMax, methods,
+            [&](std::uint32_t& hash) { hash = in.narrow<std::uint32_t>(); });
+  std::ranges::sort(methods);
+}
+
+}  // namespace
+
+void write_workforce(Writer& out, const Workforce& workers) {
+  out.array(3);
+  out.uint(workers.count);
+  out.array(workers.profiles.size());
+  for (const Profile& profile : workers.profiles) {
+    out.array(2);
+    out.uint(profile.version);
+    if (!profile.methods) {
+      out.nil();
+      continue;
+    }
+    out.array(profile.methods->size());
+    for (const std::uint32_t hash : *profile.methods) out.uint(hash);
+  }
+  out.array(workers.unmet.size());
+  for (const auto& [shard, need] : workers.unmet) {
+    out.array(3);
+    out.uint(shard.value);
+    out.uint(need.version);
+    out.uint(need.method);
+  }
+}
+
+void read_workforce(Cursor& in, Workforce& out) {
+  const auto number = [&in] { return in.narrow<std::uint32_t>(); };
+  read_array(in, 3, [&] {
+    out.count = number();
+    read_list(in, Workforce::kProfilesMax, out.profiles,
+              [&](Profile& one) { read_array(in, 2, [&] { read_profile(in, one); }); });
+    read_list(in, Workforce::kUnmetMax, out.unmet, [&](UnmetNeed& one) {
+      read_array(in, 3, [&] { one = {ShardId{number()}, {number(), number()}}; });
+    });
+  });
+}
+
+void write_process(Writer& out, const WorkerProcess& process) {
+  out.map(5);
+  out.str("id");
+  out.str(process.id);
+  out.str("language");
+  out.str(process.language);
+  out.str("package");
+  out.str(process.package);
+  out.str("addresses");
+  out.uint(process.addresses);
+  out.str("max_pause_ms");
+  out.uint(process.max_pause_ms);
+}
+
+void read_process(Cursor& in, WorkerProcess& out) {
+  constexpr std::uint32_t kIdBytesMax = 128, kNameBytesMax = 64, kPauseMsMax = 86'400'000;
+  read_map(in, [&](std::string_view key) {
+    if (key == "id") {
+      out.id = in.text(kIdBytesMax);
+    } else if (key == "language") {
+      out.language = in.text(kNameBytesMax);
+    } else if (key == "package") {
+      out.package = in.text(kNameBytesMax);
+    } else if (key == "addresses") {
+      out.addresses = in.narrow<std::uint32_t>();
+    } else if (key == "max_pause_ms") {
+      out.max_pause_ms = static_cast<std::uint32_t>(in.uint(kPauseMsMax));
+    } else {
+      return false;
+    }
+    return true;
+  });
+}
+
+void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& lost) {
+  Writer to(out);
+  to.envelope(Kind::goodbye, lost.empty() ? 0 : 1);
+  if (!lost.empty()) to.map(lost.size());
+  for (const auto& [type, states] : lost) {
+    to.str(type);
+    to.uint(states);
+  }
+}
+
+std::string redelivery_text(std::chrono::milliseconds delay, std::string_view failure) {
+  return std::string(kRedeliverIn) + std::to_string(delay.count()) + " ms: " + std::string(failure);
+}
+
+std::optional<std::chrono::milliseconds> redelivery_delay(std::string_view text) {
+  if (!text.starts_with(kRedeliverIn)) return std::nullopt;
+  std::int64_t count = -1;
+  std::from_chars(text.data() + kRedeliverIn.size(), text.data() + text.size(), count);
+  if (count < 0 || count > kLongestDelay.count()) return std::nullopt;
+  return std::chrono::milliseconds(count);
+}
+
+std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,
+                               std::string_view text) {
+  constexpr std::size_t kIncludedBytesMax = std::size_t{512} << 10;
+  std::string payload;
+  std::string scratch;
+  Writer out(payload);
+  out.map(6);
+  out.str("type");
+  out.str(message.type);
+  out.str("id");
+  valid_utf8(message.id) ? out.str(message.id) : out.bin(message.id);
+  out.str("method");
+  out.str(message.method);
+  out.str("payload");
+  message.payload.size() <= kIncludedBytesMax ? out.bin(message.payload) : out.nil();
+  out.str("error");
+  out.str(error_info(code).name);
+  out.str("text");
+  out.str(clean_text(text, scratch));
+  return payload;
+}
+
+}  // namespace shardbus::wire
