@@ -49,6 +49,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.traceparent = value.bytes(kHeadersBytesMax);
     } else if (key == "tracestate") {
       out.tracestate = value.bytes(kHeadersBytesMax);
+    } else if (key == "$undeclared") {
+      out.undeclared = true;
     } else if (key == "$tries" && value.array() >= 3) {
       out.tries = Tries{value.narrow<std::uint32_t>(), value.narrow<std::uint32_t>(),
                         static_cast<std::int64_t>(value.uint())};

@@ -34,6 +34,7 @@ struct Headers {
   std::optional<std::string_view> reminder;
   std::optional<std::string_view> traceparent;  // empty if it is not a string
   std::string_view tracestate;
+  bool undeclared = false;     // its sender knows no worker with the method, and of no deployment
   std::optional<Tries> tries;  // none from an outbox that does not count
 };
 

@@ -42,7 +42,12 @@ Account::Answer Account::handle(Effects& effects, std::string_view method,
   if (method == "poison" && branch_.calls && number % 2 == 0)
     return {Errc::rejected, "poison", std::string(pack(number))};
   if (method == "poison") return {Errc::handler_failed, "poison"};
-  if (method == "credit") {
+  if (method == "credit" || method == kNewCredit) {
+    if (branch_.versions && options_of(branch_.type_of(account_), method).batch == 0 &&
+        branch_.random.chance(0.1)) {
+      branch_.ledger.count("redeliveries");
+      return {Errc::handler_failed, "for now"};
+    }
     const std::int64_t amount = books_.request(books_.posting(number).cause).amount;
     post(effects, {.kind = Posting::Kind::credit,
                    .cause = number,
@@ -170,6 +175,9 @@ EntityType draw_account_type(const HostedType& hosted, Branch& branch) {
   if (random.chance(0.2)) lifecycle.on_failure = OnFailure::restart;
   lifecycle.restart_backoff = milliseconds(5);
   lifecycle.restart_backoff_max = milliseconds(50);
+  if (branch.versions)
+    lifecycle.redelivery = {{1000, milliseconds(2), milliseconds(50)},
+                            {3, milliseconds(2), milliseconds(50), "poison"}};
   if (!branch.calls) return type;
   if (random.chance(0.3))
     lifecycle.max_concurrency = static_cast<std::uint32_t>(random.between(1, 3));

@@ -21,6 +21,8 @@ struct Branch {
   bool calls = false;              // the features of CALLS.md are in use
   bool lossless = false;
   std::map<std::string, std::uint32_t> running{};  // see RunningHandler
+  bool versions = false;  // workers of two releases run, and credits may fail and be redelivered
+  bool has_canary = false;
 
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];
@@ -43,6 +45,8 @@ class RunningHandler {
 // The defaults, if the type does not list the method.
 MethodOptions options_of(const EntityType& type, std::string_view method);
 
+// What release 2 calls `credit`.
+inline constexpr std::string_view kNewCredit = "credit_v2";
 inline constexpr milliseconds kAuditTimeout{500};
 
 // The handlers of one activation. They are the same on a node and in a worker.

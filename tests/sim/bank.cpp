@@ -6,12 +6,13 @@
 
 namespace shardbus::sim {
 
-Bank::Bank(World& world, bool calls)
+Bank::Bank(World& world, bool calls, bool versions)
     : world_(world),
       accounts_(world.config().workload.entities),
       branch_{Books(accounts_, world.ledger(), world.clock(), world.config().lossless),
               world.ledger(), Random(world.random().next())} {
   branch_.calls = calls;
+  branch_.versions = versions;
   branch_.lossless = world.config().lossless;
   branch_.activations.resize(accounts_);
   std::vector<EntityType> local;
@@ -225,6 +226,8 @@ void Bank::failed(Attempt attempt, const ReplyView& reply) {
   } else if (reply.error == Errc::unknown_outcome && request.has_operation() &&
              reply.text.starts_with("the first attempt")) {
     branch_.ledger.count("repeats_sent_back");  // it joined a turn that was skipped or cancelled
+  } else if (reply.error == Errc::recovery_failed && branch_.versions && !branch_.lossless) {
+    branch_.ledger.count("unknown_versions");  // its node has restarted, and seen no newer worker
   } else if (info.retry == Retry::no && reply.error != Errc::stopped) {
     branch_.ledger.fail(account, "gave a final error to " + what);
   } else if (branch_.lossless && attempt.patient && attempt.via->calling && !is_full(reply.error)) {

@@ -14,7 +14,7 @@ namespace shardbus::sim {
 class Bank {
  public:
   // `calls`: with rejections, cancellation, coalescing and max_concurrency.
-  explicit Bank(World& world, bool calls = false);
+  explicit Bank(World& world, bool calls = false, bool versions = false);
 
   // It hosts the types that are attached.
   void add_worker();

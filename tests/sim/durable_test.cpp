@@ -89,6 +89,15 @@ TEST(DurableWorkers, CatchTheOutputOfADiscardedActivation) {
               testing::HasSubstr("released a message before its commit"));
 }
 
+TEST(DurableWorkers, HoldThroughADeployment) {
+  RunOptions options = durable_seeds(20);
+  options.scenario.versions = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+  for (const char* what : {"upgraded_accounts", "new_methods", "redeliveries", "workers_lost"})
+    EXPECT_TRUE(report.activity.contains(what)) << what;
+}
+
 // On virtual time. One move after the other would take 128 commits of at least 30 ms on average.
 TEST(DurableMoves, ShareTheirCommits) {
   using namespace std::chrono_literals;

@@ -29,7 +29,25 @@ DurableWorker::DurableWorker(const PeerContext& context, Branch& branch,
     : branch_(branch),
       breaks_(breaks),
       session_(context, durable_hello(branch, types), *this),
-      calls_(session_) {}
+      calls_(session_) {
+  if (!branch.versions) return;
+  wire::Hello& hello = session_.hello();
+  hello.workers = true;
+  hello.process.id = std::to_string(context.seed);
+  hello.process.addresses =
+      branch.random.chance(0.5) ? 1U : static_cast<std::uint32_t>(context.machines);
+  install(std::exchange(branch.has_canary, true) ? 1 : 2);
+}
+
+void DurableWorker::install(std::uint32_t version) {
+  version_ = version;
+  for (auto& [type, behaviour] : session_.hello().behaviours) {
+    behaviour.version = version;
+    behaviour.handlers = {"write", "read", "slow_write", "slow_read",
+                          "audit", "ring", "poison",     "credit"};
+    if (version > 1) behaviour.handlers->emplace_back(kNewCredit);
+  }
+}
 
 template <class Order>
 DurableWorker::Turn& DurableWorker::queue(const wire::Envelope& envelope) {
@@ -130,7 +148,7 @@ void DurableWorker::start(Activation& activation, Turn& turn) {
   if (turn.envelope.kind == wire::Kind::invoke) return invoke(activation, turn);
   const auto order = session_.decoded<wire::Activate>(turn.envelope);
   activation.object =
-      std::make_unique<WorkerAccount>(branch_, order.head.id, order.state.value_or(""));
+      std::make_unique<WorkerAccount>(branch_, order.head.id, order.state.value_or(""), version_);
   session_.after(handler_length(), [this, &activation, &turn] { finish(activation, turn); });
 }
 
@@ -141,6 +159,10 @@ void DurableWorker::invoke(Activation& activation, Turn& turn) {
   turn.running.emplace(branch_, std::to_string(session_.node().value), turn.invoke.head.id);
   WorkerAccount& object = *activation.object;
   const std::vector<wire::Call>& calls = turn.invoke.calls;
+  if (calls.at(0).method == kNewCredit) {
+    branch_.ledger.count("new_methods");
+    if (version_ < 2) branch_.ledger.fail("a worker is given a method that it lacks");
+  }
   if (calls.at(0).method.starts_with("slow_")) {
     turn.wait = object.account().begin(object, calls[0].payload);
     return session_.after(turn.wait->sleep.value_or(milliseconds(0)),
@@ -255,6 +277,7 @@ void DurableWorker::on_session_end() {
   if (!activations_.empty()) branch_.ledger.count("workers_lost");
   calls_.on_session_end();
   activations_.clear();
+  if (branch_.versions && branch_.random.chance(0.1)) install(2);
 }
 
 }  // namespace shardbus::sim

@@ -47,6 +47,7 @@ class DurableWorker final : public WorkerSession::Host {
 
   template <class Order>
   Turn& queue(const wire::Envelope& envelope);
+  void install(std::uint32_t version);
   void on_invoke(const wire::Envelope& envelope);
   void on_cancel(const wire::Cancel& cancel);
   void on_abort(const wire::Abort& abort);
@@ -66,6 +67,7 @@ class DurableWorker final : public WorkerSession::Host {
 
   Branch& branch_;
   Breaks breaks_;
+  std::uint32_t version_ = 1;
   std::map<std::uint64_t, Activation> activations_;
   WorkerSession session_;
   WorkerCalls calls_;

@@ -51,7 +51,7 @@ class Scenario {
       network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
     world_.network().configure(network);
     const bool calls = !options_.plain && Random(options_.seed ^ kCallsSalt).chance(0.7);
-    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_, calls);
+    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_, calls, options_.versions);
   }
 
   ScenarioResult run() {
@@ -87,7 +87,7 @@ class Scenario {
     config.seed = options_.seed;
     config.long_queues = options_.splits;
     config.breaks = breaks_named(options_.break_name);
-    options_.workers = options_.workers || config.breaks.stale_output;
+    options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     config.durable = options_.durable || options_.workers || config.breaks.epoch_unchecked ||
                      config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
@@ -161,7 +161,7 @@ class Scenario {
   void draw_bank_workers() {
     Random random(options_.seed ^ kBankWorkersSalt);
     if (!random.chance(0.5) && !options_.workers) return;
-    workers_ = static_cast<int>(random.between(1, 4));
+    workers_ = static_cast<int>(random.between(1, 4)) + (options_.versions ? 2 : 0);
     types_.back().attached = true;
     if (!random.chance(0.4) && !options_.workers) return;
     types_.front().attached = true;

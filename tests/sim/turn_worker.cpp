@@ -3,10 +3,12 @@
 namespace shardbus::sim {
 namespace {
 
-wire::Hello lifecycle_hello(const HostedType& type, const Features& features) {
+wire::Hello lifecycle_hello(const HostedType& type, const PeerContext& context) {
+  const Features& features = context.workload.features();
   wire::Hello hello;
   hello.types = {type};
   hello.lifecycle = true;
+  hello.transfer = !features.large_states && context.seed % 4 != 0;  // it takes no parts
   if (features.any()) hello.behaviours[type.name] = features.behaviour;
   return hello;
 }
@@ -14,8 +16,7 @@ wire::Hello lifecycle_hello(const HostedType& type, const Features& features) {
 }  // namespace
 
 TurnWorker::TurnWorker(const PeerContext& context, const HostedType& type)
-    : session_(context, lifecycle_hello(type, context.workload.features()), *this),
-      calls_(session_) {}
+    : session_(context, lifecycle_hello(type, context), *this), calls_(session_) {}
 
 void TurnWorker::on_envelope(const wire::Envelope& envelope) {
   switch (envelope.kind) {
@@ -73,14 +74,25 @@ void TurnWorker::start(Activation& activation) {
   const Turn& turn = activation.turns.front();
   const wire::Kind kind = turn.envelope.kind;
   if (kind == wire::Kind::deactivate && !activation.discarded) return deactivate(activation);
+  if (kind == wire::Kind::activate && !activation.discarded &&
+      session_.decoded<wire::Activate>(turn.envelope).mode == wire::ActivateMode::resume)
+    activation.interrupted = false;
   if (activation.interrupted) return report(activation, TurnOutcome::skipped);
   if (turn.deadline <= session_.context().events.now())
     return report(activation, TurnOutcome::expired);
   activation.running = true;
-  if (kind == wire::Kind::invoke) return invoke(activation);
-  const auto activate = session_.decoded<wire::Activate>(turn.envelope);
-  activation.counter = session_.make_counter(activate.head.id);
-  if (activate.state) activation.counter->load(*activate.state);
+  kind == wire::Kind::invoke ? invoke(activation) : activate(activation);
+}
+
+void TurnWorker::activate(Activation& activation) {
+  const auto order = session_.decoded<wire::Activate>(activation.turns.front().envelope);
+  if (order.mode != wire::ActivateMode::resume) {
+    activation.counter = session_.make_counter(order.head.id);
+  } else if (activation.counter == nullptr) {
+    session_.context().ledger.fail(Workload::entity_of(order.head.id),
+                                   "is resumed without an object");
+  }
+  if (order.state) activation.counter->load(*order.state);
   session_.after(session_.context().workload.handler_length(),
                  [this, &activation] { reply(activation); });
 }
@@ -118,6 +130,8 @@ void TurnWorker::reply(Activation& activation) {
 
 void TurnWorker::deactivate(Activation& activation) {
   const auto order = session_.decoded<wire::Deactivate>(activation.turns.front().envelope);
+  if (order.keep && activation.counter != nullptr)
+    return report(activation, TurnOutcome::done, activation.counter->save());
   const std::unique_ptr<Counter> counter = std::move(activation.counter);
   activation.deactivated = true;
   if (order.reason != StopReason::moved) {

@@ -40,6 +40,7 @@ class TurnWorker final : public WorkerSession::Host {
   void queue(const wire::Envelope& envelope, const wire::TurnHead& head);
   void start(Activation& activation);
   void invoke(Activation& activation);
+  void activate(Activation& activation);
   void reply(Activation& activation);
   void deactivate(Activation& activation);
   void report(Activation& activation, TurnOutcome outcome,

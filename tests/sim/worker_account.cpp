@@ -6,11 +6,11 @@
 namespace shardbus::sim {
 namespace {
 
-std::string packed_changes(const Changes& changes) {
+std::string packed_changes(const Changes& changes, std::uint32_t version) {
   std::string out;
   wire::Writer to(out);
   to.array(7);
-  to.uint(1);  // the version
+  to.uint(version);
   changes.state ? to.bin(**changes.state) : to.nil();
   to.array(changes.events.size());
   for (const std::string& event : changes.events) to.bin(event);
@@ -40,22 +40,26 @@ std::string packed_changes(const Changes& changes) {
 
 }  // namespace
 
-WorkerAccount::WorkerAccount(Branch& branch, std::string_view id, std::string_view stored)
+WorkerAccount::WorkerAccount(Branch& branch, std::string_view id, std::string_view stored,
+                             std::uint32_t version)
     : branch_(branch),
       options_(branch.type_of(Books::account_of(id)).options),
-      account_(branch, id) {
+      account_(branch, id),
+      version_(version) {
   wire::Cursor in(stored);
   in.array();
   revision_ = in.uint();
   state_revision_ = in.uint();
-  in.skip();  // the version
+  std::uint64_t newest = in.uint();
   if (!in.take_nil()) account_.load(in.bytes(kChangeBytesMax));
   for (std::uint32_t left = in.array(); left > 0; --left) {
     in.array();
-    in.skip();
+    newest = std::max(newest, in.uint());
     account_.apply(in.bytes(kChangeBytesMax));
   }
   if (!in.ok()) branch.ledger.fail(std::string(id) + " is activated with malformed data");
+  if (newest > version) branch.ledger.fail(std::string(id) + " is given to too old a worker");
+  if (revision_ > 0 && newest < version) branch.ledger.count("upgraded_accounts");
   reported_ = account_.state();
 }
 
@@ -69,7 +73,7 @@ std::optional<std::string> WorkerAccount::take_changes() {
     state_revision_ = revision_;
     changes_.state = std::make_shared<const std::string>(pack(reported_));
   }
-  return packed_changes(std::exchange(changes_, {}));
+  return packed_changes(std::exchange(changes_, {}), version_);
 }
 
 void WorkerAccount::emit(PostingValue event) {
@@ -78,6 +82,7 @@ void WorkerAccount::emit(PostingValue event) {
 }
 
 void WorkerAccount::tell(std::size_t account, std::string_view method, PostingValue value) {
+  if (version_ > 1 && method == "credit") method = kNewCredit;
   changes_.tells.push_back(
       owned_message({branch_.type_of(account).name, Books::id_of(account), method, pack(value)}));
 }

@@ -10,7 +10,8 @@ namespace shardbus::sim {
 class WorkerAccount final : public Account::Effects {
  public:
   // `stored`: the state element of an activate.
-  WorkerAccount(Branch& branch, std::string_view id, std::string_view stored);
+  WorkerAccount(Branch& branch, std::string_view id, std::string_view stored,
+                std::uint32_t version);
 
   [[nodiscard]] Account& account() { return account_; }
   [[nodiscard]] PostingValue reported() const { return reported_; }
@@ -30,6 +31,7 @@ class WorkerAccount final : public Account::Effects {
   Branch& branch_;
   const TypeOptions& options_;
   Account account_;
+  std::uint32_t version_;
   PostingValue reported_;
   std::uint64_t revision_ = 0;
   std::uint64_t state_revision_ = 0;

@@ -26,6 +26,9 @@ class WorkerSession final : private FrontWires::Peer {
 
   WorkerSession(PeerContext context, wire::Hello hello, Host& host);
 
+  // What it sends in its next session.
+  wire::Hello& hello() { return hello_; }
+
   // Both start the worker again, at the next node.
   void crash();
   void leave();

@@ -92,7 +92,8 @@ void World::restart_worker(std::uint64_t pick) {
     const Node& host = node(machine_of(other.node()));
     return is_up(host) && !host.leaving;
   });
-  if (replaced || !ledger_.keeps_state()) leaver.leave();
+  // The ledger stops expecting every answer when a clock goes back, but the bank does not.
+  if (replaced || (!config_.lossless && !ledger_.keeps_state())) leaver.leave();
 }
 
 }  // namespace shardbus::sim

@@ -19,9 +19,8 @@ bool ReleaseBook::expects(Time now, Need need) const {
       releases_, [&](const Release& one) { return now < one.until && one.profile.declares(need); });
 }
 
-bool ReleaseBook::deploying(Time now) const {
-  return std::ranges::count_if(releases_, [now](const Release& one) { return now < one.until; }) >
-         1;
+std::ptrdiff_t ReleaseBook::count(Time now) const {
+  return std::ranges::count_if(releases_, [now](const Release& one) { return now < one.until; });
 }
 
 Duration ReleaseBook::missed_for(Time now, std::uint32_t method) {

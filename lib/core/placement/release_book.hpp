@@ -16,8 +16,7 @@ class ReleaseBook {
 
   void set_running(Time now, const std::vector<Profile>& profiles);
   [[nodiscard]] bool expects(Time now, Need need) const;
-  // Whether there are several releases.
-  [[nodiscard]] bool deploying(Time now) const;
+  [[nodiscard]] std::ptrdiff_t count(Time now) const;
   // For a method that nobody has: how long it has been asked for, without a break of kGrace.
   Duration missed_for(Time now, std::uint32_t method);
 

@@ -4,10 +4,9 @@ namespace shardbus::runtime {
 
 namespace {
 
-// How long a method that nobody has declared may still turn up. Its worker may have just attached
-// to another node, or may be reconnecting after this node has restarted.
+// How long a method that nobody has declared may still turn up, from a worker that has just
+// attached to another node.
 constexpr Duration kGossipWait = milliseconds(500);
-constexpr Duration kReconnectWait = std::chrono::seconds(2);
 // An outbox tries again sooner than this.
 constexpr Duration kUnmetLasts = std::chrono::seconds(2);
 
@@ -89,8 +88,8 @@ bool WorkerRouter::awaits_method(const Work& work, const Letter& letter, Need ne
   TypeInfo& type = catalog_.at(work.shard->kind.info->index);
   if (type.releases.expects(context_.now, need)) return true;
   const Duration missed = type.releases.missed_for(context_.now, need.method);
-  if (letter.traits.outbox)
-    return missed < (catalog_.deploying() ? placement::ReleaseBook::kGrace : kReconnectWait);
+  if (letter.traits.outbox && !wire::parse_headers(letter.message().headers).undeclared)
+    return missed < placement::ReleaseBook::kGrace;
   const HostedType* const others = catalog_.known(type.name);
   return missed < kGossipWait && others != nullptr && !others->hosts_elsewhere.empty() &&
          letter.kept.deadline() > context_.now + kGossipWait;

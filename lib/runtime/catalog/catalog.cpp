@@ -101,6 +101,7 @@ TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   type.shard_count = shard_count;
   type.partitioner = partitioner_for(context_.config.partitioners, name);
   type.set_map({});
+  note_releases();
   return &type;
 }
 
@@ -203,9 +204,14 @@ void Catalog::note_releases() {
   }
 }
 
-bool Catalog::deploying() const {
-  return std::ranges::any_of(
-      types_, [this](const TypeInfo& type) { return type.releases.deploying(context_.now); });
+bool Catalog::is_undeclared(std::string_view type, std::string_view method) const {
+  const Time now = context_.now;
+  const TypeInfo* const info = find(type);
+  if (info == nullptr || info->releases.count(now) == 0 ||
+      info->releases.expects(now, {0, method_hash(method)}))
+    return false;
+  return std::ranges::none_of(types_,
+                              [now](const TypeInfo& one) { return one.releases.count(now) > 1; });
 }
 
 bool Catalog::is_durable(std::string_view type) const {

@@ -97,8 +97,8 @@ class Catalog {
   [[nodiscard]] bool hosted_elsewhere(std::string_view type) const;
   // After the workers of this node have changed.
   void note_releases();
-  // Whether any type has several releases.
-  [[nodiscard]] bool deploying() const;
+  // Whether the type's workers lack the method, and no deployment could explain that.
+  [[nodiscard]] bool is_undeclared(std::string_view type, std::string_view method) const;
   // Anywhere in the cluster.
   [[nodiscard]] bool is_durable(std::string_view type) const;
 

@@ -56,7 +56,8 @@ void DataPlane::end() {
   }
   if (repartitions()) [[unlikely]] {
     parts_.partition_owner.step();
-    parts_.partition_routes.step();
+    // A node that has left learns no new map, so its fences would miss a shard that is split off.
+    if (!parts_.topology.any_departing()) parts_.partition_routes.step();
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.

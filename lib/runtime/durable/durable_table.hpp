@@ -44,7 +44,8 @@ struct Mail {
   std::map<std::pair<std::string, std::string>, std::shared_ptr<OutboxLane>> lanes;  // by receiver
   std::uint64_t last_sequence = 0;
   std::uint64_t committed_sequence = 0;
-  UsageShare usage;  // of the lanes
+  std::uint64_t restored_sequence = 0;  // the last that was read from the store
+  UsageShare usage;                     // of the lanes
   std::map<std::string, store::Reminder> reminders;
   std::size_t reminder_bytes = 0;
   std::map<std::string, std::uint64_t, std::less<>> ticks;  // fired reminders that are in a lane

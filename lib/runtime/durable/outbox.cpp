@@ -51,7 +51,7 @@ const Outbox::Lane& Outbox::insert(Record& sender, store::OutboxMessage message)
 void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages) {
   if (messages.empty()) return;
   Mail& mail = table_.mail(sender);
-  mail.last_sequence = mail.committed_sequence = messages.back().sequence;
+  mail.last_sequence = mail.committed_sequence = mail.restored_sequence = messages.back().sequence;
   for (store::OutboxMessage& message : messages) queue(insert(sender, std::move(message)));
 }
 
@@ -150,6 +150,10 @@ void Outbox::send_round(const Lane& lane) {
     if (alone && !previous.empty()) break;
     std::string headers = wire::with_outbox(message.headers, previous);
     if (!stored.tries) headers = wire::with_tries(headers, {});
+    // An older message may be from a release that this node has not seen since it started.
+    const bool fresh = !stored.reminder && message.sequence > lane->sender.mail->restored_sequence;
+    if (fresh && catalog_.is_undeclared(message.type, message.method))
+      headers = wire::with_text_header(headers, "$undeclared", {});
     if (!stored.reminder)
       headers = wire::with_from(headers, lane->sender.shard.type(), lane->sender.id,
                                 wire::kHeadersBytesMax);

@@ -45,6 +45,8 @@ class Topology final : public LinkEvents {
   void on_link_ready(NodeKey node) override;
 
   void part_from_departed();
+  // Whether a node that has left the cluster may still be forwarding messages.
+  [[nodiscard]] bool any_departing() const { return !departing_.empty(); }
   [[nodiscard]] Time next_deadline() const {
     return departing_.empty() ? kNever : context_.now + milliseconds(5);
   }
