@@ -245,8 +245,8 @@ def test_h002_what_is_queued_when_a_shard_moves_is_handled_once_and_in_order(tmp
 
 def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_path):
     limit = 2
-    # Every other timer that could end the move outlasts the test.
-    flags = ("--handoff-timeout", f"{limit}s", "--leave-timeout", "1h", "--ping-interval", "60s",
+    # Only the stop's own deadline ends the handler.
+    flags = ("--handoff-timeout", f"{limit}s", "--leave-timeout", "12s", "--ping-interval", "60s",
              *PATIENT)
     with cluster_of(2, tmp_path, *flags) as cluster:
         hosted_by(cluster, cluster[1], cluster.members)
@@ -266,13 +266,17 @@ def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_
             begin = time.monotonic()
             owner.daemon.send(signal.SIGTERM)
             owner.daemon.wait_for_log("leaving the cluster")
+            wait_until(lambda: any(move["type"] == TYPE and move["shard"] == shard
+                                   for move in other.daemon.admin("moves")["open"]), "its move")
+            meanwhile = [bus.entity(TYPE, name).ask_future("peek", timeout=30) for name in same]
+            assert {one.result(30)[0] for one in meanwhile} == {owner.name}
             for name in same:
                 wait_until(lambda name=name: bus.entity(TYPE, name).ask("peek", timeout=30)[0]
                            == other.name, f"{name} answers elsewhere")
             took = time.monotonic() - begin
             # They had saved their state in time, and did not pay for the one that would not end.
             assert [bus.entity(TYPE, name).ask("peek")[1] for name in same] == [1] * len(same)
-            measured("beyond the handoff timeout", took - limit)
+            measured("until the neighbours of a stuck handler have moved", took)
             with pytest.raises(shardbus.UnknownOutcome):
                 hanging.result(20)
             assert bus.entity(TYPE, stubborn).ask("peek", timeout=PATIENCE)[0] == other.name

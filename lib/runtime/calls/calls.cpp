@@ -146,8 +146,11 @@ void Calls::fail(Call& call, Errc code, std::string_view text) {
 }
 
 std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& reply) {
-  if (!call.attempt || !call.attempt->backoff || reply.error != Errc::handler_failed)
-    return std::nullopt;
+  // A handler may fail with the error of an ask that it made.
+  const bool unknown = reply.error == Errc::timeout || reply.error == Errc::unknown_outcome;
+  const bool failed =
+      reply.error == Errc::handler_failed || (unknown && call.stage != Call::Stage::acknowledging);
+  if (!call.attempt || !call.attempt->backoff || !failed) return std::nullopt;
   OwnedReply again{Errc::overloaded, wire::redelivery_text(*call.attempt->backoff, reply.text)};
   attempts_.record(call, again);
   return again;

@@ -71,10 +71,15 @@ std::string DrainDeadlines::why_put_off(EntityShard& shard) const {
   if (!patience.applies || forced_from_ != kNever || !shard.backend->keeps_objects(shard))
     return {};
   const Turn* const turn = oldest_handler(shard);
-  patience.limit = std::min(patience.limit, context_.config.handoff_timeout);
+  patience.limit = std::clamp(patience.limit, long_handler(), context_.config.handoff_timeout);
   if (turn == nullptr || context_.now - turn->since < patience.limit) return {};
   if (std::exchange(patience.blamed, turn->number) != turn->number) patience.limit *= 2;
   return still_running(*turn);
+}
+
+bool DrainDeadlines::is_patient_stop(const EntityShard& shard) const {
+  if (forced_from_ == kNever) return shard.backend->host_leaves(shard);
+  return patient_until_ != kNever && context_.now + long_handler() < patient_until_;
 }
 
 // For a shard whose time is up. A stop waits until its own deadline, and a move is put off. An

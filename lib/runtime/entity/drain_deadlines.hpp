@@ -22,6 +22,9 @@ class DrainDeadlines {
   // Whether its turns must be abandoned now. May grant more time, or put the move off, instead.
   [[nodiscard]] bool expire(EntityShard& shard) const;
 
+  [[nodiscard]] Duration long_handler() const { return context_.config.handoff_timeout / 10; }
+  // Whether the shard drains for a stop that will wait for its handlers a good while longer.
+  [[nodiscard]] bool is_patient_stop(const EntityShard& shard) const;
   // Why a move that can wait should do so; empty if no handler of the shard takes that long.
   [[nodiscard]] std::string why_put_off(EntityShard& shard) const;
 

@@ -115,6 +115,7 @@ struct DrainProgress {
   // For entities that were called during the drain: the deactivation hooks that led to that.
   std::map<std::string, wire::CallChain, std::less<>> woken_by{};
   Time examined{};        // for long handlers
+  Time served{};          // see serve_meanwhile
   bool overdue = false;   // one has outlasted handoff_timeout
   std::string put_off{};  // why the move has to wait; empty: it need not
 };
@@ -122,7 +123,7 @@ struct DrainProgress {
 // How long a move that can wait holds up a shard for a handler.
 struct MovePatience {
   bool applies = false;  // to the move in progress
-  Duration limit = milliseconds(500);
+  Duration limit{};
   std::uint64_t blamed = 0;  // the turn that put off the last one
 };
 

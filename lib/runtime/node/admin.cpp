@@ -306,7 +306,8 @@ Status AdminAnswers::where(const EntityName& entity) {
           ", and the partition map gives the shard; ";
   }
   if (route.owner() == kNoNode) {
-    why += "the shard has no owner now, messages wait";
+    const bool hosted = plane_.parts().catalog.known(type->name) != nullptr;
+    why += hosted ? "the shard has no owner now, messages wait" : no_worker_hosts(type->name);
   } else if (!route.may_send()) {
     why += "the shard has just moved, this node waits for its fence";
   } else {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "runtime/entity/slow_drain.hpp"
 #include "runtime/routing/stream_items.hpp"
 
 namespace shardbus::runtime {
@@ -136,10 +137,26 @@ bool Regions::take_stopped() {
   return true;
 }
 
+void Regions::serve_slow_drains() {
+  constexpr Duration kInterval = milliseconds(20);
+  const Time now = context_.now;
+  const DrainDeadlines& deadlines = entities_.deadlines;
+  for (EntityShard* const shard : std::vector(entities_.moves.draining())) {
+    const bool owned =
+        shard->mode == EntityShard::Mode::moving || shard->mode == EntityShard::Mode::rehosting;
+    if (!owned || now - shard->progress.served < kInterval || !deadlines.is_patient_stop(*shard))
+      continue;
+    shard->progress.served = now;
+    if (serve_meanwhile(entities_.table, *shard, now - deadlines.long_handler()))
+      release_to_drain(shards_.types()[shard->kind.info->index], shard->id);
+  }
+}
+
 void Regions::tick_moves() {
   constexpr Duration kReportInterval = milliseconds(50);
   departures_.tick();
   arrivals_.tick();
+  serve_slow_drains();
   for (EntityShard* const shard : entities_.moves.draining()) {
     DrainProgress& progress = shard->progress;
     if (progress.advanced - progress.reported < kReportInterval) continue;

@@ -87,6 +87,7 @@ class Regions {
                                                 std::size_t bytes) const;
   void release_to_drain(Type& type, ShardId id);
   void stop_entities(Type& type, ShardId id);
+  void serve_slow_drains();
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);

@@ -1,0 +1,37 @@
+#include "runtime/entity/slow_drain.hpp"
+
+#include <set>
+
+namespace shardbus::runtime {
+
+bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
+  constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the long handler
+  std::set<std::string_view> long_methods;
+  std::vector<Work*> idle;
+  bool held_up = false;
+  for (const Cell::Owner& cell : shard.cells) {
+    Work* const work = cell->work;
+    if (work == nullptr) continue;
+    if (work->turns.empty()) {
+      if (!work->mailbox.empty()) idle.push_back(work);
+      continue;
+    }
+    const Turn& turn = *work->turns.front();
+    if (turn.kind != Turn::Kind::invoke || turn.since > long_ago) continue;
+    long_methods.insert(turn.method());
+    held_up |= !turn.letters.front()->progress.admitted;
+  }
+  if (!held_up) return false;
+  for (Work* const work : idle) {
+    std::size_t left = kPerEntity;
+    for (Letter& letter : work->mailbox) {
+      if (left-- == 0 || long_methods.contains(letter.message().method)) break;
+      letter.progress.admitted = true;
+      EntityTable::note(*work, letter);
+      table.schedule(*work);
+    }
+  }
+  return true;
+}
+
+}  // namespace shardbus::runtime

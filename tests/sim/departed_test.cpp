@@ -1,0 +1,37 @@
+#include <gtest/gtest.h>
+
+#include "base/model/features.hpp"
+#include "sim/world.hpp"
+
+namespace shardbus::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// It learns no new map, so the fences of its clients would miss the new shard.
+TEST(ASplit, WaitsForANodeThatHasLeftButMayStillForward) {
+  WorldConfig config;
+  config.machines = 3;
+  config.types = {{"cart", 6}};
+  config.data.traits.features.emplace_back(kPartitionsFeature);
+  World world(config);
+  for (int i = 0; i < 3; ++i) world.start(i, i == 0);
+  ASSERT_TRUE(world.run_for(2s));
+  const auto& control = world.node(0).control();
+  world.leave(2);
+  for (int i = 0; i < 100'000 && control.members().members.size() == 3; ++i)
+    ASSERT_TRUE(world.run_for(50us));
+  world.pause(2);
+  ASSERT_TRUE(world.run_for(100ms));
+  world.order({coordinator::OrderKind::split, {}, {"cart", ShardId{0}}, {}, {}});
+  ASSERT_TRUE(world.run_for(500ms));
+  EXPECT_EQ(control.table().types.at(0).map.version, 0U);
+  world.resume(2);
+  ASSERT_TRUE(world.run_for(7s));
+  EXPECT_EQ(control.table().types.at(0).map.version, 1U);
+}
+
+}  // namespace
+
+}  // namespace shardbus::sim
