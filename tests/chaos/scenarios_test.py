@@ -267,7 +267,7 @@ def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_
             owner.daemon.send(signal.SIGTERM)
             owner.daemon.wait_for_log("leaving the cluster")
             wait_until(lambda: any(move["type"] == TYPE and move["shard"] == shard
-                                   for move in other.daemon.admin("moves")["open"]), "its move")
+                                   for move in other.admin("moves")["open"]), "its move")
             meanwhile = [bus.entity(TYPE, name).ask_future("peek", timeout=30) for name in same]
             assert {one.result(30)[0] for one in meanwhile} == {owner.name}
             for name in same:

@@ -126,8 +126,9 @@ TEST_F(PlacementTest, SettingsThatDifferFromTheClustersAreRefusedWithBoth) {
 TEST_F(PlacementTest, WorkersOfOneNodeAgree) {
   TestNode node(1);
   EXPECT_EQ(offer(node, {"cart", kShards, {"weighted"}}), "");
-  EXPECT_EQ(node.listener.hosted, (std::vector<HostedType>{{"cart", kShards, {"weighted"}, true, {1, {Profile{}}}}}));
- EXPECT_THAT(offer(node, {"cart", kShards}), HasSubstr("the cluster has weighted"));
+  EXPECT_EQ(node.listener.hosted,
+            (std::vector<HostedType>{{"cart", kShards, {"weighted"}, true, {1, {Profile{}}}}}));
+  EXPECT_THAT(offer(node, {"cart", kShards}), HasSubstr("the cluster has weighted"));
 }
 
 }  // namespace
