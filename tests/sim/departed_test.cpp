@@ -24,7 +24,7 @@ TEST(ASplit, WaitsForANodeThatHasLeftButMayStillForward) {
     ASSERT_TRUE(world.run_for(50us));
   world.pause(2);
   ASSERT_TRUE(world.run_for(100ms));
-  world.order({coordinator::OrderKind::split, {}, {"cart", ShardId{0}}, {}, {}});
+  world.order({coordinator::OrderKind::split, {}, {"cart", ShardId{5}}, {}, {}});
   ASSERT_TRUE(world.run_for(500ms));
   EXPECT_EQ(control.table().types.at(0).map.version, 0U);
   world.resume(2);
