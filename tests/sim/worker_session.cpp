@@ -45,7 +45,9 @@ void WorkerSession::reconnect(int machine) {
 }
 
 void WorkerSession::crash() {
-  if (socket_ != 0) reconnect(machine_ + 1);
+  if (socket_ == 0) return;
+  hello_.sender = (hello_.sender + 2) & kMaxWireInteger;  // it is another process
+  reconnect(machine_ + 1);
 }
 
 void WorkerSession::leave() {

@@ -8,7 +8,8 @@ namespace shardbus::core {
 Step EntityState::next(Life life, Facts facts, Time now) const {
   if (life.phase_ == Phase::starting || life.phase_ == Phase::stopping) return Step::wait;
   if (life.phase_ == Phase::active) {
-    const bool idles_out = stop_ == Stop::when_idle && facts.idle && !facts.draining;
+    const bool idles_out = stop_ == Stop::when_idle && facts.idle && !facts.draining &&
+                           !(busy() && reason_ == StopReason::moved);
     const bool stops = must_stop() || idles_out || (facts.draining && !facts.has_message);
     if (stops && !busy()) return Step::deactivate;
     return facts.has_message && !idles_out ? Step::invoke : Step::wait;

@@ -20,7 +20,10 @@ Pause RemoteBackend::route(Work& work, const Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
   if (letter == nullptr) return Pause::none;
-  if (letter->traits.suspect && !suspects_.admit(*routed_, work, *letter)) return Pause::entity;
+  if (letter->traits.suspect) {
+    const bool dead = context_.wire->front_is_gone(sessions_.find(routed_->session)->connection);
+    if (!suspects_.admit(*routed_, dead, work, *letter)) return Pause::entity;
+  }
   return credit(*routed_, *work.shard, letter->bytes);
 }
 
@@ -129,11 +132,10 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
 }
 
 void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::string> unsent,
-                                   std::string_view cause) {
+                                   std::string_view why) {
   const Raised queue_only(context_.in_user_code);
   Worker& worker = *workers_.find(session);
   if (!worker.lifecycle) by_shard_.on_worker_gone(worker, catalog_, std::move(unsent));
-  const std::string why = std::string(kWorkerGone) + std::string(cause);
   WorkerActivations& activations = workers_.activations();
   for (const std::uint64_t number : activations.in(worker)) {
     const WorkerActivation* const one = activations.find(number);

@@ -2,9 +2,9 @@
 
 namespace shardbus::runtime {
 
-bool Suspects::admit(const Worker& worker, Work& work, const Letter& letter) {
+bool Suspects::admit(const Worker& worker, bool dead, Work& work, const Letter& letter) {
   constexpr std::size_t kWaitingMax = 16384;  // the Watchdog wakes the rest
-  if (worker.suspect_turn == 0) return true;
+  if (worker.suspect_turn == 0 && !dead) return true;
   if (work.mailbox.find([](const Letter& one) { return !one.traits.suspect; }) != nullptr) {
     Letter& own = *work.mailbox.find([&letter](const Letter& one) { return &one == &letter; });
     entities_.turns.refuse(work.mailbox.take(own), Errc::overloaded,

@@ -11,8 +11,9 @@ class Suspects {
  public:
   explicit Suspects(EntityRuntime& entities) : entities_(entities) {}
 
-  // Whether the suspect may start. If not, it waits or goes back to its outbox.
-  bool admit(const Worker& worker, Work& work, const Letter& letter);
+  // Whether the suspect may start. If not, it waits or goes back to its outbox. It must not be
+  // blamed for a worker that is already `dead`, but still has its session.
+  bool admit(const Worker& worker, bool dead, Work& work, const Letter& letter);
   static void on_started(Worker& worker, const Turn& turn);
   // Wakes the next one if the worker is free for it.
   void on_completed(const Worker& worker);

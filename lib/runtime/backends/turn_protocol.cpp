@@ -128,8 +128,7 @@ bool TurnProtocol::falls_back(const Sent& sent, const TurnResult& result) {
     entities_.faults.refuse(*trial->shard, entity_name(*trial->shard, *trial->cell) +
                                                " could not be loaded by worker " +
                                                trial->worker->label + ": " + result.error);
-    fallback->home = trial->home;
-    fallback->stuck = true;
+    fallback->stay(trial->home, context_.now);
   }
   discard(*trial);
   if (skipped) return false;
@@ -259,6 +258,15 @@ std::string TurnProtocol::check_outbox(const Sent& sent, const Changes& changes)
   return {};
 }
 
+void TurnProtocol::note_deferred(const Turn& turn) {
+  for (const Letter& letter : turn.letters) {
+    if (!letter.call || letter.call->slot == 0 || letter.traits.outbox) continue;
+    activations_.of(*turn.cell)->defer(letter.call);
+    EntityState& state = turn.cell->work->state;
+    if (state.stop_reason(false) == StopReason::moved) state.on_used();
+  }
+}
+
 void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::Entry& report) {
   Turn& turn = *sent.turn;
   TurnResult result{report.outcome};
@@ -276,6 +284,7 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
     result.changes = {};
   }
   worker.on_ended(turn);
+  if (outcome == TurnOutcome::done && !worker.leaving) note_deferred(turn);
   if (turn.kind == Turn::Kind::invoke && has_run(outcome))
     worker.meter.add(context_.now, turn.letters.size(), outcome == TurnOutcome::failed);
   if (turn.durable && result.changes.alters_entity())

@@ -55,6 +55,7 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
+  Time retired{};  // while it is leaving
   bool lifecycle = false;
   bool transfer = false;
   bool takes_losses = false;  // in GOODBYE

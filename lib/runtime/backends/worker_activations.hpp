@@ -8,6 +8,23 @@
 namespace shardbus::runtime {
 
 struct WorkerActivation {
+  // Whether it has kept a reply port, which a move would take from it.
+  bool owes_replies() {
+    const auto answered = [](const CallPtr& call) { return call == nullptr || call->slot == 0; };
+    while (!deferred.empty() && answered(deferred.back().lock())) deferred.pop_back();
+    return !deferred.empty();
+  }
+  void defer(const CallPtr& call) {
+    if (deferred.size() == deferred.capacity())
+      std::erase_if(deferred, [](const auto& one) { return one.expired(); });
+    deferred.push_back(call);
+  }
+  // Its state could not be saved or loaded.
+  void stay(std::uint64_t while_home_is, Time now) {
+    home = while_home_is;
+    stuck_until = now + std::chrono::seconds(2);
+  }
+
   std::uint64_t number = 0;
   Worker* worker = nullptr;
   EntityShard* shard = nullptr;
@@ -15,7 +32,8 @@ struct WorkerActivation {
   std::uint64_t home = 0;  // the session that had its shard when it was placed
   // The dormant activation in its last worker, until this one has loaded the state.
   std::uint64_t fallback = 0;
-  bool stuck = false;  // its state could not move, so it stays while `home` does
+  Time stuck_until{};  // not even a call that needs another worker moves it
+  std::vector<std::weak_ptr<Call>> deferred{};
 };
 
 // An entity has one current activation, and perhaps a fallback. Numbers are never reused, addresses

@@ -129,7 +129,7 @@ void WorkerDirectory::begin_leave() {
 }
 
 void WorkerDirectory::retire(Worker& worker) {
-  worker.leaving = true;
+  if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
   withdraw_types(worker, worker.activations == 0);
   evacuate(worker);
 }
@@ -288,8 +288,9 @@ void WorkerDirectory::set_home(EntityShard& shard, Worker& to) {
 void WorkerDirectory::reassign(EntityShard& shard, Worker& to) {
   set_home(shard, to);
   for (const Cell::Owner& cell : shard.cells) {
-    const WorkerActivation* const activation = activations_.of(*cell);
-    if (activation != nullptr && activation->worker != &to) move_when_idle(*activation);
+    WorkerActivation* const activation = activations_.of(*cell);
+    if (activation != nullptr && activation->worker != &to && !activation->owes_replies())
+      move_when_idle(*activation);
   }
 }
 

@@ -28,6 +28,8 @@ Worker* WorkerRouter::route(Work& work, const Letter* letter) {
 
   if (shard.kind.durable != nullptr) need.version = shard.kind.durable->stored_version(work);
   Worker* chosen = choose(work, current, home, need);
+  if (chosen == nullptr && letter != nullptr && letter->traits.chained)
+    chosen = leaving_with(shard, need);
   if (chosen == nullptr) {
     chosen = choose(work, current, home, {need.version});  // it refuses the call
     const bool awaited =
@@ -43,14 +45,32 @@ Worker* WorkerRouter::route(Work& work, const Letter* letter) {
     }
   }
   if (!active || chosen == current->worker) return chosen;
-  // Its running handlers may be waiting for this call, and a drain will stop it anyway.
-  const bool overlaps = shard.kind.overlaps && !work.turns.empty() &&
-                        (!current->worker->leaving || work.state.must_stop());
-  if ((overlaps || shard.draining()) &&
-      current->worker->profiles[shard.kind.info->index].meets(need))
+  if (is_tied(work, *current) && current->worker->profiles[shard.kind.info->index].meets(need))
     return current->worker;
-  if (!work.state.must_stop())
-    entities_.activations.request_stop(shard, *work.cell, StopReason::moved);
+  // Otherwise the end of its turns brings it here again, and they may yet keep a reply port.
+  if (work.turns.empty()) entities_.activations.request_stop(shard, *work.cell, StopReason::moved);
+  return nullptr;
+}
+
+// Whether an active entity should take the call where it is, although it belongs elsewhere. Its
+// handlers or the callers of its deferred replies may be waiting for that call.
+bool WorkerRouter::is_tied(const Work& work, WorkerActivation& current) {
+  if (work.shard->draining()) return true;  // it stops anyway
+  const bool overlaps = work.shard->kind.overlaps && !work.turns.empty();
+  if (!current.worker->leaving) return overlaps || current.owes_replies();
+  const auto awaited = [](const Letter& letter) { return letter.traits.chained; };
+  return overlaps && (work.turns.front()->since <= current.worker->retired ||
+                      work.mailbox.find(awaited) != nullptr);
+}
+
+// The handler that waits for the call may be what keeps that worker from stopping.
+Worker* WorkerRouter::leaving_with(const EntityShard& shard, Need need) {
+  const std::uint32_t type = shard.kind.info->index;
+  for (auto& [session, worker] : workers_.all()) {
+    if (worker.leaving && worker.invokes > 0 && worker.types.contains(type) &&
+        worker.profiles[type].declares(need))
+      return &worker;
+  }
   return nullptr;
 }
 
@@ -58,13 +78,13 @@ Worker* WorkerRouter::route(Work& work, const Letter* letter) {
 Worker* WorkerRouter::choose(const Work& work, WorkerActivation* current, Worker& home, Need need) {
   const std::uint32_t type = work.shard->kind.info->index;
   if (current != nullptr && work.state.dormant() && !work.state.saved()) {  // its save has failed
-    current->home = home.session;
-    current->stuck = true;
+    current->stay(home.session, context_.now);
     return current->worker;
   }
   const bool stays = current != nullptr && !current->worker->leaving;
   const bool able = stays && current->worker->profiles[type].meets(need);
-  if (stays && current->home == home.session && (able || current->stuck)) return current->worker;
+  if (able && current->home == home.session) return current->worker;
+  if (stays && !able && context_.now < current->stuck_until) return nullptr;
   // A worker that has declared what is needed is a safer choice than one that has not.
   const Profile& usual = home.profiles[type];
   if (usual.declares(need) || (usual.meets(need) && need.version <= std::max(usual.version, 1U)))
@@ -103,6 +123,12 @@ void WorkerRouter::wait(Work& work, Need need, Work::Hints::Waits what,
   work.involved = true;
   work.hints.waits = what;
   unmet_[type.index][work.shard->id] = {need, context_.now + kUnmetLasts};
+  const auto is_message = [](const Letter& letter) { return letter.progress.tick == 0; };
+  if (need.method != 0 && !is_message(*work.mailbox.front()) &&
+      work.mailbox.find(is_message) != nullptr) {
+    work.mailbox.push(work.mailbox.pop());  // a timer's tick has no place in any sender's order
+    return entities_.table.schedule(work);
+  }
   if (context_.now < work.hints.reviewed + kLastMoment / 4) return;
   work.hints.reviewed = context_.now;
   const bool expected = need.method != 0 || type.releases.expects(context_.now, need);

@@ -26,6 +26,8 @@ class WorkerRouter {
   };
 
   Worker* choose(const Work& work, WorkerActivation* current, Worker& home, Need need);
+  static bool is_tied(const Work& work, WorkerActivation& current);
+  Worker* leaving_with(const EntityShard& shard, Need need);
   Worker* any_with(const EntityShard& shard, Need need);
   bool awaits_method(const Work& work, const Letter& letter, Need need);
   void wait(Work& work, Need need, Work::Hints::Waits what, const std::string& lacking);

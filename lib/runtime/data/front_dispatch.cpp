@@ -226,7 +226,8 @@ bool FrontDispatch::may_resume(FrontSession& session, const wire::Message& ask,
                                milliseconds waited) {
   if (waited >= time_allowed(ask)) return true;  // to be answered with a timeout
   session.awaited = class_of(ask);
-  if (!session.unsent.empty()) {
+  // After a slow pass of this node the time is up, although the replies have come.
+  if (!session.unsent.empty() || session.replies.admits(session.awaited)) {
     session.resumed = context_.now;
   } else if (context_.now - session.resumed >= session.replies.patience(session.awaited)) {
     session.replies.widen(class_of(ask));

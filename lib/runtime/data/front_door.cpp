@@ -250,7 +250,13 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
   dispatch_.on_closing(session);
   std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);
-  if (worker) remote_.on_worker_gone(number, std::move(unsent), cause);
+  if (worker) {
+    // A process that has connected again is alive, so its messages are no suspects.
+    const bool alive = sender != 0 && sessions_.has_sender(sender) && cause.empty();
+    remote_.on_worker_gone(number, std::move(unsent),
+                           alive ? "the connection to the worker that had the message broke"
+                                 : std::string(kWorkerGone).append(cause));
+  }
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
 

@@ -201,7 +201,7 @@ void Outbox::on_death(const Lane& lane, std::uint64_t sequence) {
   const store::OutboxMessage& message = lane->messages.at(sequence);
   wire::Tries tries = tries_of(message);
   if (++tries.deaths < kDeathsMax)
-    return postpone(*lane, sequence, tries, milliseconds(50 << tries.deaths));
+    return postpone(*lane, sequence, tries, milliseconds(50 << (2 * tries.deaths)));
   std::string text = std::to_string(kDeathsMax) + " workers died while it ran; fix its handler";
   if (const auto reminder = wire::parse_headers(message.headers).reminder) {
     end_reminder_(lane->sender, std::string(*reminder));

@@ -83,6 +83,12 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
       (turn.kind == Turn::Kind::deactivate && turn.reason == StopReason::failed)) {
     return OwnedReply{Errc::handler_failed, "the handler failed, and its changes were discarded"};
   }
+  if (turn.kind == Turn::Kind::invoke) {  // a batch handler may return the failure of its one item
+    const Call& call = *turn.letters.front()->call;
+    if (call.attempt && (call.attempt->backoff || call.attempt->tries.failures > 0) && call.reply &&
+        call.reply->code == Errc::handler_failed)
+      return call.reply;
+  }
   if (changes.bytes() > kChangeBytesMax) {
     return OwnedReply{Errc::too_large,
                       "the handler's changes have " + std::to_string(changes.bytes()) +

@@ -18,6 +18,11 @@ Calls::Request request_of(Work& work, const Letter& letter) {
           durable,           letter.traits.outbox, &kind.options().redelivery};
 }
 
+// Its attempts are counted, so no other message may share its fate.
+bool runs_alone(const EntityShard& shard, const LetterTraits& traits) {
+  return traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty());
+}
+
 bool is_repeat(Work& work, const Letter& letter) {
   return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
@@ -213,7 +218,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
       traits.reminder)
     return false;
-  if (traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty())) return false;
+  if (runs_alone(shard, traits)) return false;
   return letter.progress.tick == 0 && (shard.kind.durable != nullptr || !is_repeat(work, letter));
 }
 
@@ -322,7 +327,7 @@ void Scheduler::invoke(Work& work, Letter& letter) {
     Letter& next = *work.mailbox.front();
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
-    if (letter.traits.suspect || next.traits.suspect) break;
+    if (runs_alone(shard, letter.traits) || runs_alone(shard, next.traits)) break;
     if (!is_prepared(work, &next) || is_repeat(work, next)) break;
     if (!shard.backend->may_batch(shard, bytes)) break;
     take(work, next, letters);

@@ -6,6 +6,11 @@ namespace shardbus::runtime {
 
 bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
   constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the long handler
+  const auto admit = [&table](Work& work, Letter& letter) {
+    letter.progress.admitted = true;
+    EntityTable::note(work, letter);
+    table.schedule(work);
+  };
   std::set<std::string_view> long_methods;
   std::vector<Work*> idle;
   bool held_up = false;
@@ -19,16 +24,20 @@ bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
     const Turn& turn = *work->turns.front();
     if (turn.kind != Turn::Kind::invoke || turn.since > long_ago) continue;
     long_methods.insert(turn.method());
-    held_up |= !turn.letters.front()->progress.admitted;
+    if (turn.letters.front()->progress.admitted) continue;
+    held_up = true;
+    for (Letter& letter : work->mailbox) {  // the handler may be waiting for one of these
+      if (letter.traits.access == MethodAccess::reentrant &&
+          letter.message().method != turn.method())
+        admit(*work, letter);
+    }
   }
   if (!held_up) return false;
   for (Work* const work : idle) {
     std::size_t left = kPerEntity;
     for (Letter& letter : work->mailbox) {
       if (left-- == 0 || long_methods.contains(letter.message().method)) break;
-      letter.progress.admitted = true;
-      EntityTable::note(*work, letter);
-      table.schedule(*work);
+      admit(*work, letter);
     }
   }
   return true;

@@ -4,6 +4,17 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+// During a deployment very many entities may wait with one tell, which has no deadline to meet.
+bool is_due_for_routing(const Work& work, Time now) {
+  if (work.hints.waits == Work::Hints::Waits::no) return false;
+  const bool lone_tell = work.mailbox.size() == 1 && work.mailbox.front()->kept.asker() == kNoNode;
+  return !lone_tell || now - work.hints.reviewed >= std::chrono::seconds(1);
+}
+
+}  // namespace
+
 void Watchdog::sweep() {
   const Raised queue_only(context_.in_user_code);
   table_.set_next_sweep(context_.now + milliseconds(50));
@@ -21,7 +32,7 @@ void Watchdog::sweep() {
     }
     if (work.state.restart_at() > context_.now) {
       table_.sweep_by(work.state.restart_at());
-    } else if (work.cell->life.has_failed() || work.hints.waits != Work::Hints::Waits::no) {
+    } else if (work.cell->life.has_failed() || is_due_for_routing(work, context_.now)) {
       table_.schedule(work);
     }
     check_turns(work);
