@@ -70,11 +70,12 @@ Errc read(const Envelope& in, RehomeShard& out) {
 }
 
 void write(Writer& out, const RegionAnswer& m) {
-  out.envelope(Kind::answer, 5);
+  out.envelope(Kind::answer, m.waiting ? 6 : 5);
   write_shard(out, m.shard);
   write_generation(out, m.generation);
   out.uint(static_cast<std::uint64_t>(m.kind));
   write_key(out, m.node);
+  if (m.waiting) out.boolean(true);
 }
 
 Errc read(const Envelope& in, RegionAnswer& out) {
@@ -87,6 +88,7 @@ Errc read(const Envelope& in, RegionAnswer& out) {
       out.kind > RegionAnswerKind::frozen && out.kind < RegionAnswerKind::progress;
   if (out.kind < RegionAnswerKind::owned || reserved) from.fail();
   out.node = read_key(from);
+  out.waiting = in.body_items > 5 && from.boolean();
   return from.error();
 }
 

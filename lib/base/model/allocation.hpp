@@ -167,6 +167,7 @@ struct RegionAnswer {
   ShardName shard;
   Generation generation;
   NodeKey node;
+  bool waiting = false;  // with `progress`: for a long handler, so other moves need not
   friend bool operator==(const RegionAnswer&, const RegionAnswer&) = default;
 };
 

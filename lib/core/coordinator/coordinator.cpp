@@ -218,6 +218,7 @@ void Coordinator::note_from_old_owner(Time now, Shard& shard, const RegionAnswer
       op.kind == OpKind::handoff && op.from == answer.node && op.generation == answer.generation;
   if (answer.kind == RegionAnswerKind::progress) {
     if (fits) op.advanced = now;
+    if (fits && std::exchange(op.waiting, answer.waiting) != answer.waiting) dirty_ = true;
     // Its workers are still returning their states, and can host the type elsewhere only then.
     Time& unhosted = types_.at(answer.shard.type).unhosted_since;
     if (unhosted != kNever && shard.entry.owner == answer.node) unhosted = now;

@@ -182,7 +182,7 @@ class Coordinator {
                      const PlacementSnapshot& snapshot);
   void wait_for_former(Time now, Shard& shard, NodeKey owner);
   void ask_former(Time now, std::vector<Output>& out);
-  void allow_one_stranded(Time now, const Type& type, PlacementSnapshot& view) const;
+  void allow_one_stranded(const Type& type, PlacementSnapshot& view) const;
   void apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
                   Loads& totals);
   Op& start(Time now, Shard& shard, OpKind kind, NodeKey from, NodeKey to, NodeKey prefer,

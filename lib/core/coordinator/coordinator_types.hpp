@@ -148,7 +148,10 @@ struct Op {
   Time resend_at{};
   Cause cause = Cause::placed;
   std::string actor;
-  Time advanced{};  // handoff: the last report of progress, if any
+  Time advanced{};       // handoff: the last report of progress, if any
+  bool waiting = false;  // see RegionAnswer
+
+  [[nodiscard]] bool counts_as_move() const { return kind == OpKind::handoff && !waiting; }
 };
 
 // What would be moved if nothing limited it, now. `id` is that of this table and these moves.

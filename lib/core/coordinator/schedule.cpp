@@ -65,7 +65,7 @@ void Coordinator::schedule(Time now, std::vector<Output>& out) {
     const bool durable = is_durable(peers_, name);
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       repair(now, ShardName{name, ShardId{i}}, type.shards[i]);
-      if (type.shards[i].op.kind == OpKind::handoff && !durable) ++moving;
+      if (type.shards[i].op.counts_as_move() && !durable) ++moving;
     }
     shards += type.shards.size();
     repartition(now, name, type, out);
@@ -194,10 +194,10 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
   if (durable && (most == 0 || most > kDurableMoves)) most = kDurableMoves;
   if (most > 0) {
     const auto open = static_cast<std::size_t>(std::ranges::count_if(
-        type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::handoff; }));
+        type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
     view.move_limit = std::min(before, most - std::min(most, open));
   }
-  if (view.move_limit == 0) allow_one_stranded(now, type, view);
+  if (view.move_limit == 0) allow_one_stranded(type, view);
   apply_plan(now, name, type, view, totals);
   if (durable) return;
   std::size_t used = 0;
@@ -209,13 +209,13 @@ void Coordinator::plan_type(Time now, const std::string& name, Type& type, Loads
 
 // A shard is stranded when its owner has no host for it any more. The moves that fill the limit may
 // wait for handlers that wait for it, so one such shard of each type may always move.
-void Coordinator::allow_one_stranded(Time now, const Type& type, PlacementSnapshot& view) const {
+void Coordinator::allow_one_stranded(const Type& type, PlacementSnapshot& view) const {
   const auto lost_host = [&](NodeKey key) {
     const Peer* owner = find(key);
     return owner != nullptr && !owner->dead && find_hosted(owner->hosts, view.type) == nullptr;
   };
   const auto leaves_it = [&](const Shard& shard) {
-    return shard.op.kind == OpKind::handoff && lost_host(shard.op.from) && now < slow_at(shard.op);
+    return shard.op.counts_as_move() && lost_host(shard.op.from);
   };
   if (std::ranges::any_of(type.shards, leaves_it)) return;
   std::vector<bool> others = view.fixed;
@@ -451,7 +451,7 @@ Coordinator::Loads Coordinator::moves_by_node(Time now) const {
   for (const auto& [name, type] : types_) {
     if (is_durable(peers_, name)) continue;
     for (const Shard& shard : type.shards) {
-      if (shard.op.kind != OpKind::handoff || now >= slow_at(shard.op)) continue;
+      if (!shard.op.counts_as_move() || now >= slow_at(shard.op)) continue;
       ++moving[shard.op.from];
       ++moving[shard.op.to];
     }

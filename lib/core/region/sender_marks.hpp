@@ -23,8 +23,16 @@ class SenderMarks {
     mark = stamped;
     return true;
   }
+  // The sender is gone, but an older message of it may still be with a former owner. So its mark
+  // stays until kGoneMax others have gone.
+  static constexpr std::size_t kGoneMax = 64;
   void forget(std::uint64_t sender) {
-    marks_.erase(sender);
+    if (!marks_.contains(sender)) return;
+    std::erase(gone_, sender);
+    gone_.push_back(sender);
+    if (gone_.size() <= kGoneMax) return;
+    marks_.erase(gone_.front());
+    gone_.erase(gone_.begin());
     last_ = nullptr;
   }
   void clear() { (void)take(); }

@@ -2,9 +2,20 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+std::ptrdiff_t free_places(const Worker& worker, bool prime) {
+  constexpr std::ptrdiff_t kSuspectsMax = 16;
+  return (prime ? 1 : kSuspectsMax) -
+         std::ranges::count_if(worker.suspect_turns,
+                               [prime](const auto& one) { return one.second == prime; });
+}
+
+}  // namespace
+
 bool Suspects::admit(const Worker& worker, bool dead, Work& work, const Letter& letter) {
   constexpr std::size_t kWaitingMax = 16384;  // the Watchdog wakes the rest
-  if (worker.suspect_turn == 0 && !dead) return true;
+  if (free_places(worker, letter.traits.prime_suspect) > 0 && !dead) return true;
   if (work.mailbox.find([](const Letter& one) { return !one.traits.suspect; }) != nullptr) {
     Letter& own = *work.mailbox.find([&letter](const Letter& one) { return &one == &letter; });
     entities_.turns.refuse(work.mailbox.take(own), Errc::overloaded,
@@ -13,7 +24,7 @@ bool Suspects::admit(const Worker& worker, bool dead, Work& work, const Letter& 
     return false;
   }
   work.hints.waits = Work::Hints::Waits::for_suspect;
-  std::set<Name>& names = waiting_[worker.session];
+  std::set<Name>& names = waiting_[{worker.session, letter.traits.prime_suspect}];
   if (names.size() < kWaitingMax) names.emplace(work.shard->key(), work.cell->id());
   return false;
 }
@@ -22,20 +33,26 @@ bool Suspects::admit(const Worker& worker, bool dead, Work& work, const Letter& 
 void Suspects::on_started(Worker& worker, const Turn& turn) {
   const Letter* const cause =
       turn.kind == Turn::Kind::activate ? turn.cell->work->mailbox.front() : turn.letters.front();
-  if (cause != nullptr && cause->traits.suspect) worker.suspect_turn = turn.number;
+  if (cause != nullptr && cause->traits.suspect)
+    worker.suspect_turns[turn.number] = cause->traits.prime_suspect;
 }
 
 void Suspects::on_completed(const Worker& worker) {
-  const auto found = waiting_.find(worker.session);
-  if (worker.suspect_turn != 0 || found == waiting_.end()) return;
-  for (std::set<Name>& names = found->second; !names.empty();) {
-    const Name name = std::move(names.extract(names.begin()).value());
-    const Cell* const cell = entities_.table.shard(name.first).cells.find(name.second);
-    if (cell != nullptr && cell->work != nullptr &&
-        cell->work->hints.waits == Work::Hints::Waits::for_suspect)
-      return entities_.table.schedule(*cell->work);
+  for (const bool prime : {false, true}) {
+    const auto found = waiting_.find({worker.session, prime});
+    if (found == waiting_.end()) continue;
+    std::set<Name>& names = found->second;
+    for (auto places = free_places(worker, prime); places > 0 && !names.empty();) {
+      const Name name = std::move(names.extract(names.begin()).value());
+      const Cell* const cell = entities_.table.shard(name.first).cells.find(name.second);
+      if (cell == nullptr || cell->work == nullptr ||
+          cell->work->hints.waits != Work::Hints::Waits::for_suspect)
+        continue;
+      entities_.table.schedule(*cell->work);
+      --places;
+    }
+    if (names.empty()) waiting_.erase(found);
   }
-  waiting_.erase(found);
 }
 
 }  // namespace shardbus::runtime

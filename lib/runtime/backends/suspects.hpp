@@ -6,7 +6,8 @@
 
 namespace shardbus::runtime {
 
-// A worker runs one suspect at a time. Other messages are not held up.
+// A worker runs a few suspects at a time, so that few become prime suspects, and one of those.
+// Other messages are not held up.
 class Suspects {
  public:
   explicit Suspects(EntityRuntime& entities) : entities_(entities) {}
@@ -15,15 +16,17 @@ class Suspects {
   // blamed for a worker that is already `dead`, but still has its session.
   bool admit(const Worker& worker, bool dead, Work& work, const Letter& letter);
   static void on_started(Worker& worker, const Turn& turn);
-  // Wakes the next one if the worker is free for it.
+  // Wakes as many as the worker has room for.
   void on_completed(const Worker& worker);
-  void on_worker_gone(const Worker& worker) { waiting_.erase(worker.session); }
+  void on_worker_gone(const Worker& worker) {
+    for (const bool prime : {false, true}) waiting_.erase({worker.session, prime});
+  }
 
  private:
   using Name = std::pair<std::uint64_t, std::string>;  // EntityShard::key and id
 
   EntityRuntime& entities_;
-  std::map<std::uint64_t, std::set<Name>> waiting_;  // by session
+  std::map<std::pair<std::uint64_t, bool>, std::set<Name>> waiting_;  // by session and grade
 };
 
 }  // namespace shardbus::runtime

@@ -48,7 +48,7 @@ struct Worker {
 
   void on_ended(const Turn& turn) {
     if (turn.kind == Turn::Kind::invoke) --invokes;
-    if (turn.number == suspect_turn) suspect_turn = 0;
+    if (!suspect_turns.empty()) suspect_turns.erase(turn.number);
   }
 
   std::uint64_t session = 0;
@@ -62,8 +62,8 @@ struct Worker {
   bool leaving = false;       // until it has our GOODBYE
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;
-  std::size_t invokes = 0;  // that it has not reported
-  std::uint64_t suspect_turn = 0;
+  std::size_t invokes = 0;                      // that it has not reported
+  std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   CallMeter meter;
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index

@@ -143,6 +143,11 @@ void WorkerRouter::wait(Work& work, Need need, Work::Hints::Waits what,
   if (late.empty()) return;
   const std::string text =
       "no worker of " + type.name + " has " + lacking + "; run the newer program";
+  if (!expected) {
+    context_.count(Count::recovery_failures);
+    context_.listener->log(LogLevel::error, "entity.recovery_failed",
+                           describe(*work.shard, *work.cell) + " error=" + text);
+  }
   while (!late.empty())
     entities_.turns.refuse(late.pop(), expected ? Errc::expired : Errc::recovery_failed, text);
   work.hints.reviewed = {};

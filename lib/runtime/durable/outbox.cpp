@@ -195,7 +195,7 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   queue(lane);
 }
 
-// From its second death, a message runs apart from other suspects. So the later ones are its own.
+// From its second death, a message runs apart from others like it. So the later ones are its own.
 void Outbox::on_death(const Lane& lane, std::uint64_t sequence) {
   constexpr std::uint32_t kDeathsMax = 4;
   const store::OutboxMessage& message = lane->messages.at(sequence);

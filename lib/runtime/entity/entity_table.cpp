@@ -38,7 +38,8 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
     // A retry policy gives every ask an id, and a read may safely run again.
     traits.has_operation = headers.operation && !traits.coalesce;
     traits.outbox = headers.outbox;
-    traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 1;
+    traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 0;
+    traits.prime_suspect = traits.suspect && headers.tries->deaths > 1;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
     traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;

@@ -116,6 +116,7 @@ struct DrainProgress {
   std::map<std::string, wire::CallChain, std::less<>> woken_by{};
   Time examined{};        // for long handlers
   Time served{};          // see serve_meanwhile
+  bool waiting = false;   // what it returned
   bool overdue = false;   // one has outlasted handoff_timeout
   std::string put_off{};  // why the move has to wait; empty: it need not
 };

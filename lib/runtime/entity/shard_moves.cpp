@@ -172,6 +172,10 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
       stopped.states.push_back({std::string(cell->id()), {}, false, work.state.saved()});
     while (!work.mailbox.empty()) {
       std::unique_ptr<Letter> letter = work.mailbox.pop();
+      if (letter->traits.suspect) {  // its sender may be moving too, and would miss the outcome
+        parts_.turns.refuse(std::move(letter), Errc::stale_owner, "the shard moved on");
+        continue;
+      }
       if (letter->progress.tick == 0 && !letter->expired(context_.now)) {
         stopped.unstarted.push_back(letter->kept.parked(type.name));
       }

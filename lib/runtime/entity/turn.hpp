@@ -30,7 +30,8 @@ struct LetterTraits {
   bool has_operation = false;
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
   bool reminder = false;
-  bool suspect = false;  // several workers have died while it ran
+  bool suspect = false;        // a worker has died while it ran
+  bool prime_suspect = false;  // several have
   bool traced = false;
   bool coalesce = false;
   bool cancellable = false;

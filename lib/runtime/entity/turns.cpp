@@ -244,6 +244,15 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
          "; each message retries, and passivating it discards the state";
 }
 
+// Its outbox may be waiting for the answer to a later copy, which would otherwise run uncounted.
+void Turns::refuse_copies(Work& work, const Letter& suspect) {
+  const auto operation = wire::parse_headers(suspect.message().headers).operation;
+  Letters copies = work.mailbox.take_if([&](const Letter& one) {
+    return one.traits.outbox && wire::parse_headers(one.message().headers).operation == operation;
+  });
+  while (!copies.empty()) refuse(copies.pop(), Errc::unknown_outcome, wire::kDiedWhileRunning);
+}
+
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
   work.wakes.clear();
   while (!work.turns.empty()) {
@@ -252,8 +261,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     work.shard->backend->abandon(*turn, cell);
     const bool died = why.starts_with(kWorkerGone);
     const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
-    if (died && cause != nullptr && cause->traits.outbox)
-      refuse(work.mailbox.pop(), Errc::unknown_outcome, wire::kDiedWhileRunning);
+    if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause);
     end_sharers(*turn);
     if (turn->durable) parts_.outputs.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
@@ -264,6 +272,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
       // Only the store and the outbox can have it run again.
       if (died && call && call->from_outbox && (turn->durable || call->slot != 0)) {
         parts_.calls.suspect(*call);
+        refuse_copies(work, letter);
       } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
         parts_.calls.fail(*call, Errc::unknown_outcome, why);
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {

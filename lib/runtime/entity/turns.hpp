@@ -44,6 +44,7 @@ class Turns {
 
  private:
   void close(Work& work, Turn& turn);
+  void refuse_copies(Work& work, const Letter& suspect);
   void end_sharers(Turn& turn);
   void start_clock(Turn& turn);
   void ran(Work& work, Turn& turn, TurnResult& result);

@@ -144,10 +144,12 @@ void Regions::serve_slow_drains() {
   for (EntityShard* const shard : std::vector(entities_.moves.draining())) {
     const bool owned =
         shard->mode == EntityShard::Mode::moving || shard->mode == EntityShard::Mode::rehosting;
-    if (!owned || now - shard->progress.served < kInterval || !deadlines.is_patient_stop(*shard))
-      continue;
+    if (now - shard->progress.served < kInterval) continue;
     shard->progress.served = now;
-    if (serve_meanwhile(entities_.table, *shard, now - deadlines.long_handler()))
+    shard->progress.waiting =
+        owned && deadlines.is_patient_stop(*shard) &&
+        serve_meanwhile(entities_.table, *shard, now - deadlines.long_handler());
+    if (shard->progress.waiting)
       release_to_drain(shards_.types()[shard->kind.info->index], shard->id);
   }
 }
@@ -159,8 +161,9 @@ void Regions::tick_moves() {
   serve_slow_drains();
   for (EntityShard* const shard : entities_.moves.draining()) {
     DrainProgress& progress = shard->progress;
-    if (progress.advanced - progress.reported < kReportInterval) continue;
-    progress.reported = progress.advanced;
+    const Time alive = progress.waiting ? context_.now : progress.advanced;
+    if (alive - progress.reported < kReportInterval) continue;
+    progress.reported = alive;
     Type& type = shards_.types()[shard->kind.info->index];
     const core::Region& region = type.shards[shard->id.value].region;
     const Generation move = region.stopping() ? region.next_generation() : region.generation();
@@ -401,6 +404,9 @@ void Regions::on_transfer_envelope(NodeKey from, const wire::Envelope& envelope)
 
 void Regions::answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer) {
   RegionAnswer message{answer.kind, {type.name, id}, answer.generation, context_.self()};
+  const EntityShard* const shard = type.shards[id.value].entities;
+  message.waiting = answer.kind == RegionAnswerKind::progress && shard != nullptr &&
+                    shard->draining() && shard->progress.waiting;
   if (coordinator_ == context_.self()) {
     return context_.listener->on_control(coordinator_, std::move(message));
   }
