@@ -27,13 +27,16 @@ from .errors import Refusal, ShardbusError, error_from_code
 from .client.events import AsyncEventSubscription, EventSubscription
 from .hotkeys.flights import ReadCacheStats
 from .hashing import shard_of
-from .marks import batch, cancellable, on_activate, on_deactivate, read_only, reentrant
+from .marks import (batch, cancellable, on_activate, on_deactivate, on_dead_letter, read_only,
+                    redelivery, reentrant)
 from .worker.message_identity import CallingEntity
 from .worker.placement import RebalancePolicy
 from .printable import escape_record as _escape_record
 from .hotkeys.read_cache import ReadCache, SingleFlight
 from .client.retry import RetryPolicy
 from .hotkeys.split_key import CommutativeKey, PartialWrite, ReplicatedKey
+from .worker.stop_report import StopReport, UncleanStop
+from .stored_messages import DeadLetter, Redelivery
 from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
@@ -58,5 +61,6 @@ __all__ = [
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
     "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
+    "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

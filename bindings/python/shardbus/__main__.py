@@ -15,7 +15,7 @@ from .session.credentials import credentials
 from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .printable import printable, printable_json
-from .worker.worker import Worker
+from .worker.worker import STOP_PATIENCE, Worker
 
 DEFAULT_NODE = "tcp://127.0.0.1:7400"
 
@@ -59,6 +59,15 @@ def arguments() -> argparse.ArgumentParser:
     worker = commands.add_parser("worker", help="run entity classes until Ctrl-C or SIGTERM")
     worker.add_argument("classes", nargs="+", metavar="MODULE:CLASS")
     worker.add_argument("--threads", type=int, default=4)
+    worker.add_argument("--stop-timeout", type=duration, default=STOP_PATIENCE, metavar="DURATION",
+                        help="how long handlers may go on after Ctrl-C or SIGTERM; abandoning one "
+                             "exits with 6 (default 5s)")
+    worker.add_argument("--max-pause", type=duration, metavar="DURATION",
+                        help="how long the process may stand still before its node drops it "
+                             "(default: four of the node's ping intervals)")
+    # Off by default, because since 0.1.0 the last host of a type exits with 0.
+    worker.add_argument("--fail-on-lost-state", action="store_true",
+                        help="also exit with 6 if the stop loses in-memory states")
     return parser
 
 
@@ -105,7 +114,9 @@ def run(options: argparse.Namespace) -> None:
     if options.command == "worker":
         sys.path.insert(0, os.getcwd())
         classes = [load_class(name) for name in options.classes]
-        Worker(addresses, classes, threads=options.threads, **keys).run()
+        worker = Worker(addresses, classes, threads=options.threads, max_pause=options.max_pause,
+                        **keys)
+        worker.run(stop_timeout=options.stop_timeout, fail_on_lost_state=options.fail_on_lost_state)
         return
     payload = read_payload(options.payload)
     with connect(addresses, **keys) as bus:

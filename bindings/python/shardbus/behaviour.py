@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from . import checks, wire
+from .checks import milliseconds
 from .error_table import InvalidArgument
 from .marks import Marks
+from .stored_messages import Redelivery, encode_policy
 
-YEAR_DAYS = 365
 REMINDER_DAYS = 36_500
 MAX_CONCURRENCY = 1_000_000
 MAX_COUNT = (1 << 32) - 1
@@ -23,15 +23,8 @@ _DEFAULTS = {
     "idle_timeout_ms": 0, "max_active": 0, "eviction": 0, "on_failure": 0,
     "restart_backoff_ms": 100, "restart_backoff_max_ms": 10_000, "slow_handler_ms": 1000,
     "mailbox_messages": 1000, "operation_window": 250_000, "singletons": [], "max_concurrency": 0,
+    "redelivery": [],
 }
-
-
-def milliseconds(what: str, seconds: object, days: int = YEAR_DAYS) -> int:
-    """Rounds up, so that a short delay does not turn into 0, which often means never."""
-    if (isinstance(seconds, bool) or not isinstance(seconds, (int, float))
-            or not 0 <= seconds <= days * 86_400):
-        raise InvalidArgument(f"{what}={seconds!r}: use 0 to {days * 86_400} seconds ({days} days)")
-    return math.ceil(round(seconds * 1000, 9))
 
 
 def choice(what: str, value: object, options: Sequence[str]) -> int:
@@ -43,7 +36,7 @@ def choice(what: str, value: object, options: Sequence[str]) -> int:
 def settings(*, idle_timeout: float | None, max_active: int | None, eviction: str, on_failure: str,
              restart_backoff: float, restart_backoff_max: float, slow_handler: float | None,
              mailbox_messages: int, operation_window: int, max_concurrency: int | None,
-             singletons: Iterable[str | bytes]) -> dict[str, Any]:
+             singletons: Iterable[str | bytes], redelivery: Redelivery | None) -> dict[str, Any]:
     """Returns the keys that differ from the defaults."""
     keys = {
         "idle_timeout_ms": milliseconds("idle_timeout", idle_timeout or 0),
@@ -59,6 +52,7 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
         "max_concurrency": checks.whole("max_concurrency", max_concurrency or 0, 0,
                                         MAX_CONCURRENCY),
         "singletons": _singletons(singletons),
+        "redelivery": [] if redelivery is None else [encode_policy("", redelivery)],
     }
     if restart_backoff > restart_backoff_max:
         raise InvalidArgument(f"restart_backoff={restart_backoff} exceeds restart_backoff_max="
@@ -66,11 +60,16 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
     return {key: value for key, value in keys.items() if value != _DEFAULTS[key]}
 
 
-def with_methods(keys: Mapping[str, Any], marks: Mapping[str, Marks]) -> dict[str, Any]:
+def with_methods(keys: Mapping[str, Any], marks: Mapping[str, Marks],
+                 on_dead_letter: str) -> dict[str, Any]:
     methods = [[checks.text("method", name, 1, wire.METHOD_BYTES), _ACCESS.index(mark.access),
                 mark.batch, *([True] if mark.coalesce else [])]
                for name, mark in marks.items() if not mark.hook and (mark.access or mark.batch)]
-    return {**keys, "methods": methods} if methods else dict(keys)
+    policies = [encode_policy(checks.text("method", name, 1, wire.METHOD_BYTES), mark.redelivery)
+                for name, mark in marks.items() if mark.redelivery]
+    added = {"methods": methods, "redelivery": [*keys.get("redelivery", ()), *policies],
+             "on_dead_letter": on_dead_letter}
+    return {**keys, **{key: value for key, value in added.items() if value}}
 
 
 def describe(keys: Mapping[str, Any]) -> list[str]:

@@ -9,6 +9,7 @@ from . import wire
 from .error_table import InvalidArgument, TooLarge
 
 OPERATION_BYTES = 64
+YEAR_DAYS = 365
 
 
 def text(what: str, value: Any, least: int, most: int) -> str:
@@ -60,6 +61,14 @@ def seconds(value: Any) -> Optional[float]:
         raise InvalidArgument(
             f"timeout {value!r} is no number of seconds, nor None to wait without a limit")
     return value
+
+
+def milliseconds(what: str, seconds: object, days: int = YEAR_DAYS) -> int:
+    """Rounds up, so that a short delay does not turn into 0, which often means never."""
+    if (isinstance(seconds, bool) or not isinstance(seconds, (int, float))
+            or not 0 <= seconds <= days * 86_400):
+        raise InvalidArgument(f"{what}={seconds!r}: use 0 to {days * 86_400} seconds ({days} days)")
+    return math.ceil(round(seconds * 1000, 9))
 
 
 def flag(what: str, value: object) -> bool:

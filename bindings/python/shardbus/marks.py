@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, TypeVar, overload
 
 from . import checks
 from .error_table import InvalidArgument
+from .stored_messages import Redelivery, encode_policy
 from .values import hints
 
 DEFAULT_BATCH = 200
@@ -25,6 +26,13 @@ class Marks(NamedTuple):
     hook: str = ""  # "on_activate" or "on_deactivate"
     coalesce: bool = False
     cancellable: bool = False
+    redelivery: Redelivery | None = None
+    on_dead_letter: bool = False
+
+    @property
+    def decorators(self) -> list[str]:
+        return [value if isinstance(value, str) else name
+                for name, value in zip(self._fields, self) if value]
 
 
 @overload
@@ -93,16 +101,30 @@ def on_deactivate(method: _Method) -> _Method:
     return _mark(method, "hook", "on_deactivate")
 
 
+def redelivery(policy: Redelivery) -> Callable[[_Method], _Method]:
+    """Gives one handler a policy for stored messages, in place of its type's."""
+    encode_policy("", policy)
+    return lambda method: _mark(method, "redelivery", policy)
+
+
+def on_dead_letter(method: _Method) -> _Method:
+    """Passes the handler a DeadLetter for each tell or reminder of its entity that is given up."""
+    return _mark(method, "on_dead_letter", True)
+
+
 def marks_in(cls: type) -> dict[str, Marks]:
     """Returns the marked methods, those of base classes first.
 
-    An override is still a hook or a batch handler, but must declare its own access.
+    An override is still a hook or a batch handler and keeps its redelivery policy, but must
+    declare its own access.
     """
     found: dict[str, Marks] = {}
     for base in reversed(cls.__mro__):
         for name, member in vars(base).items():
             own, old = _marks_of(member, name), found.get(name, Marks())
-            found[name] = own._replace(batch=own.batch or old.batch, hook=own.hook or old.hook)
+            found[name] = own._replace(batch=own.batch or old.batch, hook=own.hook or old.hook,
+                                       redelivery=own.redelivery or old.redelivery,
+                                       on_dead_letter=own.on_dead_letter or old.on_dead_letter)
     return {name: marks for name, marks in found.items()
             if any(marks) and callable(getattr(cls, name))}
 
@@ -129,7 +151,9 @@ def _mark(method: _Method, field: str, value: Any) -> _Method:
     name = getattr(method, "__name__", repr(method))
     old = _marks_of(method, name)
     new = old._replace(**{field: value})
-    if getattr(old, field) not in ("", 0, value) or (new.hook and (new.access or new.batch)):
+    if old.redelivery not in (None, new.redelivery):
+        raise InvalidArgument(f"{name} has two redelivery policies; remove one")
+    if getattr(old, field) not in ("", 0, None, value) or (new.hook and (new.access or new.batch)):
         raise InvalidArgument(f"{name} is marked both {old.hook or old.access or 'batch'} and "
                               f"{'batch' if field == 'batch' else value}; remove one")
     method.__shardbus_marks__ = new  # type: ignore[attr-defined]

@@ -490,7 +490,7 @@ def test_who_gives_back_hears_of_the_end_and_does_not_greet_again():
     class Recorder(Handler):
         times = 0
 
-        def given_back(self):
+        def given_back(self, lost_states):
             self.times += 1
 
     handler = Recorder()

@@ -39,7 +39,7 @@ class RetryPolicy:
         if self.attempt_timeout is not None:
             times["attempt_timeout"] = self.attempt_timeout
         for name, seconds in times.items():
-            if not behaviour.milliseconds(name, seconds):
+            if not checks.milliseconds(name, seconds):
                 raise InvalidArgument(f"{name}={seconds}: use a positive number of seconds")
 
 

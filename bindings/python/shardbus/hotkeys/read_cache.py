@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable
 
-from .. import behaviour, checks
+from .. import checks
 from ..client.client import Entity
 from ..error_table import InvalidArgument
 from .cached_entity import CachedEntity
@@ -59,7 +59,7 @@ class ReadCache(SingleFlight):
 
     def __init__(self, ttl: float = 1.0, *, max_entries: int = 10_000,
                  max_bytes: int = 64 << 20) -> None:
-        behaviour.milliseconds("ttl", ttl)
+        checks.milliseconds("ttl", ttl)
         store = ReplyStore(ttl, checks.whole("max_entries", max_entries, 1, sys.maxsize),
                            checks.whole("max_bytes", max_bytes, 1, sys.maxsize))
         self._flights = Flights(store if ttl else None)

@@ -8,7 +8,7 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any, Optional, TypeVar
 
-from .. import behaviour, checks
+from .. import checks
 from ..client.admin import run_blocking
 from ..client.client import DEFAULT_TIMEOUT, AsyncEntity, Entity
 from ..client.retry import RetryPolicy
@@ -141,8 +141,8 @@ class ReplicatedKey(SplitKey):
     def __init__(self, entity: Entity, copies: int, *, skip_empty: bool = False,
                  attempt_timeout: float | None = None) -> None:
         super().__init__(entity, copies)
-        if attempt_timeout is not None and not behaviour.milliseconds("attempt_timeout",
-                                                                      attempt_timeout):
+        if attempt_timeout is not None and not checks.milliseconds("attempt_timeout",
+                                                                   attempt_timeout):
             raise InvalidArgument("attempt_timeout=0: use a positive number of seconds, or None")
         self._skip_empty = skip_empty
         self._attempt_timeout = attempt_timeout

@@ -39,7 +39,9 @@ class Dealer:
         self.session = session
         self._context = context
         self._poller = poller
-        self._dialer = Dialer(resolver, session.settings.addresses, session.settings.first)
+        # States that follow a worker to its next node wait for only a few seconds.
+        self._dialer = Dialer(resolver, session.settings.addresses, session.settings.first,
+                              hurried=session.settings.role == "worker")
         self._frames: collections.deque = collections.deque()
         self._socket: Optional[zmq.Socket] = None
         self._monitor: Optional[zmq.Socket] = None
@@ -189,6 +191,8 @@ class Dealer:
             event = message["event"]
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self._handshake.succeeded()
+                if not self._dialer.has_more_records:
+                    self._dialer.stay()
                 continue
             if event & FAILED and not broken:
                 self._failure = (event, message["value"])

@@ -14,7 +14,10 @@ RECORD_PATIENCE = HELLO_INTERVAL
 
 
 class Dialer:
-    def __init__(self, resolver: Resolver, addresses: Sequence[str], first: int) -> None:
+    def __init__(self, resolver: Resolver, addresses: Sequence[str], first: int,
+                 hurried: bool = False) -> None:
+        """With `hurried`, an address that takes no connection makes way as a record does."""
+        self._hurried = hurried and len(addresses) > 1
         self.address = ""  # that the last endpoint belongs to
         self.waits_until: float | None = None  # for a lookup
         self.move_on_at = math.inf  # when the current attempt makes way for the next record
@@ -37,7 +40,7 @@ class Dialer:
         if self._name is None or not self._records:
             return None
         record = self._attempt = self._records.popleft()
-        if self._records and record not in self._name.failures:
+        if (self._records or self._hurried) and record not in self._name.failures:
             self.move_on_at = now + RECORD_PATIENCE
         self._name.failures[record] = (False, now)  # until it succeeds
         return record

@@ -62,6 +62,7 @@ class Settings(NamedTuple):
     needs: tuple = ()  # of (feature, the settings that rule out a node without it)
     max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
     credentials: Optional[Credentials] = None
+    process: Optional[dict] = None  # what a worker says about itself (WORKERS.md)
 
 
 class Handler:
@@ -82,8 +83,8 @@ class Handler:
     def invoked(self, invokes: wire.Invokes) -> None:
         """Turns for a worker's entities."""
 
-    def given_back(self) -> None:
-        """The node has all that `give_back` gave up."""
+    def given_back(self, lost_states: dict) -> None:
+        """The node has all that `give_back` gave up, but no host for so many states of a type."""
 
     def lease_renewed(self) -> None:
         """Handlers may begin again, in case they might not."""
@@ -229,6 +230,7 @@ class Session:
     def disconnected(self, now: float) -> None:
         """The connection broke, or none could be made: go on with another socket."""
         if self.state == "open":
+            self._warn_if_paused(now)
             self._lose("the connection broke")
             self._close(now)
         elif self.state == "greeting":
@@ -337,10 +339,12 @@ class Session:
                         "features": [wire.LIFECYCLE, wire.DURABLE, wire.CALLS]}
         if own.behaviours:
             fields["behaviours"] = own.behaviours
+        if own.process:
+            fields["process"] = own.process
         if own.table:
             fields["table"] = True
         if own.role == "worker":
-            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES)
+            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS)
             fields["types"] = [list(hosted) for hosted in own.types]
             fields["credit"] = list(own.credit)
         return wire.envelope(Kind.HELLO, fields)
@@ -413,16 +417,17 @@ class Session:
             return
         if refusal.code == NotAuthorised.code:
             LOG.warning("%s ended the session: %s", self.peer, NotAuthorised(refusal.text))
+        self._warn_if_paused(now)
         self._lose(str(error_from_code(refusal.code, refusal.text)))
-        if self._giving_back:
+        if self._giving_back or self._leaves_at is not None:
             self._close(now)
         else:
             self._greet(now)
 
-    def _take_goodbye(self, now: float) -> None:
+    def _take_goodbye(self, lost_states: dict, now: float) -> None:
         """The node is about to stop: what was sent is still answered, the rest goes elsewhere."""
         if self._giving_back:
-            self.handler.given_back()
+            self.handler.given_back(lost_states)
             return
         if self.state == "open" and self._leaves_at is None:
             self._leaves_at = now + LEAVE_PATIENCE
@@ -467,6 +472,7 @@ class Session:
             return
         if slept > 2 * interval:
             self._heard_at = now  # it was us who did not listen
+            self._warn_if_paused(now)
         silence = now - self._heard_at
         # A node that is paused for less than the lease keeps its shards, so keep their entities.
         if silence >= max(SILENT_PINGS * interval, self._lease):
@@ -474,6 +480,18 @@ class Session:
             self._close(now)
         elif now - self._quiet_since >= interval:
             self.ping(now)
+
+    def _warn_if_paused(self, now: float) -> None:
+        """Only the worker can tell its own standstill from a fault of the network."""
+        process, ping_ms = self.settings.process, self.welcome.ping_ms
+        if not (process and ping_ms):
+            return
+        allowed = max(SILENT_PINGS * ping_ms, process["max_pause_ms"]) / 1000
+        if now - self._sent_at >= allowed:
+            LOG.warning("this process stood still for %.1f s, and %s drops a worker and its "
+                        "entities after %g s; if a native call keeps the interpreter lock that "
+                        "long, raise Worker(max_pause=...) or --max-pause",
+                        now - self._sent_at, self.peer, allowed)
 
     @property
     def _quiet_since(self) -> float:
@@ -506,7 +524,7 @@ class Session:
         elif kind == Kind.NO_SESSION:
             self._take_no_session(value, now)
         elif kind == Kind.GOODBYE:
-            self._take_goodbye(now)
+            self._take_goodbye(value or {}, now)
         elif kind == Kind.CREDIT:
             self.outbox.grant(value)
             self.flush(now)

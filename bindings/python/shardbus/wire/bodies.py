@@ -28,6 +28,7 @@ from .kinds import (
     TIME_LEFT_MS,
     TRANSFER,
     TYPE_BYTES,
+    WORKERS,
     Correlation,
     Envelope,
     Kind,
@@ -88,6 +89,7 @@ class Welcome(NamedTuple):
     transfer: bool = False
     calls: bool = False
     patches: bool = False
+    workers: bool = False
 
 
 class Refusal(NamedTuple):
@@ -213,7 +215,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS)))
 
 
 def _refuse_zero() -> int:
@@ -227,6 +229,13 @@ def parse_refusal(envelope: Envelope) -> Refusal:
         raise Malformed("code 0")
     return Refusal(code, as_text(fields.get("text", ""), TEXT_BYTES),
                    as_int(fields.get("retry_after_ms", 0)))
+
+
+def parse_goodbye(envelope: Envelope) -> dict[str, int] | None:
+    """Returns the number of lost states by type, if the node gives any (WORKERS.md)."""
+    if not envelope.body or not isinstance(envelope.body[0], dict):
+        return None
+    return {as_type(name): as_int(count) for name, count in envelope.body[0].items()}
 
 
 def parse_credit(envelope: Envelope) -> tuple[int, int]:
@@ -305,6 +314,7 @@ PARSERS = {
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
     Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure, Kind.ABORT: parse_abort,
+    Kind.GOODBYE: parse_goodbye,
 }
 
 

@@ -13,6 +13,7 @@ TRANSFER = "transfer"
 PRESSURE = "pressure"
 CALLS = "calls"
 PATCHES = "patches"
+WORKERS = "workers"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")

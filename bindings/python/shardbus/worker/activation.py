@@ -65,6 +65,13 @@ class Activation:
     def __str__(self) -> str:
         return f"{self.context.type} {self.context.id!r}"
 
+    @property
+    def has_state_to_lose(self) -> bool:
+        if self.kind.durable:
+            return False
+        entity = self.entity
+        return self._state is not None if entity is None else self.kind.state.may_save(entity)
+
     def restore(self, state: bytes) -> None:
         """Makes the next turn start from this state."""
         self.entity, self._state = None, state

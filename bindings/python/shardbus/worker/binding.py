@@ -12,9 +12,10 @@ from collections.abc import Callable, Iterator, Mapping
 from inspect import Parameter
 from typing import Any
 
-from .. import behaviour
+from .. import behaviour, checks, wire
 from ..error_table import DecodeFailed, InvalidArgument
-from ..marks import marks_in, takes_reason
+from ..marks import Marks, marks_in, takes_reason
+from ..stored_messages import decode_letter
 from ..values import convert, hints
 from ..values.dict_style import expects_dict
 from ..values.events import EventCodec
@@ -212,6 +213,13 @@ class Binding:
         return True
 
 
+class DeadLetterBinding(Binding):
+    """Passes a DeadLetter, however the parameter is named or annotated."""
+
+    def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
+        return [decode_letter(payload)], {}
+
+
 class EntityClass:
     """A hosted class, with what is known about its methods."""
 
@@ -238,26 +246,41 @@ class EntityClass:
         self._reserved = reserved.union(self.on_activate, self.on_deactivate)
         for name, mark in marks.items():
             if name in reserved or not (mark.hook or self.has_handler(name)):
-                what = mark.hook or mark.access or ("batch" if mark.batch else "cancellable")
+                what = mark.decorators[0]
                 raise InvalidArgument(f"{cls.__name__}.{name} is not a handler, so it cannot be "
                                       f"{what}; rename the method or remove the decorator")
-            if (mark.coalesce and mark.batch) or (mark.cancellable and mark.hook):
-                both = f"{mark.hook} and cancellable" if mark.hook else "batch and coalesce"
+            if (mark.batch and (mark.coalesce or mark.on_dead_letter)) or (
+                    mark.hook and (mark.cancellable or mark.redelivery or mark.on_dead_letter)):
+                both = " and ".join(mark._replace(access="").decorators)
                 raise InvalidArgument(f"{cls.__name__}.{name} is marked both {both}; remove one")
+        self.on_dead_letter = self._dead_letter_hook(marks)
         self.cancellable = {name for name, mark in marks.items() if mark.cancellable}
         self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
         self.read_only = {name for name, mark in marks.items() if mark.access == "read_only"}
         self.overlaps = any(mark.access for mark in marks.values())
         self.restarts = bool(settings.get("on_failure"))
-        self.behaviour = behaviour.with_methods(settings, marks)
+        self.behaviour = behaviour.with_methods(settings, marks, self.on_dead_letter)
         for problem in self._near_misses():
             if self.state.strict:
                 raise InvalidArgument(problem)
             LOG.warning("%s", problem)  # 0.2.0 accepted the class
 
+    def _dead_letter_hook(self, marks: Mapping[str, Marks]) -> str:
+        names = [name for name, mark in marks.items() if mark.on_dead_letter]
+        if not names:
+            return ""
+        subject = f"{self.cls.__name__}.{names[0]} is marked on_dead_letter"
+        if len(names) > 1:
+            raise InvalidArgument(f"{subject}, and so is {names[1]}; keep one")
+        if not self.durable:
+            raise InvalidArgument(f"{subject}, but only durable types send stored messages; add "
+                                  "persistence='state' or 'events'")
+        durability.check_form(self.cls, names[0], ["self", "letter"])
+        return checks.text("method", names[0], 1, wire.METHOD_BYTES)
+
     def _near_misses(self) -> Iterator[str]:
         cls = self.cls
-        for hook in ("on_activate", "on_deactivate"):
+        for hook in ("on_activate", "on_deactivate", "on_dead_letter"):
             if self.has_handler(hook) and not getattr(self, hook):
                 yield (f"{cls.__name__}.{hook} is a handler, not a hook; mark it with "
                        f"@shardbus.{hook}, or rename it")
@@ -269,8 +292,10 @@ class EntityClass:
     def has_handler(self, name: str) -> bool:
         if name in self._bindings:
             return name not in self._reserved
-        return (name.isidentifier() and not name.startswith("_") and name not in self._reserved
-                and callable(getattr(self.cls, name, None)))
+        return self.may_name_handler(name) and callable(getattr(self.cls, name, None))
+
+    def may_name_handler(self, name: str) -> bool:
+        return name.isidentifier() and not name.startswith("_") and name not in self._reserved
 
     def is_async(self, name: str) -> bool:
         """True if calling the method cannot block. A `def` wrapper around `async def` can."""
@@ -287,5 +312,6 @@ class EntityClass:
         known = self._bindings.get(name)
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
-            known = self._bindings[name] = Binding(method, self.scope, self._validates)
+            form = DeadLetterBinding if name == self.on_dead_letter else Binding
+            known = self._bindings[name] = form(method, self.scope, self._validates)
         return known

@@ -250,8 +250,8 @@ class Context:
         """A time in the past is due now."""
         past = isinstance(seconds, (int, float)) and seconds < 0
         far = what == "reminder" and self._worker._session.has_calls
-        days = behaviour.REMINDER_DAYS if far else behaviour.YEAR_DAYS
-        return behaviour.milliseconds("seconds", 0 if past else seconds, days)
+        days = behaviour.REMINDER_DAYS if far else checks.YEAR_DAYS
+        return checks.milliseconds("seconds", 0 if past else seconds, days)
 
     def _period(self, what: str, name: str, seconds: float) -> int:
         period = self._delay(what, seconds)

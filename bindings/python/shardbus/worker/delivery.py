@@ -76,7 +76,14 @@ class Delivery(abc.ABC):
 
     # --- internals ---
 
+    def _count_as_lost(self, slot: Slot) -> None:
+        if self._protocol.leaving and not slot.activation.context._discarded:
+            begun = [turn for turn in slot.running if turn not in self.unclaimed]
+            self._protocol.losses.add(slot, begun)
+
     def _discard(self, slot: Slot) -> None:
+        if slot.running:
+            self._count_as_lost(slot)
         slot.activation.context._discarded = True
         for turn in slot.running:
             if turn.signal is not None:

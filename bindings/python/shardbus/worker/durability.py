@@ -72,9 +72,10 @@ class Durability(NamedTuple):
                 other = ", or pass snapshot_every=0" if events and name != "apply" else ""
                 if name == "save" and not hasattr(cls, "load"):
                     other = f", or declare `state: YourDataclass` in the class{other}"
-                raise InvalidArgument(f"{subject} but no {name}; add `{_form(name)}`{other}")
-        for name in _PARAMETERS:
-            _check_form(cls, name)
+                form = _form(name, _PARAMETERS[name])
+                raise InvalidArgument(f"{subject} but no {name}; add `{form}`{other}")
+        for name, parameters in _PARAMETERS.items():
+            check_form(cls, name, parameters)
         if inspect.isfunction(apply := inspect.getattr_static(cls, "apply", None)):
             scope = hints.scope_of(cls)
             event_kinds(Declaration.of(types.MethodType(apply, cls), "apply", scope))
@@ -94,21 +95,21 @@ def state_owner(cls: type) -> type | None:
     return next((base for base in cls.__mro__ if "state" in hints.own_annotations(base)), None)
 
 
-def _form(name: str) -> str:
-    return f"def {name}({', '.join(_PARAMETERS[name])})"
+def _form(name: str, parameters: list[str]) -> str:
+    return f"def {name}({', '.join(parameters)})"
 
 
-def _check_form(cls: type, name: str) -> None:
+def check_form(cls: type, name: str, parameters: list[str]) -> None:
     """Otherwise a wrong `load` would show only after the next crash."""
     method = inspect.getattr_static(cls, name, None)
     if not inspect.isfunction(method):
         return
-    remedy = f"write `{_form(name)}`"
+    remedy = f"write `{_form(name, parameters)}`"
     if name in RESERVED and inspect.iscoroutinefunction(inspect.unwrap(method)):
         raise InvalidArgument(f"{cls.__name__}.{name} cannot be async; {remedy}")
     if inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
         raise InvalidArgument(f"{cls.__name__}.{name} would never run; remove its `yield`")
     try:
-        hints.signature(method, follow_wrapped=False).bind(*_PARAMETERS[name])
+        hints.signature(method, follow_wrapped=False).bind(*parameters)
     except TypeError as error:
         raise InvalidArgument(f"{cls.__name__}.{name}: {error}; {remedy}") from None

@@ -100,6 +100,11 @@ class TurnDelivery(Delivery):
         for slot in list(self.busy):
             self._interrupt(slot)
 
+    def drop_all(self) -> None:
+        for slot in self._slots.values():
+            self._count_as_lost(slot)
+        super().drop_all()
+
     def session_lost(self) -> None:
         self.drop_all()
         self._slots.clear()
@@ -118,6 +123,8 @@ class TurnDelivery(Delivery):
         if turn.started and not turn.is_invoke:
             if turn.dormancy == wire.KEEP:
                 slot.dormant = outcome == DONE if turn.reason is None else turn.data is not None
+            elif turn.reason == "moved" and outcome == FAILED:
+                self._count_as_lost(slot)
             if turn.reason is not None and not slot.dormant:
                 self._forget(slot)
         if turn.context._discarded:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import logging
 import os
 import signal
 import sys
@@ -16,6 +17,7 @@ from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, 
 from .. import behaviour, checks, clock, wire
 from ..concurrency import blocking
 from ..concurrency.ask_limit import AskLimit
+from . import declaration
 from .binding import EntityClass
 from ..client.client import Caller, listed, new_sender
 from .context import Context as Context
@@ -26,12 +28,16 @@ from ..error_table import ConfigMismatch, InvalidArgument
 from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
 from ..session.link import Link, green_threads
-from .placement import Placement, RebalancePolicy
+from .placement import Placement, RebalancePolicy, joined_roles
 from ..concurrency.pool import Pool, leave_pool
 from ..concurrency.scope import SCOPE
 from ..session.session import Session, Settings
+from .stop_report import EXIT_CODE, StopReport, UncleanStop
+from ..stored_messages import Redelivery
 from ..values.hints import classes_in
 from .worker_protocol import WorkerProtocol
+
+LOG = logging.getLogger("shardbus")
 
 STOP_PATIENCE = 5.0
 FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
@@ -84,8 +90,9 @@ def host(name: str, shards: int = 256, *,
                             "load-aware"] = "least-shards",
          allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
          rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
-         validate: bool = False,
-         max_concurrency: Optional[int] = None) -> Callable[[_Class], _Class]:
+         validate: bool = False, max_concurrency: Optional[int] = None,
+         redelivery: Optional[Redelivery] = None, roles: Union[str, Iterable[str]] = (),
+         spread_zones: bool = False) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. A declared
@@ -104,8 +111,10 @@ def host(name: str, shards: int = 256, *,
         idle_timeout=idle_timeout, max_active=max_active, eviction=eviction, on_failure=on_failure,
         restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
         slow_handler=slow_handler, mailbox_messages=mailbox_messages,
-        operation_window=operation_window, singletons=singletons, max_concurrency=max_concurrency)
-    placed = Placement(placement, allocation_strategy, partitioner, rebalance)
+        operation_window=operation_window, singletons=singletons, max_concurrency=max_concurrency,
+        redelivery=redelivery)
+    placed = Placement(placement, allocation_strategy, partitioner, rebalance, joined_roles(roles),
+                       spread_zones)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
                             snapshot_every, keep_events, version, strict_state)
     checks.flag("validate", validate)
@@ -130,38 +139,37 @@ class Worker(Caller):
 
     `client_key` and `server_key` are as for a Client. `start` raises NotAuthorised if the key is
     refused or may not host a type. If that happens later, the worker logs it and keeps trying.
+
+    `max_pause` is how many seconds the process may stand still, as in a native call that keeps the
+    interpreter lock, before its node drops it. It is never less than four ping intervals.
     """
 
     def __init__(self, addresses: Union[str, Sequence[str]], classes: Iterable[type], *,
                  threads: int = 4, cluster: str = "", name: str = "", window: tuple = WINDOW,
-                 client_key: KeyPath = None, server_key: KeyPath = None):
+                 client_key: KeyPath = None, server_key: KeyPath = None,
+                 max_pause: Optional[float] = None):
         hosted = checks.hosted(classes).values()
         self._classes = {
             mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability,
                                    mark.validate)
             for cls, mark in hosted}
         types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
-        behaviours = {key: kind.behaviour for key, kind in self._classes.items() if kind.behaviour}
-        options = {mark.name: behaviour.describe(behaviours.get(mark.name, {}))
-                   + mark.placement.needs_lifecycle() for _, mark in hosted}
-        needs = ", ".join(f"{key} ({', '.join(used)})" for key, used in options.items() if used)
-        stored = ", ".join(f"{key} ({option})" for key, used in options.items()
-                           for option in used if option in ("persistence", "remember"))
-        limited = ", ".join(f"{key} (max_concurrency)" for key, used in options.items()
-                            if "max_concurrency" in used)
+        self._max_pause_ms = checks.milliseconds(
+            "max_pause", 0 if max_pause is None else max_pause, days=1)
+        needs = declaration.needs(self._classes, {mark.name: mark.placement for _, mark in hosted},
+                                  self._max_pause_ms)
         sender = new_sender()
         # Workers with the same list would otherwise all go to its first node.
         settings = Settings("worker", sender, name, cluster, types, window,
                             addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
-                            behaviours=behaviours, credentials=credentials(client_key, server_key),
-                            needs=((wire.DURABLE, stored), (wire.LIFECYCLE, needs),
-                                   (wire.CALLS, limited)))
+                            credentials=credentials(client_key, server_key), needs=needs)
         self._session = Session(settings)
         Caller.__init__(self, Link(self._session))
         self._backlog = BACKLOG if tuple(window) == WINDOW else window
         self._threads = checks.whole("threads", threads, 1, MAX_THREADS)
         self._executor: Optional[Executor] = None
         self._serving_on: Optional[HandlerLoop] = None
+        self._report = StopReport()
 
     def _check_unused(self) -> None:
         if self._executor is not None:
@@ -172,6 +180,11 @@ class Worker(Caller):
 
     def _launch(self, loop: Optional[HandlerLoop]) -> None:
         self._check_unused()
+        # Only now: since the constructor, the process may have forked or a class gained methods.
+        settings = self._session.settings
+        self._session.settings = settings._replace(
+            process=declaration.process(len(settings.addresses), self._max_pause_ms),
+            behaviours={key: declaration.behaviour_of(kind) for key, kind in self._classes.items()})
         handler_loop = loop or HandlerLoop(None)
         self._executor = Executor(self._threads, handler_loop, self.link)
         self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
@@ -197,12 +210,14 @@ class Worker(Caller):
             raise
         return self
 
-    def stop(self, timeout: float = STOP_PATIENCE) -> None:
+    def stop(self, timeout: float = STOP_PATIENCE) -> StopReport:
         """Finishes one window of messages, hands the entities back to the node and ends.
 
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
         An entity whose handler is not done then loses its state. Large states that are on their way
         to the node extend the time, and so do tells that wait for credit from a live node.
+
+        It logs and returns what was abandoned or lost, and raises nothing for that.
         """
         if self.link.runs():
             parted = blocking.Event()
@@ -215,6 +230,10 @@ class Worker(Caller):
             self.link.stop()
         if self._executor is not None:
             self._executor.close()
+            before, self._report = self._report, self._protocol.losses.report()
+            if self._report != before:
+                LOG.error("%s", self._report)
+        return self._report
 
     def _wait_for_states(self, parted: blocking.Event, patience: float) -> bool:
         parts = self._protocol.turns.parts
@@ -225,8 +244,13 @@ class Worker(Caller):
             if parts.progress == before:
                 return False
 
-    def run(self, timeout: float = 5.0) -> None:
-        """Runs until Ctrl-C or SIGTERM. Only the main thread hears of these."""
+    def run(self, timeout: float = 5.0, *, stop_timeout: float = STOP_PATIENCE,
+            fail_on_lost_state: bool = True) -> None:
+        """Runs until Ctrl-C or SIGTERM, and then calls `stop(stop_timeout)`.
+
+        Only the main thread hears of signals. There, a stop that is not clean raises SystemExit(6).
+        """
+        checks.milliseconds("stop_timeout", stop_timeout)
         hears = threading.current_thread() is threading.main_thread()
         before = signal.signal(signal.SIGTERM, _interrupt) if hears else None
         try:
@@ -236,12 +260,20 @@ class Worker(Caller):
         except KeyboardInterrupt:
             pass
         finally:
-            self.stop()
+            report = self.stop(stop_timeout)
             if hears:
                 signal.signal(signal.SIGTERM, before)
+        if hears and (report.abandoned or (fail_on_lost_state and report.lost_states)):
+            raise SystemExit(EXIT_CODE)
 
-    async def serve(self, timeout: float = 5.0) -> None:
-        """`run` for asyncio, with `async def` handlers on the caller's loop; cancel it to stop."""
+    async def serve(self, timeout: float = 5.0, *, stop_timeout: float = STOP_PATIENCE,
+                    fail_on_lost_state: bool = False) -> None:
+        """`run` for asyncio, with `async def` handlers on the caller's loop; cancel it to stop.
+
+        It fails with UncleanStop, because SystemExit would end the loop's other tasks. By default
+        lost states are only logged: programs since 0.1.0 expect CancelledError then.
+        """
+        checks.milliseconds("stop_timeout", stop_timeout)
         self._check_unused()
         self._serving_on = HandlerLoop(asyncio.get_running_loop())
         # Not the loop's default executor, which stuck handlers may have filled.
@@ -252,11 +284,15 @@ class Worker(Caller):
             await asyncio.Event().wait()
         finally:
             self.link.stop_waiting()
-            stopped = control.submit(self.stop)
+            stopped = control.submit(self.stop, stop_timeout)
             closed = control.submit(self._serving_on.close)  # also if `start` never ran
             control.stop()
             await asyncio.shield(asyncio.wrap_future(closed))
-            stopped.result()
+            report = stopped.result()
+            if report.abandoned or (fail_on_lost_state and report.lost_states):
+                error = UncleanStop(str(report))
+                error.report = report
+                raise error from None
 
     def answer(self, envelope: bytes, epoch: int) -> None:
         """Sends a reply or error of the session `epoch`. Kept for programs written for 0.2.0."""

@@ -20,6 +20,7 @@ from .durable_activation import DurableActivation
 from .durable_context import DurableContext
 from .executor import Executor
 from .shard_delivery import ShardDelivery
+from .stop_report import Losses
 from .turn_delivery import TurnDelivery
 
 if TYPE_CHECKING:
@@ -78,6 +79,7 @@ class WorkerProtocol(Handler):
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self._node_has_all = False
+        self.losses = Losses()  # since it began to leave
         self._arrived = 0
         self._log_drops_at = 0.0
         # A session uses one of them, but handlers of an earlier session may still be running.
@@ -96,7 +98,7 @@ class WorkerProtocol(Handler):
         self.epoch = self.session.outbox.epoch
         for mode in self._modes:
             mode.session_lost()
-        self.given_back()
+        self.given_back({})
 
     def lease_renewed(self) -> None:
         for mode in self._modes:
@@ -105,8 +107,9 @@ class WorkerProtocol(Handler):
     def answers_drained(self) -> None:
         self.worker.link.call(self.lease_renewed)
 
-    def given_back(self) -> None:
+    def given_back(self, lost_states: dict[str, int]) -> None:
         if self._left is not None:
+            self.losses.without_host.update(lost_states)
             self._node_has_all = True
             self.idle()
 

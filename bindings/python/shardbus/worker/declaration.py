@@ -1,0 +1,71 @@
+"""What a worker tells a node about its process and its code (WORKERS.md)."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import socket
+from collections.abc import Mapping
+from typing import Any
+
+from .. import behaviour, wire
+from .binding import EntityClass
+from .placement import Placement
+
+MAX_HANDLERS = 1024
+_HOST_BYTES = 100  # leaves room for the process id
+_FEATURE_OF = {"persistence": wire.DURABLE, "remember": wire.DURABLE,
+               "max_concurrency": wire.CALLS, "redelivery": wire.WORKERS,
+               "on_dead_letter": wire.WORKERS, "several roles": wire.WORKERS}
+
+
+def process(addresses: int, max_pause_ms: int) -> dict[str, Any]:
+    from .. import __version__  # which is set after this module is imported
+
+    host = socket.gethostname().encode(errors="replace")[:_HOST_BYTES].decode(errors="ignore")
+    return {"id": f"{host}:{os.getpid()}", "language": "python", "package": __version__,
+            "addresses": addresses, "max_pause_ms": max_pause_ms}
+
+
+def behaviour_of(kind: EntityClass) -> dict[str, Any]:
+    """Adds to the type's settings the keys that an older node may safely ignore."""
+    keys = dict(kind.behaviour)
+    if kind.durable:
+        keys["version"] = kind.version
+    if (handlers := _handlers(kind)) is not None:
+        keys["handlers"] = handlers
+    return keys
+
+
+def needs(classes: Mapping[str, EntityClass], placements: Mapping[str, Placement],
+          max_pause_ms: int) -> tuple[tuple[str, str], ...]:
+    """Returns each feature with the settings that rule out a node without it."""
+    found: dict[str, list[str]] = {wire.DURABLE: [], wire.LIFECYCLE: [], wire.CALLS: [],
+                                   wire.WORKERS: ["max_pause"] if max_pause_ms else []}
+    for name, kind in classes.items():
+        used = behaviour.describe(kind.behaviour) + placements[name].unknown_to_old_nodes()
+        if used:
+            found[wire.LIFECYCLE].append(f"{name} ({', '.join(used)})")
+        for option in used:
+            if option in _FEATURE_OF:
+                found[_FEATURE_OF[option]].append(f"{name} ({option})")
+    return tuple((feature, ", ".join(settings)) for feature, settings in found.items())
+
+
+def _handlers(kind: EntityClass) -> list[str] | None:
+    """None if they cannot be listed. Handlers are looked up on the class, so by its metaclass."""
+    if any(hook in vars(meta) for meta in inspect.getmro(type(kind.cls))
+           if meta not in (type, object) for hook in ("__getattr__", "__getattribute__")):
+        return None
+    members = {name: member for base in reversed(kind.cls.__mro__)
+               for name, member in vars(base).items()}
+    names = sorted(name for name, member in members.items()
+                   if kind.may_name_handler(name) and len(name.encode()) <= wire.METHOD_BYTES
+                   and _may_be_method(member))
+    return names if len(names) <= MAX_HANDLERS else None
+
+
+def _may_be_method(member: object) -> bool:
+    """Does not touch the member, which may be a lazy proxy. A name too many is only refused."""
+    form = type(member)
+    return callable(member) or (hasattr(form, "__get__") and not issubclass(form, property))

@@ -1,0 +1,66 @@
+"""What a worker could not finish or hand over when it stopped."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Iterable, Mapping
+
+from ..error_table import Stopped
+from .activation import Activation
+from .turn import Slot, Turn
+
+EXIT_CODE = 6  # that of shardbusd, for the same reasons
+_MAX_NAMED = 20
+
+
+@dataclasses.dataclass(frozen=True)
+class StopReport:
+    """The result of `Worker.stop`."""
+
+    abandoned: tuple[str, ...] = ()  # handlers and hooks that still ran, as "TYPE 'ID' METHOD"
+    lost_states: Mapping[str, int] = dataclasses.field(default_factory=dict)  # in memory, by type
+
+    @property
+    def clean(self) -> bool:
+        return not (self.abandoned or self.lost_states)
+
+    def __str__(self) -> str:
+        parts = []
+        if self.abandoned:
+            parts.append(f"abandoned {len(self.abandoned)} running handler(s) "
+                         f"({', '.join(self.abandoned[:_MAX_NAMED])}); give it more time with "
+                         "stop(timeout=...), run(stop_timeout=...) or --stop-timeout")
+        if self.lost_states:
+            counts = ", ".join(f"{count} of {name}" for name, count in self.lost_states.items())
+            parts.append(f"lost in-memory states ({counts}); keep another worker running to take "
+                         "them, or give the type persistence")
+        return "the stopping worker " + (". It also ".join(parts) or "handed everything over")
+
+
+class UncleanStop(Stopped):
+    """Raised by `Worker.serve` in place of its cancellation. `report` says what was lost."""
+
+    report = StopReport()
+
+
+class Losses:
+    """Counts each loss once, however often it is seen. Only the link's thread adds to it."""
+
+    def __init__(self) -> None:
+        self.without_host: dict[str, int] = {}  # states that the node could give to nobody
+        self._handlers: dict[Turn, str] = {}
+        self._unsaved: set[Activation] = set()
+
+    def add(self, slot: Slot, running: Iterable[Turn]) -> None:
+        """The entity ends without being handed over."""
+        for turn in running:
+            step = turn.method or ("deactivation" if turn.reason else "activation")
+            self._handlers[turn] = f"{slot.activation} {step}"
+        if slot.activation.has_state_to_lose and not slot.dormant:
+            self._unsaved.add(slot.activation)
+
+    def report(self) -> StopReport:
+        states = collections.Counter(one.context.type for one in self._unsaved.copy())
+        states += collections.Counter(self.without_host)
+        return StopReport(tuple(sorted(self._handlers.values())), dict(states))
