@@ -19,7 +19,7 @@ BEFORE_VERSION = {
     "bindings/go/version.go": 'const Version = "',
     "bindings/java/README.md": MAVEN,
     "bindings/java/pom.xml": MAVEN,
-    "bindings/python/shardbus/__init__.py": '__version__ = "',
+    "bindings/python/shardbus/version.py": '__version__ = "',
     "bindings/typescript/README.md": "PATH/TO/shardbus-",
     "bindings/typescript/package.json": '"version": "',
 }

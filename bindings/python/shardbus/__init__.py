@@ -40,14 +40,13 @@ from .stored_messages import DeadLetter, Redelivery
 from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
+from .version import __version__ as __version__
 from .worker.worker import Context, ReplyPort, Worker, host
 
 if _typing.TYPE_CHECKING:  # a Map has the methods of a dict, and its field takes a dict too
     Map = dict
 else:
     from .values.map import Map
-
-__version__ = "0.3.0"
 
 _logging.getLogger("shardbus").addFilter(_escape_record)
 

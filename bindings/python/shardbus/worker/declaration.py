@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .. import behaviour, wire
+from ..version import __version__
 from .binding import EntityClass
 from .placement import Placement
 
@@ -20,8 +21,6 @@ _FEATURE_OF = {"persistence": wire.DURABLE, "remember": wire.DURABLE,
 
 
 def process(addresses: int, max_pause_ms: int) -> dict[str, Any]:
-    from .. import __version__  # which is set after this module is imported
-
     host = socket.gethostname().encode(errors="replace")[:_HOST_BYTES].decode(errors="ignore")
     return {"id": f"{host}:{os.getpid()}", "language": "python", "package": __version__,
             "addresses": addresses, "max_pause_ms": max_pause_ms}
