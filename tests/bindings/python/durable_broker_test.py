@@ -168,7 +168,7 @@ def test_upgrades_and_failed_recoveries(lists, persistence):
     lists.classes = [variant(persistence, Upgraded, version=2)]
     assert lists.restart()("add", "new") == 10
     assert lists.restart()("get") == [*(f"{number} of 1" for number in range(9)), "new"]
-    refused(variant(persistence), "newer code")
+    refused(variant(persistence), "has version 2.*run the newer")
 
 
 def test_a_type_can_change_its_persistence(tmp_path):
