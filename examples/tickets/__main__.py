@@ -35,6 +35,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("cart")
     command.add_argument("--card", default="visa", help='the card "declined" is declined')
     commands.add_parser("order", help="print the order of a cart").add_argument("cart")
+    commands.add_parser("issue", help="print its tickets (release 2)").add_argument("cart")
     return parser.parse_args()
 
 
@@ -67,6 +68,8 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
     elif options.command == "checkout":
         office.checkout(options.cart, options.card)
         return print_order(office.wait_for_order(options.cart))
+    elif options.command == "issue":
+        print(*office.tickets(options.cart), sep="\n")
     else:
         return print_order(office.order(options.cart))
     return 0

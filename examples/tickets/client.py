@@ -10,6 +10,7 @@ import shardbus
 from .cart import Cart, CartState
 from .catalog import CATALOG_ID, Catalog
 from .order import Order, OrderState
+from .order_v2 import OrderV2
 from .show import Show, ShowState
 
 Hosted = TypeVar("Hosted")
@@ -39,6 +40,10 @@ class BoxOffice:
 
     def order(self, cart: str) -> OrderState:
         return self._entity(Order, cart).call.get()
+
+    def tickets(self, cart: str) -> list[str]:
+        """Needs a worker of release 2."""
+        return self._entity(OrderV2, cart).call.issue()
 
     def wait_for_order(self, cart: str) -> OrderState:
         """Returns the finished order, or the unfinished one after the timeout."""

@@ -1,22 +1,26 @@
 """An order takes the payment and then buys the seats, or gives the money back.
 
 Each step is a stored message that is committed with the state before it, so the order goes on
-after any crash. A step that was interrupted runs again, including its call to the payment service.
+after any crash. A step that was interrupted or has failed runs again with the same `message_id`,
+which is therefore the idempotency key of its call to the payment service.
 """
 
 import logging
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum
+from typing import TypeVar
 
 import shardbus
 
-from . import payments
+from . import payments, settings
 
-FIRST_RETRY_SECONDS = 0.2
-LONGEST_RETRY_SECONDS = 30
+# Without an answer the card may have been charged, so the order keeps asking, for hours.
+UNTIL_ANSWERED = shardbus.Redelivery(settings.PAYMENT_ATTEMPTS, backoff=0.2, max_backoff=10)
 
 log = logging.getLogger(__name__)
+Hosted = TypeVar("Hosted", bound=type)
 
 
 class Status(Enum):
@@ -27,6 +31,7 @@ class Status(Enum):
     CONFIRMED = "confirmed"
     DECLINED = "declined"
     REFUNDED = "refunded"
+    NEEDS_REVIEW = "needs review"
 
 
 @dataclass
@@ -42,7 +47,6 @@ class OrderState:
     card: str = ""  # a token of the payment service
     charge: int = 0  # its id at the payment service
     sold: dict[str, bool] = field(default_factory=dict)  # the answer of each show
-    retries: int = 0
 
     @property
     def total(self) -> Decimal:
@@ -50,11 +54,17 @@ class OrderState:
 
     @property
     def finished(self) -> bool:
-        return self.status in (Status.CONFIRMED, Status.DECLINED, Status.REFUNDED)
+        return self.status in (Status.CONFIRMED, Status.DECLINED, Status.REFUNDED,
+                               Status.NEEDS_REVIEW)
 
 
-@shardbus.host("order", shards=32, persistence="state", idle_timeout=300, slow_handler=None,
-               max_concurrency=64)  # on each broker, to protect the payment service
+def host_orders(version: int) -> Callable[[Hosted], Hosted]:
+    return shardbus.host("order", shards=32, persistence="state", version=version,
+                         idle_timeout=300, slow_handler=None,
+                         max_concurrency=64)  # on each broker, to protect the payment service
+
+
+@host_orders(version=1)
 class Order:
     state: OrderState
 
@@ -62,17 +72,15 @@ class Order:
         self.ctx = ctx
 
     def place(self, lines: dict[str, Line], card: str) -> None:
-        self.state = OrderState(Status.CHARGING, lines, card)
+        self.state.status, self.state.lines, self.state.card = Status.CHARGING, lines, card
         self._continue_with("charge")
 
-    async def charge(self, key: str = "") -> None:
-        key = key or self.ctx.message_id  # the same if a crash makes this step run again
+    @shardbus.redelivery(UNTIL_ANSWERED)
+    async def charge(self) -> None:
         try:
             self.state.charge = await self.ctx.blocking(
-                payments.charge, key, self.ctx.id, self.state.card, self.state.total)
-        except payments.NoAnswer as error:
-            # The card may have been charged, so giving up is not an option.
-            self._retry("charge", key, error)
+                payments.charge, self.ctx.message_id, self.ctx.id, self.state.card,
+                self.state.total)
         except payments.Declined:
             self.state.status = Status.DECLINED
             self._release_seats()
@@ -94,14 +102,17 @@ class Order:
             self._release_seats()
             self._continue_with("refund")
 
-    async def refund(self, key: str = "") -> None:
-        key = key or self.ctx.message_id
-        try:
-            await self.ctx.blocking(payments.refund, key, self.state.charge)
-        except payments.NoAnswer as error:
-            self._retry("refund", key, error)
-        else:
-            self.state.status = Status.REFUNDED
+    @shardbus.redelivery(UNTIL_ANSWERED)
+    async def refund(self) -> None:
+        await self.ctx.blocking(payments.refund, self.ctx.message_id, self.state.charge)
+        self.state.status = Status.REFUNDED
+
+    @shardbus.on_dead_letter
+    def step_given_up(self, letter: shardbus.DeadLetter) -> None:
+        """Only the payment service's ledger knows whether money has moved, so a person decides."""
+        log.error("order %s: %s was given up: %s", self.ctx.id, letter.method, letter.text)
+        if not self.state.finished:
+            self.state.status = Status.NEEDS_REVIEW
 
     @shardbus.read_only
     def get(self) -> OrderState:
@@ -113,11 +124,3 @@ class Order:
 
     def _continue_with(self, step: str) -> None:
         self.ctx.entity("order", self.ctx.id).tell(step)
-
-    def _retry(self, step: str, key: str, error: Exception) -> None:
-        """Runs the step again later. Raising would make its message a dead letter."""
-        delay = min(FIRST_RETRY_SECONDS * 2 ** self.state.retries, LONGEST_RETRY_SECONDS)
-        log.warning("order %s: %s failed (%s); next try in %g s", self.ctx.id, step, error, delay)
-        if delay < LONGEST_RETRY_SECONDS:
-            self.state.retries += 1
-        self.ctx.set_reminder("retry", delay, step, key)  # a new message, so it needs the old key

@@ -1,7 +1,7 @@
-"""Runs the shop's entities until Ctrl-C or SIGTERM: python3 -m tickets.worker [ADDRESS ...]"""
+"""Runs the shop's entities until Ctrl-C or SIGTERM."""
 
+import argparse
 import logging
-import sys
 
 import shardbus
 
@@ -9,8 +9,16 @@ from . import settings
 from .cart import Cart
 from .catalog import Catalog
 from .order import Order
+from .order_v2 import OrderV2, RolledBackOrder
 from .show import Show
 
+RELEASES = {"1": Order, "2": OrderV2, "rollback": RolledBackOrder}
+
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(prog="python3 -m tickets.worker", description=__doc__)
+    parser.add_argument("addresses", nargs="*", default=settings.NODES, metavar="ADDRESS")
+    parser.add_argument("--release", choices=RELEASES, default="1", help="default: %(default)s")
+    options = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    shardbus.Worker(sys.argv[1:] or settings.NODES, [Cart, Catalog, Order, Show]).run(timeout=60)
+    classes = [Cart, Catalog, RELEASES[options.release], Show]
+    shardbus.Worker(options.addresses, classes).run(timeout=60, stop_timeout=30)

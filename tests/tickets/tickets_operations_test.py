@@ -1,0 +1,130 @@
+"""The ticket shop through the deployments of its README, and an outage of the payment service."""
+
+import collections
+import contextlib
+import itertools
+import time
+
+import msgpack
+import pytest
+from fleet import stop
+from postgres import Postgres
+from provider import Provider
+from shop import Shop
+from tickets.order import Status
+from tickets.payment_service import Fault
+from waiting import wait_until
+
+pytestmark = pytest.mark.full
+OUTAGE_SECONDS, KILLS = 20, 4
+
+
+class FailingProvider(Provider):
+    """While it is `down`, it answers nothing, but acts on every second request of an order."""
+
+    def __init__(self):
+        super().__init__(seed=0)
+        self.down, self.failed_at = False, []
+        self.keys = collections.defaultdict(set)
+
+    def fault(self, request):
+        if not self.down:
+            return None
+        self.failed_at.append(time.monotonic())
+        self._attempts[request["reference"]] += 1
+        return Fault.ERROR if self._attempts[request["reference"]] % 2 else Fault.LOST_RESPONSE
+
+    def apply(self, path, key, request):
+        self.keys[request["reference"]].add(key)
+        return super().apply(path, key, request)
+
+
+@pytest.fixture(name="shop", params=["a", "abc"], ids=["one", "three"])
+def fixture_shop(request, tmp_path):
+    with contextlib.ExitStack() as stack:
+        store = (f"sqlite:{tmp_path}/db" if request.param == "a"
+                 else stack.enter_context(Postgres()).url)
+        shop = stack.enter_context(Shop(store, stack.enter_context(FailingProvider()), tmp_path))
+        shop.start(*request.param)
+        yield shop
+
+
+def start_canary(shop):
+    canary = shop.join("2")
+    wait_until(lambda: shop.stored_state("order", shop.visits[-1].cart)["state_version"] == 2,
+               "the canary has stored an order")
+    return canary
+
+
+def check_tickets(shop, visits):
+    for visit in visits:
+        ((show, (seat,)),) = visit.seats.items()
+        assert shop.office.tickets(visit.cart) == [f"{show}/{seat}/{visit.cart}"]
+
+
+def test_a_canary_its_restart_and_the_rollout(shop):
+    old = [shop.join() for _ in range(3)]
+    with shop.under_load() as progress:
+        canary = start_canary(shop)
+        check_tickets(shop, shop.visits[:10])  # orders of release 1
+        progress()
+        stop(canary)
+        waiting = shop.client.entity("order", shop.visits[0].cart).ask_future("get", timeout=120)
+        wait_until(shop.waiting, "an order waits for the canary")
+        new = [start_canary(shop)]
+        assert waiting.result()["status"] == "confirmed"
+        for worker in old:
+            progress()
+            new.append(shop.join("2"))
+            stop(worker)
+        shop.wait_even("order", new, 32)
+    check_tickets(shop, shop.visits)
+    shop.audit()
+
+
+def test_a_rollback(shop):
+    shop.join()
+    with shop.under_load() as progress:
+        canary = start_canary(shop)
+        progress()
+        shop.join("rollback")
+        stop(canary)
+    later = list(itertools.islice(shop.checkouts(), 20))
+    for buyer in later:
+        shop.finish(buyer)
+    shop.audit()
+    issued = {visit.cart for visit in shop.visits
+              if msgpack.unpackb(shop.stored_state("order", visit.cart)["state"]).get("tickets")}
+    assert issued and issued.isdisjoint(buyer.visit.cart for buyer in later)
+
+
+def test_each_order_is_charged_once_through_an_outage_and_kills(shop):
+    workers, provider = [shop.join() for _ in range(3)], shop.provider
+    provider.down, placed, checkouts = True, [], shop.checkouts()
+    for kill in range(1, KILLS + 1):
+        shop.wait_even("order", workers, 32)
+        placed += itertools.islice(checkouts, 15)
+        with provider.withholding(placed[-1].visit.cart) as charged:
+            wait_until(charged.is_set, "a worker waits for the answer to a charge")
+            rows = shop.workers()
+            workers.sort(key=lambda one, rows=rows: rows[one.process.pid]["running"])
+            workers.pop().close()
+        workers.append(shop.join())
+        due = provider.failed_at[0] + OUTAGE_SECONDS * kill / KILLS
+        wait_until(lambda due=due: provider.failed_at[-1] >= due, "the orders keep trying")
+    provider.down = False
+    for buyer in placed:
+        shop.finish(buyer)
+        (key,) = provider.keys[buyer.visit.cart]
+        assert key.startswith(f"order/{buyer.visit.cart}/")
+    shop.audit()
+
+
+def test_an_order_needs_review_after_its_last_attempt(shop):
+    shop.join(TICKETS_PAYMENT_ATTEMPTS="3")
+    shop.provider.down = True
+    buyer = next(shop.checkouts())
+    buyer.wait()
+    assert buyer.visit.status is Status.NEEDS_REVIEW
+    assert len(shop.provider.failed_at) == 3
+    assert [letter["method"] for letter in shop.dead_letters()] == ["charge"]
