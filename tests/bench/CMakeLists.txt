@@ -52,6 +52,10 @@ if(TARGET shardbus_tools)
                        NEEDS shardbusd shardbusctl)
   shardbus_python_test(bench wallet_languages SCRIPT wallet/run_test.py FULL
                        NEEDS shardbusd shardbusctl)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    shardbus_command_test(bench added_workers COMMAND ${SHARDBUS_PYTHON} added_workers.py
+                          NEEDS shardbusd shardbusctl FULL ALONE COST 20)
+  endif()
   shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
 endif()
 
