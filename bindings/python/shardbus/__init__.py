@@ -27,24 +27,26 @@ from .errors import Refusal, ShardbusError, error_from_code
 from .client.events import AsyncEventSubscription, EventSubscription
 from .hotkeys.flights import ReadCacheStats
 from .hashing import shard_of
-from .marks import batch, cancellable, on_activate, on_deactivate, read_only, reentrant
+from .marks import (batch, cancellable, on_activate, on_deactivate, on_dead_letter, read_only,
+                    redelivery, reentrant)
 from .worker.message_identity import CallingEntity
 from .worker.placement import RebalancePolicy
 from .printable import escape_record as _escape_record
 from .hotkeys.read_cache import ReadCache, SingleFlight
 from .client.retry import RetryPolicy
 from .hotkeys.split_key import CommutativeKey, PartialWrite, ReplicatedKey
+from .worker.stop_report import StopReport, UncleanStop
+from .stored_messages import DeadLetter, Redelivery
 from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
+from .version import __version__ as __version__
 from .worker.worker import Context, ReplyPort, Worker, host
 
 if _typing.TYPE_CHECKING:  # a Map has the methods of a dict, and its field takes a dict too
     Map = dict
 else:
     from .values.map import Map
-
-__version__ = "0.3.0"
 
 _logging.getLogger("shardbus").addFilter(_escape_record)
 
@@ -58,5 +60,6 @@ __all__ = [
     "CachedEntity", "CommutativeKey", "CopyPlacement", "PartialWrite", "ReadCache",
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
     "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
+    "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]
