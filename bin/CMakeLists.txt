@@ -21,7 +21,8 @@ shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/call
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
-                      ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp)
+                      ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp
+                      ctl/problems.cpp ctl/workers/report.cpp)
 
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
@@ -42,7 +43,7 @@ target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
                ctl/partitions.cpp ctl/shard_argument.cpp
                ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
-               ctl/bench/curve.cpp
+               ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp

@@ -14,6 +14,7 @@
 #include "common/redact.hpp"
 #include "common/words.hpp"
 #include "ctl/bench/bench.hpp"
+#include "ctl/command_groups.hpp"
 #include "ctl/commands.hpp"
 #include "ctl/keygen.hpp"
 #include "ctl/keys/command.hpp"
@@ -157,6 +158,7 @@ int run(int count, char** arguments) {
     add_keys(app, globals);
     add_keygen(app, globals);
     bench::add_bench(app, globals);
+    group_commands(app);
     relax_choices(app);
     app.require_subcommand(1);
     app.footer(footer());

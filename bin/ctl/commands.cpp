@@ -14,7 +14,9 @@
 #include "ctl/inspect.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
+#include "ctl/status.hpp"
 #include "ctl/traffic.hpp"
+#include "ctl/workers/command.hpp"
 
 namespace shardbusctl {
 
@@ -30,19 +32,6 @@ namespace {
 template <class Arguments, class Run>
 void on_parsed(CLI::App& command, std::shared_ptr<Arguments> arguments, Run run) {
   command.callback([arguments = std::move(arguments), run] { run(*arguments); });
-}
-
-void add_status(CLI::App& app, const Globals& globals) {
-  struct Arguments {
-    std::string node;
-  };
-  auto arguments = std::make_shared<Arguments>();
-  CLI::App& command = add_command(app, "status", "What one node knows and does.");
-  command.add_option("NODE", arguments->node, "Name of the node; default: the one contacted.");
-  on_parsed(command, arguments, [&globals](const Arguments& given) {
-    Session session(globals);
-    print(globals, session.ask_node(given.node, "status", nullptr), &render_status);
-  });
 }
 
 void add_members(CLI::App& app, const Globals& globals) {
@@ -374,6 +363,7 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, milliseconds& 
 void add_commands(CLI::App& app, const Globals& globals) {
   add_status(app, globals);
   add_members(app, globals);
+  add_workers(app, globals);
   add_shards(app, globals);
   add_where(app, globals);
   add_tell(app, globals);

@@ -19,6 +19,9 @@ using shardbus::Status;
 // How long nobody has to hear that there is no connection yet.
 constexpr milliseconds kQuietWait{1000};
 
+// How a node's no_such_type tells a type that has lost its hosts from one that it never knew.
+constexpr const char* kNoWorkerHosts = "no worker hosts ";
+
 Exit exit_of(const Status& status) {
   switch (status.code()) {
     case Errc::unreachable:
@@ -41,6 +44,8 @@ std::string way_out(const Status& status) {
       return "check that shardbusd runs there, and that this is its listen port, not that for "
              "peers or gossip; name other nodes with --node";
     case Errc::no_such_type:
+      if (status.text().find(kNoWorkerHosts) != std::string::npos)
+        return "`shardbusctl workers` lists the workers that are attached";
       return "`shardbusctl shards` lists the entity types";
     case Errc::no_such_node:
       return "`shardbusctl members` lists the names of the nodes";
@@ -121,6 +126,14 @@ void fail_no_such_type(Session& session, const std::string& type) {
     fail(Status(Errc::not_ready,
                 "it does not know the type " + type + ", and " + status.value("why", "")));
   }
+  // A type that only the store knows has no shards either.
+  if (!status.empty()) {
+    const auto report =
+        session.try_ask({kNodeType, "", "workers", kNilPayload}, session.globals().timeout);
+    for (const Json& unhosted : report ? report->at("unhosted") : Json::array()) {
+      if (unhosted == type) fail(Status(Errc::no_such_type, kNoWorkerHosts + type + "; start one"));
+    }
+  }
   fail(Status(Errc::no_such_type, type));
 }
 
@@ -187,6 +200,16 @@ shardbus::Result<Json> Session::try_ask(const shardbus::Outgoing& message, milli
   const auto reply = via_->ask_and_wait(message, timeout);
   if (!reply) return reply.error();
   return msgpack_to_json(*reply);
+}
+
+std::future<shardbus::Result<Json>> Session::start_ask(const shardbus::Outgoing& message) {
+  auto promise = std::make_shared<std::promise<shardbus::Result<Json>>>();
+  auto future = promise->get_future();
+  via_->ask(message, globals_.timeout, [promise](const shardbus::ReplyView& reply) {
+    if (reply.ok()) return promise->set_value(msgpack_to_json(reply.payload));
+    promise->set_value(Status(reply.error, std::string(reply.text)));
+  });
+  return future;
 }
 
 Json Session::ask(const shardbus::Outgoing& message, milliseconds timeout) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <future>
 #include <optional>
 #include <shardbus/client.hpp>
 #include <string>
@@ -17,6 +18,7 @@ using std::chrono::milliseconds;
 
 // The entity type under which nodes answer questions about themselves and their cluster.
 inline constexpr const char* kNodeType = "$node";
+inline constexpr std::string_view kNilPayload = "\xc0";
 
 struct Globals {
   std::vector<std::string> nodes;
@@ -46,7 +48,7 @@ void print_failure(const Failure& failure, bool json);
 
 // A client of one node of the cluster: answers about the cluster come from the node that was asked.
 //
-// Errors: all calls end the command by a Failure, except try_ask().
+// Errors: all calls end the command by a Failure, except those that give a Result.
 class Session {
  public:
   explicit Session(const Globals& globals);
@@ -54,6 +56,7 @@ class Session {
   // An administrative ask: to the node contacted if `node` is empty.
   Json ask_node(const std::string& node, std::string_view method, const Json& arguments);
   shardbus::Result<Json> try_ask(const shardbus::Outgoing& message, milliseconds timeout);
+  std::future<shardbus::Result<Json>> start_ask(const shardbus::Outgoing& message);
   Json ask(const shardbus::Outgoing& message, milliseconds timeout);
   shardbus::Result<std::string> ask_bytes(const shardbus::Outgoing& message) {
     return via_->ask_and_wait(message, globals_.timeout);

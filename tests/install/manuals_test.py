@@ -54,7 +54,7 @@ def help_pages(*words):
     """Yields the words and the --help of a command, and of each below it."""
     text = run(BIN / words[0], *words[1:], "--help")
     yield words, text
-    table = text.partition("\nSubcommands:\n")[2].partition("\n\n")[0]
+    table = "".join(re.findall(r"^(?:Subcommands|Commands .*):\n((?:.+\n)+)", text, re.M))
     for name in re.findall(r"^  (\S+)", table, re.M):
         yield from help_pages(*words, name)
 

@@ -47,13 +47,17 @@ class Command:
     usage: str
     positionals: list[Argument] = field(default_factory=list)
     options: list[Argument] = field(default_factory=list)
-    subcommands: list[Command] = field(default_factory=list)
+    groups: dict[str, list[Command]] = field(default_factory=dict)
     exit_codes: list[tuple[str, str]] = field(default_factory=list)
     footer: list[str] = field(default_factory=list)
 
     @property
     def name(self) -> str:
         return " ".join(self.words)
+
+    @property
+    def subcommands(self) -> list[Command]:
+        return [command for group in self.groups.values() for command in group]
 
     def walk(self) -> Iterator[Command]:
         yield self
@@ -113,9 +117,10 @@ def read_command(program: Path, *subcommand: str) -> Command:
         title, _, table = paragraph.partition("\n")
         if title == "Exit codes:":
             command.exit_codes = re.findall(r"^  (\d+) +(.*)", table, re.M)
-        elif title == "Subcommands:":
-            command.subcommands = [read_command(program, *subcommand, re.split("[, ]", left)[0])
-                                   for left, _ in rows(table, column)]
+        elif title == "Subcommands:" or re.fullmatch("Commands .*:", title):
+            group = [read_command(program, *subcommand, re.split("[, ]", left)[0])
+                     for left, _ in rows(table, column)]
+            command.groups[title.removesuffix(":")] = group
         elif title == "Positionals:":
             command.positionals = [parse_argument(*row) for row in rows(table, column)]
         elif title.endswith(":") and table.startswith("  -"):

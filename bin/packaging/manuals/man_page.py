@@ -63,11 +63,10 @@ def render(program: Command, version: str, date: str, see_also: list[str]) -> st
              ".SH DESCRIPTION", f"{bold(program.name)}: {escape(program.summary)}.",
              *footer(program),
              ".SH OPTIONS", *map(argument_item, program.positionals + program.options)]
-    _, *subcommands = program.walk()
-    if subcommands:
-        lines.append(".SH COMMANDS")
-    for command in subcommands:
-        lines += subcommand_section(command)
+    for title, group in program.groups.items():
+        lines.append(f'.SH "{title.upper()}"')
+        for command in (below for one in group for below in one.walk()):
+            lines += subcommand_section(command)
     lines += ['.SH "EXIT STATUS"', *(item(bold(code), text) for code, text in program.exit_codes),
               ".SH FILES", *(item(bold(path), text) for path, text in FILES.items()),
               '.SH "SEE ALSO"', ", ".join(f"{bold(name)}(1)" for name in see_also)]

@@ -1,0 +1,73 @@
+#include "ctl/status.hpp"
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "ctl/id_text.hpp"
+#include "ctl/operate.hpp"
+#include "ctl/problems.hpp"
+#include "ctl/render.hpp"
+
+namespace shardbusctl {
+namespace {
+
+// A store's status always fits the first part of the reply.
+struct FirstPart {
+  std::string data;
+  MSGPACK_DEFINE_MAP(data)
+};
+
+Problems not_checked(const std::string& what, const shardbus::Status& error) {
+  if (error.code() == shardbus::Errc::no_such_method) return {};
+  return {what + " could not be checked: " + printable(error.message())};
+}
+
+Problems check_store(Session& session, const std::string& node) {
+  const auto reply = session.ask_bytes({kNodeType, node, "store_status", kNilPayload});
+  if (!reply) return not_checked("The store", reply.error());
+  const Json store = msgpack_to_json(shardbus::unpack<FirstPart>(*reply).value().data).value();
+  if (store.at("available") == true) return {};
+  return {"The store is unavailable: " + cell(store.at("last_error"))};
+}
+
+Problems check_workers(Session& session, const std::string& node) {
+  const auto report =
+      session.try_ask({kNodeType, node, "workers", kNilPayload}, session.globals().timeout);
+  return report ? application_problems(*report) : not_checked("The workers", report.error());
+}
+
+// A further ask that fails becomes a problem, so that it cannot change the exit code.
+Problems all_problems(Session& session, const std::string& node, const Json& status) {
+  Problems all = node_problems(status);
+  const auto add = [&all](const Problems& more) {
+    all.insert(all.end(), more.begin(), more.end());
+  };
+  // Only a node with a store has this gauge.
+  if (status.value("counters", Json::object()).contains("leases")) add(check_store(session, node));
+  // These releases would audit the unknown method as a denial, if the client may only monitor.
+  const std::string version = status.value("version", "");
+  const bool older = version.starts_with("0.1.") || version.starts_with("0.2.");
+  if (!older && status.value("members", 0) > 0) add(check_workers(session, node));
+  return all;
+}
+
+}  // namespace
+
+void add_status(CLI::App& app, const Globals& globals) {
+  auto node = std::make_shared<std::string>();
+  CLI::App& command = add_command(app, "status", "What is wrong, and all that one node knows.");
+  command.add_option("NODE", *node, "Name of the node; default: the one contacted.");
+  command.callback([&globals, node] {
+    Session session(globals);
+    Json status = session.ask_node(*node, "status", nullptr);
+    const Problems problems = all_problems(session, *node, status);
+    status["problems"] = problems;
+    print(globals, status, [&](const Json&) {
+      const std::string ok = "OK: " + cell(status.at("node")) + " is ready and sees no problem\n";
+      return (problems.empty() ? ok : render_problems(problems)) + "\n" + render_status(status);
+    });
+  });
+}
+
+}  // namespace shardbusctl

@@ -1,0 +1,21 @@
+// The members' replies to `workers` or `failures` as one report. The functions are pure.
+#pragma once
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "ctl/payload_json.hpp"
+
+namespace shardbusctl {
+
+using MemberReplies = std::map<std::string, shardbus::Result<Json>>;
+
+// Both give each row its `node`, and list the members that gave an error under `missing`.
+Json join_workers(const MemberReplies& replies);
+Json join_failures(const MemberReplies& replies);
+
+std::string render_workers(const Json& report);
+std::string render_failures(const Json& report);
+
+}  // namespace shardbusctl
