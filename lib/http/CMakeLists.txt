@@ -26,6 +26,7 @@ set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 # libshardbus does not export its address parser.
 add_library(shardbus_http SHARED collector.cpp console_api.cpp endpoint.cpp health.cpp listener.cpp
             metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp otlp_exporter.cpp
+            application_data.cpp preview.cpp worker_metrics.cpp
             protocol.cpp server.cpp text.cpp token.cpp ../transport/endpoint.cpp
             ../transport/ip_address.cpp ${console_source})
 add_library(shardbus::http ALIAS shardbus_http)

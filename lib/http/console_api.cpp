@@ -12,8 +12,8 @@ namespace shardbus::http {
 namespace {
 
 // None of these changes anything, starts an entity or reveals its state.
-constexpr std::array<std::string_view, 8> kPassedQueries{"status", "members", "owners", "where",
-                                                         "moves",  "history", "stats",  "entity"};
+constexpr std::array<std::string_view, 9> kPassedQueries{
+    "status", "members", "owners", "where", "moves", "history", "stats", "entity", "workers"};
 
 std::optional<std::string> parameter(const Request& request, const std::string& name) {
   const auto found = request.parameters.find(name);
@@ -90,9 +90,21 @@ void encode_bytes(Json& value) {
   if (as_utf8(bytes) != bytes) value = Json::object({{"$bin", to_hex(bytes)}});
 }
 
-Json run_query(const NodeQueries& node, const std::string& query, const Request& request) {
+Json run_query(const NodeQueries& node, const std::string& query, const Request& request,
+               Access access) {
   const std::string name = parameter(request, "node").value_or("");
   if (query == "store_status") return node.store_status(name).value();
+  if (query == "access") return {{"admin", access == Access::admin}};
+  const ApplicationData data(node, name, access);
+  if (query == "failures") return data.failures();
+  if (query == "dead_letters") {
+    const std::string after = parameter(request, "after").value_or("0");
+    return data.dead_letters(whole_number<std::uint64_t>("after", after, 10));
+  }
+  if (query == "state") {
+    const Json entity = arguments_of(request);
+    return data.state(entity.value("type", ""), entity.value("id", ""));
+  }
   if (query == "traffic") {
     const TrafficQuery limits{number_parameter(request, "keys", 10),
                               number_parameter(request, "shards", 10)};
@@ -109,6 +121,8 @@ int http_status_of(Errc code) {
     case Errc::decode_failed:
     case Errc::too_large:
       return 400;
+    case Errc::not_authorised:
+      return 403;
     case Errc::no_such_method:
     case Errc::no_such_node:
     case Errc::no_such_type:
@@ -121,11 +135,12 @@ int http_status_of(Errc code) {
 
 }  // namespace
 
-Response answer_console(const NodeQueries& node, const std::string& query, const Request& request) {
+Response answer_console(const NodeQueries& node, const std::string& query, const Request& request,
+                        Access access) {
   Response response{200, {}, "application/json"};
   Json body;
   try {
-    body = run_query(node, query, request);
+    body = run_query(node, query, request, access);
   } catch (const ResultError& thrown) {
     const Status& error = thrown.status();
     const std::string_view sentence = error_info(error.code()).sentence;

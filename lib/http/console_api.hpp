@@ -3,12 +3,14 @@
 
 #include <string>
 
+#include "http/application_data.hpp"
 #include "http/exchange.hpp"
 #include "http/node_queries.hpp"
 
 namespace shardbus::http {
 
 // `query`: what follows "/api/" in the path.
-Response answer_console(const NodeQueries& node, const std::string& query, const Request& request);
+Response answer_console(const NodeQueries& node, const std::string& query, const Request& request,
+                        Access access);
 
 }  // namespace shardbus::http

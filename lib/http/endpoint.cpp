@@ -95,7 +95,8 @@ class HttpEndpoint::Impl {
       if (!page) return verdict(page.error().message());
       return {200, std::move(*page), "text/plain; version=0.0.4; charset=utf-8"};
     }
-    if (path.starts_with("/api/")) return http::answer_console(node_, path.substr(5), request);
+    if (path.starts_with("/api/"))
+      return http::answer_console(node_, path.substr(5), request, http::Access::monitor);
     return console_file(path);
   }
 

@@ -4,6 +4,7 @@
 
 #include "http/health.hpp"
 #include "http/metrics_page.hpp"
+#include "http/worker_metrics.hpp"
 
 namespace shardbus::http {
 
@@ -155,11 +156,14 @@ Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExpo
   if (!meters) return meters.error();
   const Result<Json> traffic = node.ask("", "traffic", {{"keys", 1}, {"shards", kShardSeries}});
   if (!traffic) return traffic.error();
+  const Result<Json> workers = node.ask("", "workers");
+  if (!workers) return workers.error();
   MetricsPage page({{"cluster", status->at("cluster")}, {"node", status->at("node")}});
   add_status(page, *status);
   add_counters(page, status->at("counters"), meters->at("totals"));
   add_meters(page, *meters);
   add_traffic(page, *traffic);
+  add_workers(page, *workers, meters->at("types"));
   if (const Result<Json> store = node.store_status("")) add_store(page, *store, *meters);
   if (const auto cluster = node.traffic({.keys = 0, .shards = 1})) add_cluster(page, *cluster);
   if (exporter) {

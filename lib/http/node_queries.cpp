@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "shardbus/codec.hpp"
+
 namespace shardbus::http {
 
 namespace {
@@ -50,8 +52,14 @@ class BoundedMessenger final : public Messenger {
       std::make_shared<std::atomic<std::uint32_t>>(0);
 };
 
-template <class Bytes>
-Result<Json> parse_reply(const Bytes& bytes) {
+struct StorePart {
+  std::uint64_t transfer = 0;
+  std::uint64_t size = 0;
+  std::string data;
+  MSGPACK_DEFINE_MAP(transfer, size, data)
+};
+
+Result<Json> parse_reply(const std::string& bytes) {
   Json parsed = Json::from_msgpack(bytes.begin(), bytes.end(), true, false);
   if (parsed.is_discarded()) return Status(Errc::decode_failed, "the node's reply is not msgpack");
   return parsed;
@@ -62,20 +70,44 @@ Result<Json> parse_reply(const Bytes& bytes) {
 NodeQueries::NodeQueries(std::shared_ptr<Messenger> via)
     : via_(std::make_shared<BoundedMessenger>(std::move(via))) {}
 
-Result<Json> NodeQueries::ask(const std::string& node, const std::string& method,
-                              const Json& arguments, milliseconds timeout) const {
+Result<std::string> NodeQueries::ask_bytes(const std::string& node, const std::string& method,
+                                           const Json& arguments, milliseconds timeout) const {
   std::string payload;
   Json::to_msgpack(arguments, payload);
-  const auto reply = via_->ask_and_wait({"$node", node, method, payload}, timeout);
+  return via_->ask_and_wait({"$node", node, method, payload}, timeout);
+}
+
+Result<Json> NodeQueries::ask(const std::string& node, const std::string& method,
+                              const Json& arguments, milliseconds timeout) const {
+  const auto reply = ask_bytes(node, method, arguments, timeout);
   if (!reply) return reply.error();
   return parse_reply(*reply);
 }
 
-// The status always fits the first part of a store reply.
+Result<std::string> NodeQueries::read_store(const std::string& node, const std::string& method,
+                                            const Json& arguments) const {
+  constexpr std::uint64_t kResultMax = 32U << 20;
+  std::string result;
+  Result<std::string> reply = ask_bytes(node, method, arguments, kTimeout);
+  while (reply) {
+    const Result<StorePart> part = unpack<StorePart>(*reply);
+    if (!part) return part.error();
+    if (part->size > kResultMax) {
+      return Status(Errc::too_large, std::to_string(part->size) +
+                                         " bytes are too many for the console; use shardbusctl");
+    }
+    result += part->data;
+    if (result.size() >= part->size) return result;
+    reply = ask_bytes(node, "store_part", {{"transfer", part->transfer}, {"offset", result.size()}},
+                      kTimeout);
+  }
+  return reply;
+}
+
 Result<Json> NodeQueries::store_status(const std::string& node) const {
-  Result<Json> part = ask(node, "store_status");
-  if (!part) return part;
-  return parse_reply(part->at("data").get_binary());
+  const Result<std::string> status = read_store(node, "store_status", {});
+  if (!status) return status.error();
+  return parse_reply(*status);
 }
 
 Result<ClusterTraffic> NodeQueries::traffic(const TrafficQuery& query) const {

@@ -18,12 +18,20 @@ class NodeQueries {
 
   // An empty `node` is this one. Strings in the reply may be invalid UTF-8, and ids are binary.
   Result<Json> ask(const std::string& node, const std::string& method, const Json& arguments = {},
-                   milliseconds timeout = milliseconds(3000)) const;
+                   milliseconds timeout = kTimeout) const;
+  // The packed result of a `store_` method, from all its parts. Errors: also too_large.
+  Result<std::string> read_store(const std::string& node, const std::string& method,
+                                 const Json& arguments) const;
   // Errors: config_mismatch without a store.
   Result<Json> store_status(const std::string& node) const;
   Result<ClusterTraffic> traffic(const TrafficQuery& query) const;
 
  private:
+  static constexpr milliseconds kTimeout{3000};
+
+  Result<std::string> ask_bytes(const std::string& node, const std::string& method,
+                                const Json& arguments, milliseconds timeout) const;
+
   std::shared_ptr<Messenger> via_;
 };
 

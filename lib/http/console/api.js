@@ -7,7 +7,13 @@ import { hexOf, parseName, showText } from "./text.js";
 const TIMEOUT_MS = 8000;
 
 /** A failed request. The message is safe to show. */
-export class ApiError extends Error {}
+export class ApiError extends Error {
+  /** @param {string} message @param {string} code The name of the node's error, if it gave one. */
+  constructor(message, code = "") {
+    super(message);
+    this.code = code;
+  }
+}
 
 /** The message of a failed request; any other error is a bug and is rethrown. */
 export function reasonOf(/** @type {unknown} */ error) {
@@ -38,5 +44,6 @@ export async function get(method, parameters = {}) {
   if (response.status === 401) throw new ApiError("the token was refused; reload the page");
   const reply = await response.json().catch(() => undefined);
   if (response.ok && reply !== undefined) return reply;
-  throw new ApiError(showText(reply?.text ?? `invalid reply with HTTP status ${response.status}`));
+  const text = reply?.text ?? `invalid reply with HTTP status ${response.status}`;
+  throw new ApiError(showText(text), reply?.error);
 }

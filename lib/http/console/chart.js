@@ -123,7 +123,7 @@ export class Chart {
   #describe(sample) {
     if (sample) {
       const idle = sample.busiest === 0 || sample.mean === 0;
-      const ratio = idle ? "idle" : `${number(sample.busiest / sample.mean)}× the mean`;
+      const ratio = idle ? "no messages" : `${number(sample.busiest / sample.mean)}× the mean`;
       const name = idle ? "" : ` (${sample.name})`;
       setText(this.#busiest, `Busiest ${number(sample.busiest)}/s${name}`);
       setText(this.#mean, `Mean ${number(sample.mean)}/s`);

@@ -2,7 +2,10 @@
 
 import { Allocation } from "./allocation.js";
 import { get } from "./api.js";
+import { joinReports } from "./application.js";
+import { LetterPages } from "./letter_pages.js";
 import { Survey } from "./survey.js";
+import { showName } from "./text.js";
 
 /** @import {Poller} from "./poller.js" */
 
@@ -12,6 +15,8 @@ const RECENT_MOVES = 50;
 export class Cluster {
   allocation = new Allocation();
   survey = new Survey();
+  application = joinReports([], this.survey.reports);
+  letters = new LetterPages();
   /** Of how many shards the load is requested. */
   shardsWanted = 256;
 
@@ -23,7 +28,23 @@ export class Cluster {
     this.traffic = poller.feed(1000, () => this.#readTraffic(), joined);
     this.moves = poller.feed(1000, () => this.#readMoves(), joined);
     this.owners = poller.feed(1000, () => this.allocation.refresh(), joined);
-    poller.feed(2000, () => this.survey.refresh(this.members, this.unreachable), joined);
+    this.unhosted = poller.feed(1000, async () =>
+      (await get("workers")).unhosted.map(showName), joined);
+    this.access = poller.feed(10000, () => get("access"));
+    poller.feed(2000, () => this.#askMembers(), joined);
+    poller.feed(200, () => this.letters.refresh(this.storeNode, this.application.lettersMade), () =>
+      this.joined && this.storeNode !== "" && this.letters.isStale(this.application.lettersMade));
+  }
+
+  /** Whether the node gives this caller states, payloads and error texts. */
+  get isAdmin() {
+    return this.access.value?.admin ?? false;
+  }
+
+  /** A member that has a store, if possible the serving node; empty if none is known. */
+  get storeNode() {
+    if (this.status && "leases" in this.status.counters) return this.status.node;
+    return [...this.survey.reports].find(([, { store, error }]) => store && !error)?.[0] ?? "";
   }
 
   get status() {
@@ -41,6 +62,11 @@ export class Cluster {
 
   get unreachable() {
     return this.members.filter((member) => !member.reachable).map((member) => member.name);
+  }
+
+  async #askMembers() {
+    await this.survey.refresh(this.members, this.unreachable);
+    this.application = joinReports(this.members.map(({ name }) => name), this.survey.reports);
   }
 
   async #readTraffic() {

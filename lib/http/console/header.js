@@ -1,12 +1,12 @@
-// The page header and the notices under it: whether the figures can be trusted.
+// The page header and the notices under it: what is wrong, and whether the figures are current.
 
 import { KeyedList, create, find, setAttributes, setText } from "./dom.js";
 import { clock, some } from "./format.js";
+import { problemsOf } from "./problems.js";
 import { showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
-/** @import {Tone} from "./types.js" */
-/** @typedef {{topic: string, tone: Tone, text: string}} Notice */
+/** @import {Notice, Tone} from "./types.js" */
 
 /** @param {Cluster} cluster @returns {Generator<Notice>} */
 function* noticesOf({ membership, status, joined, unreachable, traffic, owners }) {
@@ -64,7 +64,8 @@ export class Header {
     setAttributes(find("#connection"), { "data-tone": tone });
     setText(find("#connection"), word);
     setText(find("#pause"), paused ? "Resume" : "Pause");
-    this.#notices.show([...noticesOf(cluster)]);
+    this.#notices.show([...(cluster.joined ? problemsOf(cluster) : []), ...noticesOf(cluster)]);
+    find("main").style.setProperty("--notices", `${find("#notices").childElementCount}`);
     find("main").classList.toggle("outdated", !cluster.joined);
     if (!cluster.status) return;
     const name = showName(cluster.status.cluster);

@@ -1,8 +1,9 @@
-// Finds the shard, owner and activity of one entity, and keeps them current.
+// Finds the shard, owner and activity of one entity, and keeps them current. Its stored state is
+// read once per lookup, because each read is audited.
 
 import { get, reasonOf } from "./api.js";
 import { KeyedList, create, find, findAs, optionList, setText } from "./dom.js";
-import { number } from "./format.js";
+import { clock, number, plural } from "./format.js";
 import { hexOf, parseName, showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
@@ -11,11 +12,34 @@ import { hexOf, parseName, showName, showText } from "./text.js";
 /** @typedef {[name: string, value: string]} Fact */
 /** @typedef {{message: string, facts: Fact[]}} Answer */
 
-/** @param {Query} query @returns {Promise<Answer>} */
-async function ask({ type, id }) {
-  const entity = { type, id_hex: parseName(id).map(hexOf).join("") };
+/** @param {Query} query */
+const parametersOf = ({ type, id }) => ({ type, id_hex: parseName(id).map(hexOf).join("") });
+
+/** @param {Query} query @param {Cluster} cluster @returns {Promise<Fact[]>} */
+async function readStored(query, { storeNode: node, isAdmin }) {
+  if (!node) return [];
+  if (!isAdmin) return [["Stored", "Needs the admin token, or shardbusctl state"]];
+  try {
+    const stored = await get("state", { ...parametersOf(query), node });
+    const { revision, outbox, reminders, state, has_later_events: behind } = stored;
+    if (state === null && !behind && outbox + reminders === 0) return [["Stored", "Nothing"]];
+    /** @type {Fact} */
+    const summary = ["Stored", `Revision ${revision}, ${plural(outbox, "outbox message")}, ` +
+      `${plural(reminders, "reminder")} (read at ${clock(Date.now())})`];
+    if (state === null) return [summary];
+    const title = behind ? `Snapshot at ${stored.state_revision}` : "State";
+    return [summary, ["Version", `${stored.state_version}`], [title, showText(state)]];
+  } catch (error) {
+    return [["Stored", `Reading failed: ${reasonOf(error)}`]];
+  }
+}
+
+/** @param {Query} query @param {Cluster} cluster @returns {Promise<Answer>} */
+async function ask({ type, id }, { unhosted }) {
+  const entity = parametersOf({ type, id });
   /** @type {Fact[]} */
   const facts = [["Type", showText(type)], ["Id", showText(id) || "(empty)"]];
+  if (unhosted.value?.includes(type)) return { message: `No worker hosts ${type}.`, facts };
   try {
     const { shard, shard_count: count, owner, tag, hash, why } = await get("where", entity);
     if (shard === undefined) return { message: `Not found: ${showText(why)}.`, facts };
@@ -48,9 +72,15 @@ export class LookupPanel {
   });
   /** @type {Query | undefined} */
   #query;
+  /** @type {Answer} */
+  #answer = { message: "", facts: [] };
+  /** @type {Fact[]} */
+  #stored = [];
+  #cluster;
 
-  /** @param {Poller} poller */
-  constructor(poller) {
+  /** @param {Poller} poller @param {Cluster} cluster */
+  constructor(poller, cluster) {
+    this.#cluster = cluster;
     find("#lookup-form").addEventListener("submit", (event) => {
       event.preventDefault();
       this.#submit();
@@ -74,19 +104,30 @@ export class LookupPanel {
 
   #submit() {
     this.#query = { type: this.#type.value, id: this.#id.value };
+    this.#stored = [];
     this.#present({ message: "Looking up…", facts: [] });
-    void this.#refresh();
+    void this.#readAll(this.#query);
+  }
+
+  /** The store comes last, so that a slow one hides nothing else. @param {Query} query */
+  async #readAll(query) {
+    await this.#refresh();
+    const stored = await readStored(query, this.#cluster);
+    if (query !== this.#query) return;
+    this.#stored = stored;
+    this.#present(this.#answer);
   }
 
   async #refresh() {
     const query = this.#query;
-    const answer = query && (await ask(query));
+    const answer = query && (await ask(query, this.#cluster));
     if (answer && query === this.#query) this.#present(answer);
   }
 
   /** @param {Answer} answer */
-  #present({ message, facts }) {
-    setText(find("#lookup-message"), message);
-    this.#facts.show(facts);
+  #present(answer) {
+    this.#answer = answer;
+    setText(find("#lookup-message"), answer.message);
+    this.#facts.show([...answer.facts, ...this.#stored]);
   }
 }

@@ -1,7 +1,9 @@
 // Connects the panels to the cluster and to each other.
 
 import { Cluster } from "./cluster.js";
+import { DeadLettersPanel } from "./dead_letters.js";
 import { find } from "./dom.js";
+import { FailuresPanel } from "./failures.js";
 import { Header } from "./header.js";
 import { HotKeysPanel } from "./hot_keys.js";
 import { LookupPanel } from "./lookup.js";
@@ -13,6 +15,7 @@ import { SkewPanels } from "./skew.js";
 import { StorePanel } from "./store.js";
 import { showSummary } from "./summary.js";
 import { followTheme } from "./theme.js";
+import { WorkersPanel } from "./workers.js";
 
 // Replies that arrive within this time are drawn together.
 const DRAW_DELAY_MS = 150;
@@ -25,11 +28,14 @@ const poller = new Poller(() => {
 const cluster = new Cluster(poller);
 const header = new Header();
 const map = new ShardMapPanel(cluster);
-const lookup = new LookupPanel(poller);
+const lookup = new LookupPanel(poller, cluster);
 const showShard = map.open.bind(map);
 const panels = [
   new SkewPanels(),
   new HotKeysPanel(lookup.open.bind(lookup), showShard),
+  new WorkersPanel(),
+  new FailuresPanel(),
+  new DeadLettersPanel(cluster.letters, lookup.open.bind(lookup)),
   new MembersPanel(),
   new MovesPanel(showShard),
   new StorePanel(),

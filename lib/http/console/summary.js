@@ -1,7 +1,8 @@
 // The row of headline figures.
 
 import { find, setText } from "./dom.js";
-import { number, percent, plural } from "./format.js";
+import { duration, number, percent, plural } from "./format.js";
+import { problemsOf } from "./problems.js";
 import { showName } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
@@ -12,10 +13,28 @@ function showTile(name, figure, note) {
   setText(find(`#tile-${name} dd + dd`), note);
 }
 
+/** A cluster without traffic is idle only if nothing is wrong. @param {Cluster} cluster */
+function whySilent(cluster) {
+  const [problem] = problemsOf(cluster);
+  if (problem) return problem.topic === "unhosted" ? problem.text.slice(0, -1) : "See the banner";
+  return cluster.unhosted.value && cluster.application.reported ? "The cluster is idle" : "";
+}
+
 /** @param {Cluster} cluster */
-export function showSummary({ status, allocation, traffic: { value: traffic } }) {
+function showApplication({ application: { reported, workers, outboxAge } }) {
+  const rate = workers.reduce((sum, worker) => sum + worker.rate, 0);
+  showTile("workers", reported ? number(workers.length) : "–",
+    workers.length > 0 ? `${number(rate)} calls/s` : "");
+  if (outboxAge === undefined) showTile("outbox", "–", "");
+  else showTile("outbox", duration(outboxAge), "Not yet acknowledged");
+}
+
+/** @param {Cluster} cluster */
+export function showSummary(cluster) {
+  const { status, allocation, traffic: { value: traffic } } = cluster;
+  showApplication(cluster);
   if (!traffic) showTile("rate", "–", "");
-  else if (traffic.rate === 0) showTile("rate", "0", "The cluster is idle");
+  else if (traffic.rate === 0) showTile("rate", "0", whySilent(cluster));
   else {
     const queued = traffic.nodes.reduce((sum, node) => sum + node.queued, 0);
     showTile("rate", number(traffic.rate), `${number(queued)} queued`);

@@ -1,9 +1,12 @@
 // What only each member can say of itself. A large cluster is asked a few members at a time.
 
-import { get, reasonOf } from "./api.js";
+import { ApiError, get, reasonOf } from "./api.js";
 
-/** @import {Member, Status, StoreStatus} from "./types.js" */
-/** @typedef {{status?: Status, store?: StoreStatus, error?: string}} Report */
+/** @import {Failure, Member, Status, StoreStatus, Workers} from "./types.js" */
+/**
+ * @typedef {{status?: Status, store?: StoreStatus, workers?: Workers, failures?: Failure[],
+ *   error?: string}} Report
+ */
 
 const MEMBERS_PER_ROUND = 10;
 
@@ -28,13 +31,26 @@ export class Survey {
   }
 }
 
+/** A member of an older release reports nothing. @param {string} node */
+async function askAboutWorkers(node) {
+  try {
+    const workers = await get("workers", { node });
+    const failures = workers.failures.length > 0 ? await get("failures", { node }) : [];
+    return { workers, failures };
+  } catch (error) {
+    if (error instanceof ApiError && error.code === "no_such_method") return {};
+    throw error;
+  }
+}
+
 /** @param {string} node @returns {Promise<Report>} */
 async function ask(node) {
   try {
     const status = await get("status", { node });
+    const report = { status, ...await askAboutWorkers(node) };
     // Only a node with a store has this gauge; any other refuses store_status.
-    if (!("leases" in status.counters)) return { status };
-    return { status, store: await get("store_status", { node }) };
+    if (!("leases" in status.counters)) return report;
+    return { ...report, store: await get("store_status", { node }) };
   } catch (error) {
     return { error: reasonOf(error) };
   }

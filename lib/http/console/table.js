@@ -9,7 +9,7 @@ import { KeyedList, create, setAttributes, setText } from "./dom.js";
  * @typedef {object} Column
  * @property {string} title
  * @property {(row: Row) => string} text
- * @property {"number" | "id" | "clip" | "prose" | "bar" | "badge"} [kind] A class of panels.css.
+ * @property {"number" | "id" | "clip" | "prose" | "lines" | "bar" | "badge"} [kind] A CSS class.
  * @property {(row: Row) => string} [hint] The tooltip; by default the text, if it may be clipped.
  * @property {(row: Row) => Tone} [tone]
  * @property {(row: Row) => number} [part] The length of the bar, 0 to 1.

@@ -3,6 +3,7 @@
 /**
  * @typedef {string | {$bin: string}} Bytes Hexadecimal if it is not UTF-8.
  * @typedef {"good" | "warn" | "bad" | "plain"} Tone
+ * @typedef {{topic: string, tone: Tone, text: string}} Notice
  *
  * @typedef {{node: string, cluster: Bytes, coordinator: string | null, members: number,
  *   up: number, unreachable: number, entities: number, uptime_ms: number, ready: boolean,
@@ -34,9 +35,26 @@
  * @typedef {{hash: string, tag: Bytes, why: Bytes, shard?: number, shard_count?: number,
  *   owner?: string | null}} Where
  * @typedef {{active: boolean, queued: number, running: number}} Entity
+ * @typedef {{revision: number, state_revision: number, state_version: number, state: string | null,
+ *   has_later_events: boolean, outbox: number, reminders: number}} Stored
+ *
+ * @typedef {{session: number, name: Bytes, id: Bytes | null, language: Bytes | null,
+ *   package: Bytes | null, state: string, uptime_ms: number, entities: number, running: number,
+ *   errors: number, rate: number,
+ *   types: {type: Bytes, version: number | null, shards: number}[]}} Worker
+ * @typedef {{workers: Worker[], unhosted: Bytes[], failures: unknown[], dead_letters: number,
+ *   waiting: {type: Bytes, entities: number, why: Bytes}[],
+ *   outbox_oldest_ms: number | null}} Workers
+ * @typedef {{type: Bytes, method: Bytes, count: number, ago_ms: number,
+ *   latest: {id: Bytes, ago_ms: number, text?: Bytes}[]}} Failure
+ * @typedef {{number: string, time_ms: number, sender_type: Bytes, sender_id: Bytes, type: Bytes,
+ *   id: Bytes, method: Bytes, error: string, text?: Bytes, payload?: string}} Letter
+ * @typedef {{letters: Letter[], next: string | null}} LetterPage
  *
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
- *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity}} Replies
+ *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
+ *   workers: Workers, failures: Failure[], dead_letters: LetterPage,
+ *   access: {admin: boolean}}} Replies
  */
 
 export {};
