@@ -91,6 +91,35 @@ groups:
           summary: "{{ $value | humanize }} handlers/s fail on {{ $labels.node }}"
           runbook: bin/docs/runbook.md#shardbushandlersfailing
 
+  - name: shardbus-workers
+    rules:
+      - alert: ShardbusTypeUnhosted
+        expr: max by (cluster, type) (shardbus_type_unhosted) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No worker hosts {{ $labels.type }}"
+          runbook: bin/docs/runbook.md#shardbustypeunhosted
+
+      # Summed over the nodes, so that a shard's move does not restart the five minutes.
+      - alert: ShardbusEntitiesWaiting
+        expr: sum by (cluster, type) (shardbus_type_waiting_entities) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Entities of {{ $labels.type }} wait for a worker with their version or method
+          runbook: bin/docs/runbook.md#shardbusentitieswaiting
+
+      - alert: ShardbusOutboxStalled
+        expr: shardbus_outbox_oldest_seconds > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            An outbox message on {{ $labels.node }} has waited for {{ $value | humanizeDuration }}
+          runbook: bin/docs/runbook.md#shardbusoutboxstalled
+
   - name: shardbus-loss
     rules:
       - alert: ShardbusStatesLost

@@ -224,3 +224,28 @@ slow commits, and rare slow commits:
   at: 15
   fires:
     ShardbusSlowCommits: {node: a}
+
+all workers of a type have stopped:
+  series:
+    shardbus_type_unhosted{type="cart"}: 1
+    shardbus_type_unhosted{type="cart",node="b"}: 1
+    shardbus_type_unhosted{type="stock"}: 0
+    shardbus_outbox_oldest_seconds: 0+60x20
+    shardbus_outbox_oldest_seconds{node="b"}: 0
+  fires:
+    ShardbusTypeUnhosted: {type: cart}
+    ShardbusOutboxStalled: {node: a}
+
+a canary was removed, and the shard of its entities moves:
+  series:
+    shardbus_type_waiting_entities{type="cart"}: 3x8 0x10
+    shardbus_type_waiting_entities{type="cart",node="b"}: 0x8 3x10
+  fires:
+    ShardbusEntitiesWaiting: {type: cart}
+
+workers restart during a deployment:
+  series:
+    shardbus_type_unhosted{type="cart"}: 0x10 1
+    shardbus_type_waiting_entities{type="stock"}: 0x8 40x2
+    shardbus_outbox_oldest_seconds: 0x8 60+60x2
+  fires: {}

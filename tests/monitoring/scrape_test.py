@@ -9,6 +9,7 @@ import urllib.error
 import urllib.parse
 
 import pytest
+import shardbus
 import yaml
 from daemons import ctl_json, free_port
 from http_cluster import fetch, three_nodes, traffic
@@ -18,6 +19,15 @@ from shipped import ALERTS, DASHBOARD, FOLDER, PANELS, RULES, promtool
 pytestmark = pytest.mark.full
 PATIENCE = 60
 VARIABLES = {"$cluster": "shop", "$node": ".*", "$type": ".*", "$__rate_interval": "1m"}
+
+
+@shardbus.host("till", shards=4)
+class Till:
+    def __init__(self, ctx):
+        self.ctx = ctx
+
+    def pay(self):
+        raise ValueError("declined")
 
 
 class Prometheus:
@@ -60,7 +70,9 @@ def write_configuration(folder, nodes):
 def nodes():
     with three_nodes("--cluster", "shop", "--workers", "1", "--store", "memory") as nodes:
         rates = {b"front-page": 3000, **{b"cart-%d" % number: 2 for number in range(100)}}
-        with traffic(nodes["a"].address, rates):
+        with traffic(nodes["a"].address, rates), shardbus.Worker(nodes["b"].address, [Till]) as bus:
+            with pytest.raises(shardbus.HandlerFailed):
+                bus.entity("till", "t").ask("pay")
             yield nodes
 
 
