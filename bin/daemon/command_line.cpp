@@ -60,7 +60,7 @@ std::string footer() {
         "  " + std::to_string(static_cast<int>(row.code)) + "  " + std::string(row.meaning) + "\n";
   text +=
       "\nThe first SIGTERM or SIGINT hands all shards over and leaves the cluster; a second one\n"
-      "stops at once. SIGHUP reads access_file and http_token_file again, and reopens audit_log.";
+      "stops at once. SIGHUP reads access_file and the HTTP tokens again, and reopens audit_log.";
   return text;
 }
 

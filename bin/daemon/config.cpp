@@ -154,6 +154,9 @@ void check_authentication(Config& config) {
         {{"http_listen", "needs http_token_file on a node with node_key or require_auth" + remedy}},
         config);
   }
+  // A browser sends a token only after it was refused without one.
+  if (!options.http_admin_token_file.empty() && !has_token)
+    report({{"http_admin_token_file", "needs http_token_file; both may name one file"}}, config);
   // Printing must work for a user who may not read the files.
   const Action action = config.request.action;
   if (action == Action::run || action == Action::check_config)

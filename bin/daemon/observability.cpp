@@ -14,13 +14,13 @@ namespace shardbusd {
 
 namespace {
 
-// Empty without http_token_file.
-shardbus::Result<std::string> load_token(const DaemonOptions& options) {
-  const std::string& path = options.http_token_file;
+// Empty without a path. `option` is the one that gave it.
+shardbus::Result<std::string> load_token(const DaemonOptions& options, const std::string& option,
+                                         const std::string& path) {
   if (path.empty()) return std::string();
   if (struct stat info{}; ::stat(path.c_str(), &info) == 0 && (info.st_mode & S_IROTH) != 0) {
     options.node.log(shardbus::LogLevel::warn, "security.key_readable",
-                     "http_token_file " + path + " is readable by all users; run chmod 600 on it");
+                     option + " " + path + " is readable by all users; run chmod 600 on it");
   }
   return read_token_file(path);
 }
@@ -53,13 +53,14 @@ shardbus::Status Observability::start_exporter(DaemonOptions& options) {
 shardbus::Status Observability::start_endpoint(const shardbus::Node& node,
                                                const DaemonOptions& options) {
   if (options.http_listen.empty()) return {};
-  const shardbus::Result<std::string> token = load_token(options);
+  const auto token = load_token(options, "http_token_file", options.http_token_file);
   if (!token) return token.error();
   auto endpoint =
       shardbus::HttpEndpoint::start(node, {options.http_listen, parts_->exporter, *token});
   if (!endpoint) return endpoint.error();
   url_ = endpoint->url();
   parts_->endpoint = std::move(*endpoint);
+  if (shardbus::Status loaded = load_admin_token(options); !loaded) return loaded;
   options.node.log(shardbus::LogLevel::info, "http.started", "url=" + url_);
   if (token->empty() && !is_loopback_url(url_)) {
     options.node.log(
@@ -71,8 +72,14 @@ shardbus::Status Observability::start_endpoint(const shardbus::Node& node,
 
 shardbus::Status Observability::reload_token(const DaemonOptions& options) {
   if (!parts_->endpoint || options.http_token_file.empty()) return {};
-  const shardbus::Result<std::string> token = load_token(options);
+  const auto token = load_token(options, "http_token_file", options.http_token_file);
   return token ? parts_->endpoint->set_token(*token) : token.error();
+}
+
+shardbus::Status Observability::load_admin_token(const DaemonOptions& options) {
+  if (!parts_->endpoint || options.http_admin_token_file.empty()) return {};
+  const auto token = load_token(options, "http_admin_token_file", options.http_admin_token_file);
+  return token ? parts_->endpoint->set_admin_token(*token) : token.error();
 }
 
 #else  // the configuration has refused both
@@ -89,6 +96,10 @@ shardbus::Status Observability::start_endpoint(const shardbus::Node& /*node*/,
 }
 
 shardbus::Status Observability::reload_token(const DaemonOptions& /*options*/) {
+  return {};
+}
+
+shardbus::Status Observability::load_admin_token(const DaemonOptions& /*options*/) {
   return {};
 }
 

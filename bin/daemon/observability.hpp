@@ -22,6 +22,8 @@ class Observability {
   shardbus::Status start_endpoint(const shardbus::Node& node, const DaemonOptions& options);
   // Reads http_token_file again. After an error the old token stays.
   shardbus::Status reload_token(const DaemonOptions& options);
+  // Likewise for http_admin_token_file.
+  shardbus::Status load_admin_token(const DaemonOptions& options);
   // Empty without an endpoint.
   [[nodiscard]] const std::string& url() const { return url_; }
 

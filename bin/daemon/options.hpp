@@ -31,6 +31,7 @@ struct DaemonOptions {
   std::uint32_t trace_one_in = 0;
   std::string audit_log{};
   std::string http_token_file{};
+  std::string http_admin_token_file{};
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

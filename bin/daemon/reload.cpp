@@ -19,6 +19,7 @@ void reload(const DaemonOptions& options, shardbus::Node& node, Observability& o
   // First, so that the record of this reload is in the new file.
   if (audit != nullptr) report("audit_log", audit->open());
   report("http_token_file", observability.reload_token(options));
+  report("http_admin_token_file", observability.load_admin_token(options));
   if (!node.reload_access()) note("access_file");  // the node logs why
   log(failed.empty() ? LogLevel::info : LogLevel::warn, "daemon.reloaded",
       "failed=" + (failed.empty() ? "none" : failed));

@@ -46,6 +46,9 @@ std::vector<Option> security_options() {
       {"http_token_file", [](O& o) -> Field { return &o.http_token_file; },
        "File with the token that HTTP requests must present; empty: none.", 0, kPathMax,
        Form::file},
+      {"http_admin_token_file", [](O& o) -> Field { return &o.http_admin_token_file; },
+       "File with a second token, which also shows stored data in the console; empty: none.", 0,
+       kPathMax, Form::file},
       {"max_handshakes", [](O& o) -> Field { return &o.node.limits.max_handshakes; },
        "Connections before their first message; 0: no limit; auto: 1024 with node_key, else 0.", 0,
        1U << 20},
@@ -63,13 +66,17 @@ std::vector<AddressProblem> check_security_files(const DaemonOptions& options) {
     if (const auto token = read_token_file(options.http_token_file); !token)
       problems.push_back({"http_token_file", token.error().text()});
   }
+  if (!options.http_admin_token_file.empty()) {
+    if (const auto token = read_token_file(options.http_admin_token_file); !token)
+      problems.push_back({"http_admin_token_file", token.error().text()});
+  }
   if (options.audit_log.empty()) return problems;
   if (const shardbus::Status writable = AuditLog::check(options.audit_log); !writable)
     problems.push_back({"audit_log", writable.text()});
   // Records that are appended to one of these would destroy it.
   const shardbus::NodeSecurity& security = options.node.security;
-  for (const std::string& other :
-       {security.node_key, security.access_file, options.http_token_file}) {
+  for (const std::string& other : {security.node_key, security.access_file, options.http_token_file,
+                                   options.http_admin_token_file}) {
     if (std::error_code absent; std::filesystem::equivalent(options.audit_log, other, absent))
       problems.push_back({"audit_log", other + " belongs to another option; name another file"});
   }

@@ -78,6 +78,9 @@ class SHARDBUS_EXPORT HttpEndpoint {
   // Requires this token from the next request on. Any thread may call it.
   // Errors: those of `check_token`, also for an empty token; the old one then stays.
   Status set_token(std::string token);
+  // Likewise for a second token, which admits all that the first does. Only its holders see stored
+  // states, the payloads of dead letters and the texts of errors; until it is set, nobody does.
+  Status set_admin_token(std::string token);
 
   class Impl;
 

@@ -77,11 +77,14 @@ class HttpEndpoint::Impl {
 
   [[nodiscard]] const std::string& url() const { return url_; }
   http::Token& token() { return token_; }
+  http::Token& admin_token() { return admin_token_; }
 
  private:
   http::Response route(const http::Request& request) {
     const std::string& path = request.path;
-    const bool admitted = token_.admits(request.authorization);
+    const bool admin = admin_token_.matches(request.authorization);
+    const http::Access access = admin ? http::Access::admin : http::Access::monitor;
+    const bool admitted = admin || token_.admits(request.authorization);
     if (!request.reads) return admitted ? read_only() : unauthorised();
     if (path == "/healthz") return health_verdict(liveness_.why_dead(node_), admitted);
     if (path == "/readyz") {
@@ -96,7 +99,7 @@ class HttpEndpoint::Impl {
       return {200, std::move(*page), "text/plain; version=0.0.4; charset=utf-8"};
     }
     if (path.starts_with("/api/"))
-      return http::answer_console(node_, path.substr(5), request, http::Access::monitor);
+      return http::answer_console(node_, path.substr(5), request, access);
     return console_file(path);
   }
 
@@ -104,6 +107,7 @@ class HttpEndpoint::Impl {
   http::NodeQueries node_;
   std::optional<OtlpExporter> exporter_;
   http::Token token_;
+  http::Token admin_token_{""};
   http::Liveness liveness_;
   http::Protocol protocol_;
   http::Server server_;  // last: its threads use the rest
@@ -134,6 +138,12 @@ Status HttpEndpoint::check_token(const std::string& token) {
 Status HttpEndpoint::set_token(std::string token) {
   if (Status valid = check_token(token); !valid) return valid;
   impl_->token().replace(std::move(token));
+  return {};
+}
+
+Status HttpEndpoint::set_admin_token(std::string token) {
+  if (Status valid = check_token(token); !valid) return valid;
+  impl_->admin_token().replace(std::move(token));
   return {};
 }
 

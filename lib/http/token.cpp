@@ -64,4 +64,10 @@ bool Token::admits(std::string_view authorization) const {
   return secret_.empty() || equal_in_constant_time(presented, secret_);
 }
 
+bool Token::matches(std::string_view authorization) const {
+  const std::string presented = presented_token(authorization);
+  const std::lock_guard lock(mutex_);
+  return !secret_.empty() && equal_in_constant_time(presented, secret_);
+}
+
 }  // namespace shardbus::http

@@ -18,6 +18,8 @@ class Token {
   // `authorization` is the value of that header. The time taken does not depend on how much of
   // the token is right.
   [[nodiscard]] bool admits(std::string_view authorization) const;
+  // Likewise, but an empty token matches nothing.
+  [[nodiscard]] bool matches(std::string_view authorization) const;
 
  private:
   mutable std::mutex mutex_;

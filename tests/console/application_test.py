@@ -1,8 +1,10 @@
 """The console of an application whose handlers fail, and whose workers stop."""
 
+from pathlib import Path
+
 import pytest
 from browser import Browser
-from failing_shop import OlderCart, make_dead_letters, shop
+from failing_shop import ADMIN_TOKEN, SECRET_SHOWN, OlderCart, make_dead_letters, shop, token_flags
 
 
 def test_failures_and_then_the_missing_worker_are_named(browser: Browser) -> None:
@@ -54,3 +56,17 @@ def test_dead_letters_appear_in_pages_and_are_not_polled(browser: Browser) -> No
         node.ctl_json("dead-letters", "--remove-through", "21")
         browser.find("#letters-first").click()
         browser.wait(lambda: "dead letter" not in browser.text("#notices"), "no dead letters")
+
+
+@pytest.mark.full
+def test_the_admin_token_shows_application_data_as_text(browser: Browser, tmp_path: Path) -> None:
+    with shop(*token_flags(tmp_path)) as (node, _):
+        make_dead_letters(node, 1)
+        browser.open(node.daemon.fields["http"].replace("//", f"//anyone:{ADMIN_TOKEN}@"))
+        browser.wait_for_text("#failures", f"declined {SECRET_SHOWN}")
+        browser.wait_for_text("#letters", f'Payload: "{SECRET_SHOWN}"')
+        browser.find("#letters .id button").click()
+        browser.wait_for_text("#lookup-result", f'{{"card": "{SECRET_SHOWN}"}}')
+        browser.look_up("cart", "nobody")
+        browser.wait(lambda: browser.facts().get("Stored") == "Nothing", "an empty entity")
+        assert "State" not in browser.facts() and browser.messages() == []

@@ -2,6 +2,7 @@
 
 import contextlib
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,6 +13,7 @@ from waiting import wait_until
 
 # Application data, with markup and a terminal's escape, and how it has to be shown.
 SECRET, SECRET_SHOWN = "card-4242 <img src=x>\x1b[2J", r"card-4242 <img src=x>\x1b[2J"
+TOKEN, ADMIN_TOKEN = "plain-token-0123456789", "admin-token-0123456789"
 
 
 class CartMethods:
@@ -60,6 +62,12 @@ def shop(*flags: object) -> Iterator[tuple[Any, shardbus.Worker]]:
         with pytest.raises(shardbus.HandlerFailed):
             worker.entity("cart", "ann").ask("pay", SECRET)
         yield node, worker
+
+
+def token_flags(folder: Path) -> list[object]:
+    (folder / "plain").write_text(TOKEN)
+    (folder / "admin").write_text(ADMIN_TOKEN)
+    return ["--http-token-file", folder / "plain", "--http-admin-token-file", folder / "admin"]
 
 
 def make_dead_letters(node: Any, count: int) -> None:
