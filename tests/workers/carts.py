@@ -93,6 +93,45 @@ class Retrying(Cart):
         raise shardbus.Rejected("sold_out")
 
 
+class Waiting(Cart):
+    port, woken = None, False
+
+    def park(self, reply: shardbus.ReplyPort):
+        self.port = reply
+
+    async def wait(self):
+        note("started", self.ctx.id)
+        while not self.woken:
+            await self.ctx.sleep(0.05)
+        return "woken"
+
+    @shardbus.reentrant
+    async def wake(self):
+        self.woken = True
+        if self.port:
+            self.port.send("woken")
+
+
+class Batching(Cart):
+    def send_all(self, numbers):
+        for number in numbers:
+            self.send("batch", "take", number)
+
+    @shardbus.batch
+    def take(self, numbers):
+        """0 always fails, and 2 fails once without an exception."""
+        self.notes += [12 // number for number in numbers]
+        first = 2 in numbers and not pathlib.Path("failed").exists()
+        if first:
+            note("failed", 2)
+        return [ValueError("for now") if first and number == 2 else None for number in numbers]
+
+
+class Unloadable(Cart):
+    def load(self, state):
+        raise ValueError("a fault of this release")
+
+
 class NewMethod(Cart):
     def add_ten(self):
         self.count += 10

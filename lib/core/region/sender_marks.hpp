@@ -69,6 +69,7 @@ class SenderMarks {
 
   std::pair<const std::uint64_t, Generation>* last_ = nullptr;  // elements of the map do not move
   std::map<std::uint64_t, Generation> marks_;
+  std::vector<std::uint64_t> gone_;  // oldest first
 };
 
 }  // namespace shardbus::core
