@@ -28,6 +28,12 @@ export class Activation {
     return `${this.type.name} ${JSON.stringify(this.id.toString())}`;
   }
 
+  /** Names the handlers and hooks that have not returned. */
+  get unfinished(): string[] {
+    return this.#running.map(({ request }) =>
+      `${request.kind === "invoke" ? request.calls[0]?.[1] : "a hook"} of ${this.label}`);
+  }
+
   put(turn: Turn): void {
     const { request } = turn;
     if (request.kind === "activate" && request.mode === Mode.resume) this.interrupted = false;
@@ -39,8 +45,8 @@ export class Activation {
     const { durable, definition } = this.type;
     const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
     if (discard && !this.#dormant && (this.#running.length || onlyCopy)) {
-      this.host.loss ??= `${this.label} was dropped, because the session ended or a handler `
-        + "outlasted the node's handoff_timeout";
+      this.host.loss ??= `${this.label} was dropped, because the session ended or the node `
+        + "gave up on it; see the node's log";
     }
     this.interrupted = true;
     this.discarded ||= discard;

@@ -39,6 +39,11 @@ export function duration(what: string, value: unknown, least = 1, most = DAY_MS)
   return integer(what, typeof value === "number" ? Math.ceil(value) : value, least, most);
 }
 
+export function record(what: string, value: unknown): Record<string, unknown> {
+  if (typeof value === "object" && value && !(Symbol.iterator in value)) return { ...value };
+  throw invalid(what, value, "use a plain object");
+}
+
 /** Returns the position of the value, which is its number on the wire. */
 export function choice(what: string, value: string, choices: readonly string[]): number {
   if (choices.includes(value)) return choices.indexOf(value);

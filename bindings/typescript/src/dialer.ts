@@ -89,14 +89,19 @@ export class Dialer {
     const { signal } = this.#stopped;
     for (let backoff = 50; !signal.aborted; backoff = Math.min(2 * backoff, 1000)) {
       let pause = 0;
-      for (const address of this.#addresses) {
+      for (const [index, address] of this.#addresses.entries()) {
         const { error, opened, retryAfterMs } = await this.#tryAddress(address);
         if (signal.aborted) return;
         if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
           escaping(this.options.warn)(`reconnecting after ${error.message}`);
         }
         this.#failures.set(address, error);
-        if (opened) backoff = 50;
+        if (opened) { // a whole new round follows, whatever the others answered before
+          this.#addresses.push(...this.#addresses.splice(0, index + 1));
+          backoff = 50;
+          pause = this.#addresses.length > 1 ? 0 : retryAfterMs ?? 0;
+          break;
+        }
         pause = Math.max(pause, retryAfterMs ?? 0);
       }
       if ([...this.#failures.values()].every(({ retry }) => retry === "no")) {

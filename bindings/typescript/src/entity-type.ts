@@ -1,9 +1,13 @@
 import * as check from "./checks.js";
 import { Codec } from "./codec.js";
 import type { Context } from "./context.js";
+import { DEAD_LETTER_METHOD, DeadLetter, NOTICE } from "./dead-letter.js";
 import type { EntityId } from "./entity-ref.js";
 import { checkHooks } from "./hooks.js";
+import { encodePolicy, type Redelivery } from "./redelivery.js";
 import { type Rules, rulesFor } from "./values.js";
+
+const LISTED_METHODS = 1024; // the most that HELLO takes
 
 export const REASONS = ["moved", "idle", "evicted", "requested", "failed"] as const;
 export type DeactivationReason = (typeof REASONS)[number];
@@ -30,6 +34,8 @@ export interface Definition<State, Event, Writes, Reads> {
   onActivate?: (context: Context<NoInfer<State>, NoInfer<Event>>) => unknown;
   onDeactivate?: (context: Context<NoInfer<State>, NoInfer<Event>>,
                   reason: DeactivationReason) => unknown;
+  /** A handler that runs when one of this durable entity's tells or reminders is given up. */
+  onDeadLetter?: (context: Context<NoInfer<State>, NoInfer<Event>>, letter: DeadLetter) => unknown;
 
   /** Declares the state, or what `save` returns, with `shape`. Default: the initial state. */
   stateShape?: unknown;
@@ -74,6 +80,14 @@ export interface Definition<State, Event, Writes, Reads> {
   coalesce?: readonly string[];
   /** Up to 256 ids that start without a message and are kept alive. */
   singletons?: readonly EntityId[];
+  /** For the stored messages that this type receives. `{}` has the defaults. Default: none. */
+  redelivery?: Redelivery;
+  /** Replaces `redelivery` for the methods that it names. */
+  methodRedelivery?: Record<string, Redelivery>;
+  /** Only a node with all of these roles runs the type. All its hosts must agree. */
+  roles?: readonly string[];
+  /** Spreads the shards evenly over the nodes' zones. All its hosts must agree. */
+  spreadZones?: boolean;
 }
 
 type AnyHandlers = Handlers<unknown, unknown>;
@@ -98,6 +112,10 @@ export class EntityType<Methods = unknown> {
   readonly replies: ReadonlyMap<string, Rules>;
   /** The type's entry under `behaviours` in HELLO. */
   readonly behaviour: object;
+  /** Its entry under `types`. */
+  readonly hosted: unknown[];
+  /** The features without which a node would ignore part of the definition. */
+  readonly needs: string[] = [];
 
   constructor(readonly name: string, readonly definition: AnyDefinition) {
     check.text("the type", name, 1, 64);
@@ -113,11 +131,50 @@ export class EntityType<Methods = unknown> {
     }
     this.#addHandlers(definition.handlers, false);
     this.#addHandlers(definition.queries, true);
+    const hookShape = this.#addDeadLetterHook();
     this.cancellable = this.#listed("cancellable", "method");
-    this.behaviour = behaviourOf(definition, this.#listed("coalesce", "query"));
+    const redelivery = this.#policies();
+    this.behaviour = {
+      ...behaviourOf(definition, this.#listed("coalesce", "query")),
+      version: this.version,
+      handlers: this.handlers.size <= LISTED_METHODS ? [...this.handlers.keys()] : undefined,
+      redelivery,
+      on_dead_letter: hookShape && DEAD_LETTER_METHOD,
+    };
+    this.hosted = [name, this.shards, ...placementOf(definition)];
     this.codec = new Codec(definition, this.version, this.durable);
-    this.payloads = this.#rulesByMethod("payload", definition.payloadShapes);
+    this.payloads = this.#rulesByMethod("payload", { ...definition.payloadShapes, ...hookShape });
     this.replies = this.#rulesByMethod("reply", definition.replyShapes);
+    if (this.durable || definition.remember) this.needs.push("durable");
+    if (definition.maxConcurrency) this.needs.push("calls");
+    if (redelivery.length || hookShape) this.needs.push("workers");
+  }
+
+  /** Returns the hook's entry among the payload shapes, if there is a hook. */
+  #addDeadLetterHook(): object | undefined {
+    const { definition } = this;
+    if (!definition.onDeadLetter) return undefined;
+    if (!this.durable) {
+      throw check.invalid("persistence", "none", "onDeadLetter needs state or events");
+    }
+    this.#addHandlers({
+      [DEAD_LETTER_METHOD]: (self, sent) => definition.onDeadLetter?.(self, new DeadLetter(sent)),
+    }, false);
+    return { [DEAD_LETTER_METHOD]: NOTICE };
+  }
+
+  #policies(): unknown[] {
+    const { redelivery, methodRedelivery = {} } = this.definition;
+    const policies = redelivery === undefined ? [] : [encodePolicy("", redelivery)];
+    const byMethod = check.record("methodRedelivery", methodRedelivery);
+    for (const [method, policy] of Object.entries(byMethod)) {
+      if (!method || !this.handlers.has(method)) {
+        throw check.invalid("a key of methodRedelivery", method, `name a method of ${this.name}`);
+      }
+      policies.push(encodePolicy(method, policy));
+    }
+    check.integer("the number of redelivery policies", policies.length, 0, LISTED_METHODS);
+    return policies;
   }
 
   #listed(key: "cancellable" | "coalesce", kind: "method" | "query"): Set<string> {
@@ -147,6 +204,18 @@ export class EntityType<Methods = unknown> {
       this.handlers.set(method, { run: run.bind(table), readOnly });
     }
   }
+}
+
+function placementOf({ roles = [], spreadZones = false }: AnyDefinition): unknown[] {
+  const isName = (role: unknown) => typeof role === "string" && /^[\w.:-]+$/.test(role);
+  if (!Array.isArray(roles) || !Array.from(roles).every(isName)) {
+    throw check.invalid("roles", roles, "use an array of names made of A-Z a-z 0-9 . _ : -");
+  }
+  if (typeof spreadZones !== "boolean") {
+    throw check.invalid("spreadZones", spreadZones, "use true or false");
+  }
+  const joined = [...new Set(roles)].sort().join(",");
+  return ["least-shards", check.text("the list of roles", joined, 0, 64), spreadZones];
 }
 
 function behaviourOf(given: AnyDefinition, coalesced: Set<string>): object {

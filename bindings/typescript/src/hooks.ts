@@ -5,10 +5,10 @@ import { invalid } from "./checks.js";
 import type { AnyDefinition } from "./entity-type.js";
 
 const HOOKS = ["state", "apply", "save", "load", "upgradeState", "upgradeEvent", "onActivate",
-  "onDeactivate"] as const;
+  "onDeactivate", "onDeadLetter"] as const;
 /** Stored data is lost or unchecked if one of these is ignored. */
 const NAMES: readonly (keyof AnyDefinition)[] = [...HOOKS, "persistence", "version", "strictState",
-  "stateShape", "eventShape", "payloadShapes", "replyShapes"];
+  "stateShape", "eventShape", "payloadShapes", "replyShapes", "redelivery", "methodRedelivery"];
 
 function withinEdits(a: string, b: string, edits: number): boolean {
   if (!a || !b) return a.length + b.length <= edits;

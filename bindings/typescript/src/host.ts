@@ -82,6 +82,10 @@ export class Host {
     this.sender.wake();
   }
 
+  get unfinished(): string[] {
+    return [...this.#activations.values()].flatMap(({ unfinished }) => unfinished);
+  }
+
   returnUnstarted(): void {
     this.returning = true;
     for (const activation of this.#activations.values()) activation.advance();

@@ -1,5 +1,6 @@
 export { Client, type ClientOptions, type WaitOptions } from "./client.js";
 export type { Context, Schedule } from "./context.js";
+export type { DeadLetter } from "./dead-letter.js";
 export type { ConnectOptions } from "./dialer.js";
 export type {
   AnyMethods, AskOptions, EntityId, EntityRef, TellOptions, Trace,
@@ -9,9 +10,10 @@ export {
 } from "./entity-type.js";
 export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
 export type { Caller } from "./provenance.js";
+export type { Redelivery } from "./redelivery.js";
 export { Rejected } from "./rejected.js";
 export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
 export { TrackedMap as Map } from "./tracked-map.js";
 export { pack, unpack } from "./values.js";
-export { Worker } from "./worker.js";
+export { Worker, type WorkerOptions } from "./worker.js";

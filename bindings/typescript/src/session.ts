@@ -11,6 +11,8 @@ export interface SessionEvents {
   opened(session: Session): void;
   /** Gets every envelope of an open session, after the session itself has acted on it. */
   received(envelope: Envelope, size: number): void;
+  /** Comes with each periodic PING. */
+  ticked?(): void;
   /** Only follows `opened`. */
   closed(why: ShardbusError): void;
 }
@@ -169,6 +171,7 @@ export class Session {
     const period = Math.min(pingMs || Infinity, leaseMs / 4 || Infinity);
     if (period === Infinity) return;
     this.#timer = setInterval(() => {
+      this.events.ticked?.();
       if (pingMs && this.#silentMs >= Math.max(4 * pingMs, leaseMs)) {
         this.end(this.#unreachable(`silent for ${this.#silentMs} ms`));
       } else {

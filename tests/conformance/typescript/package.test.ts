@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode } from "@msgpack/msgpack";
 import {
-  Client, type Context, defineEntity, type EntityType, pack, ShardbusError, UndeliveredError,
-  unpack, Worker,
+  Client, type Context, defineEntity, type EntityType, pack, shape, ShardbusError,
+  UndeliveredError, unpack, Worker,
 } from "shardbus";
 import { Dealer } from "zeromq";
 
@@ -194,7 +194,12 @@ await test("stored data is upgraded, and never read by older code", async () => 
   });
   await hosting([version(2, false)], refused);
   await hosting([version(2, true)], async () => assert.equal(await add(), 31));
-  await hosting([version(1, true)], refused);
+  await hosting([version(1, true)], async () => {
+    await assert.rejects(client.entity("meter", "m").ask("add", 1, { timeoutMs: 3000 }),
+      /expired: no worker of meter has/);
+    const waiting = add();
+    await hosting([version(2, true)], async () => assert.equal(await waiting, 32));
+  });
 });
 
 await test("a handler that tells faster than its target runs is slowed, in order", async () => {
@@ -247,6 +252,46 @@ await test("stop gives up on a handler that never ends", async () => {
   await started.opened;
   await assert.rejects(worker.stop({ timeoutMs: 50 }), { code: "timeout" });
   await ask;
+});
+
+await test("a stop ends runUntilSignal, and a type without state loses none", async () => {
+  const stateless = defineEntity("stateless", { handlers: { one: () => 1 } });
+  const worker = await Worker.start(ADDRESS, [stateless], QUIET);
+  const listeners = process.listenerCount("SIGTERM");
+  await client.entity(stateless, "s").ask("one", undefined, LONG);
+  await Promise.all([worker.runUntilSignal(), worker.stop(LONG)]);
+  assert.equal(process.listenerCount("SIGTERM"), listeners);
+});
+
+await test("a dead letter's payload is rebuilt by a shape", async () => {
+  const told = gate();
+  let seats: Set<string> | undefined;
+  const doomed = defineEntity("doomed", {
+    persistence: "state",
+    state: () => ({}),
+    redelivery: { maxAttempts: 2, backoffMs: 0 },
+    handlers: {
+      start: (self) => self.entity("doomed", "other").tell("fail", new Set(["a"])),
+      fail() { throw new Error("on purpose"); },
+    },
+    onDeadLetter(_, letter) {
+      seats = letter.payloadAs(shape.set(""));
+      told.open();
+    },
+  });
+  await hosting([doomed], async () => {
+    await client.entity(doomed, "d").ask("start", undefined, LONG);
+    await told.opened;
+  });
+  assert.deepEqual(seats, new Set(["a"]));
+});
+
+await test("deployment options of the wrong kind are refused", () => {
+  for (const bad of [{ redelivery: 5 }, { redelivery: { attempts: 5 } }, { redelivry: {} },
+    { redelivery: { maxAttempts: 0 } }, { methodRedelivery: new Map() }, { roles: "gpu" },
+    { roles: [1] }, { spreadZones: "no" }, { onDeadLetter: "run" }] as object[]) {
+    assert.throws(() => defineEntity("bad", bad), { code: "invalid_argument" });
+  }
 });
 
 await test("stop reports a state that it could not save", async () => {

@@ -5,16 +5,16 @@ import { Decoder, Encoder } from "@msgpack/msgpack";
 import { Client, pack, Rejected, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
-import { gate, scriptedTypes } from "./scripted.js";
+import { type Deployment, gate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
 
-interface Command {
+interface Command extends Deployment {
   n: number; do: keyof typeof ACTIONS; client: string; worker: string; timeout_ms: number;
   addresses: string[]; address: string; name?: string; client_key?: string; server_key?: string;
   type: string; id?: string; id_hex: string; method: string; payload?: string;
   operation?: string; retry?: boolean; traceparent?: string; tracestate?: string;
   cancel_after_ms?: number; count: number; entities: number; in_flight: number; values?: boolean;
-  scripted?: string; max_concurrency?: number;
+  scripted?: string; max_pause_ms?: number; deadline_ms?: number;
 }
 
 const clients = new Map<string, Client>();
@@ -28,6 +28,7 @@ const optionsOf = (command: Command) => ({
   timeoutMs: command.timeout_ms, name: command.name, clientKey: command.client_key,
   serverKey: command.server_key, operation: command.operation, retry: command.retry,
   traceparent: command.traceparent, tracestate: command.tracestate,
+  maxPauseMs: command.max_pause_ms,
   signal: command.cancel_after_ms ? AbortSignal.timeout(command.cancel_after_ms) : undefined,
 });
 
@@ -114,11 +115,18 @@ const ACTIONS = {
     }).finally(() => socket.close());
   },
   async host(command: Command) {
-    const types = command.scripted ? scriptedTypes(command.scripted, command.max_concurrency)
+    const types = command.scripted ? scriptedTypes(command.scripted, command)
       : command.values ? [showcase, account] : TYPES;
     workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));
   },
-  stop: (command: Command) => workers.get(command.worker)!.stop({ timeoutMs: 30_000 }),
+  stop: (command: Command) =>
+    workers.get(command.worker)!.stop({ timeoutMs: command.deadline_ms ?? 30_000 }),
+  lost: (command: Command) =>
+    ({ lost: Object.fromEntries(workers.get(command.worker)!.lostStates) }),
+  run(command: Command) {
+    void workers.get(command.worker)!.runUntilSignal({ timeoutMs: command.deadline_ms })
+      .then(() => process.exit(0));
+  },
 };
 
 async function perform(command: Command): Promise<void> {

@@ -1,7 +1,9 @@
 // The scripted types of the conformance suite.
 
 import { existsSync } from "node:fs";
-import { type Context, defineEntity, type EntityType, Refusal, Rejected } from "shardbus";
+import {
+  type Context, type DeadLetter, defineEntity, type EntityType, Refusal, Rejected,
+} from "shardbus";
 import { write } from "./entities.js";
 
 interface Step {
@@ -9,6 +11,12 @@ interface Step {
   type: string; id: string; method: string; steps: Step[]; count: number;
 }
 type Self = Context<{ total: number }, number>;
+type Policy = [attempts: number, backoffMs: number, maxBackoffMs: number] | [];
+
+export interface Deployment {
+  version?: number; methods?: string[]; redelivery?: Record<string, Policy>; hooked?: string[];
+  roles?: string[]; spread_zones?: boolean; max_concurrency?: number;
+}
 
 const gates = new Map<string, { opened: Promise<void>; open(): void }>();
 
@@ -42,6 +50,8 @@ function perform(self: Self, step: Step): unknown {
     case "add": return self.emit(step.amount);
     case "get": return self.state.total;
     case "say": return write({ event: "said", name });
+    case "say_id": return write({ event: "said", name, message_id: self.messageId });
+    case "exit": return process.exit(3);
     case "wait": return wait(self, name);
     case "block": return block(name);
     case "reject": throw new Rejected(name, step.details);
@@ -64,17 +74,36 @@ async function run(self: Self, steps: Step[]): Promise<unknown> {
   return result;
 }
 
-export function scriptedTypes(prefix: string, maxConcurrency?: number): EntityType[] {
+function onDeadLetter(self: Self, letter: DeadLetter): void {
+  const { type, idBytes, method, error, text, payload = "omitted" } = letter;
+  self.emit(100);
+  write({ event: "dead_letter", name: self.id, type, id_hex: Buffer.from(idBytes).toString("hex"),
+    method, error, text, payload });
+}
+
+export function scriptedTypes(prefix: string, given: Deployment): EntityType[] {
+  const { "": redelivery, ...methodRedelivery } = Object.fromEntries(
+    Object.entries(given.redelivery ?? {}).map(([method, [maxAttempts, backoffMs, maxBackoffMs]]) =>
+      [method, { maxAttempts, backoffMs, maxBackoffMs }]));
+  const added = Object.fromEntries(given.methods?.map((method) => [method, run]) ?? []);
   return (["none", "state", "events"] as const).map(
     (persistence) => defineEntity(`${prefix}_${persistence}`, {
       shards: 4,
       persistence,
-      maxConcurrency,
+      maxConcurrency: given.max_concurrency,
+      version: given.version,
+      upgradeState: (saved) => saved,
+      upgradeEvent: (event) => event,
+      redelivery,
+      methodRedelivery,
+      onDeadLetter: given.hooked?.includes(persistence) ? onDeadLetter : undefined,
+      roles: given.roles,
+      spreadZones: given.spread_zones,
       state: () => ({ total: 0 }),
       apply: ({ total }, amount: number) => ({ total: total + amount }),
       onActivate: ({ id }) => write({ event: "activated", name: id }),
       onDeactivate: ({ id }) => id === "stuck" && gate("never").opened,
-      handlers: { run, cancellable: run },
+      handlers: { run, cancellable: run, ...added },
       cancellable: ["cancellable"],
       ...persistence === "state" && { queries: { read: run }, coalesce: ["read"] },
     }));
