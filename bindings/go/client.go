@@ -38,6 +38,10 @@ type Config struct {
 	// languages do, which Go programs built with 0.2.0 may not read. The tag option "portable" does
 	// so for one field. Both forms are always accepted.
 	PortableValues bool
+	// MaxPause is how long a worker's process may stand still before the node ends its session, up
+	// to a day. A worker that hangs keeps its entities for as long. The default is four of the
+	// node's ping intervals.
+	MaxPause time.Duration
 }
 
 // Client calls entities. Close it to release its connection and goroutines.
@@ -104,11 +108,12 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	hello := map[string]any{"version": []int{1, 0}, "role": "client", "cluster": config.Cluster,
 		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": frameBatch,
 		"features": []string{"lifecycle", "calls"}}
-	p.hosted.announce(hello)
-	d = &driver{peer: p, hello: control(kindHello, hello)}
+	d = &driver{peer: p}
 	if d.addresses, err = parseAddresses(config.Addresses); err != nil {
 		return nil, err
 	}
+	p.hosted.announce(hello, config, len(d.addresses))
+	d.hello = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {
 		return nil, err
 	}

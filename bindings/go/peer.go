@@ -24,6 +24,7 @@ type peer struct {
 	problem         *Error   // why there is no open one
 	refused         bool     // by every address, permanently
 	leaving, closed bool
+	lost            lostStates
 	queue           list.List // of *message, waiting for a session or credit
 	queuedTells     amount
 	asks            map[uint64]*message // sent and unanswered

@@ -2,7 +2,9 @@ package shardbus
 
 import (
 	"context"
+	"fmt"
 	"runtime"
+	"sort"
 	"time"
 )
 
@@ -98,7 +100,36 @@ func (s *scheduler) take(e envelope) {
 		s.parts.acknowledged(body)
 	case map[target]bool:
 		s.overflowing = body
+	case lostStates:
+		s.noteLostStates(body)
 	}
+}
+
+func (s *scheduler) noteLostStates(lost lostStates) {
+	for name, k := range s.session.peer.hosted {
+		if k.stateless { // the node cannot tell its empty struct from a state
+			delete(lost, name)
+		}
+	}
+	if len(lost) > 0 {
+		s.session.peer.lost = lost
+		s.session.peer.logf("shardbus: %s", lost.describe())
+	}
+}
+
+// unfinished names the handlers and hooks that have not returned.
+func (s *scheduler) unfinished() (names []string) {
+	for _, t := range s.unreported {
+		what := "a hook"
+		if len(t.calls) > 0 {
+			what = t.calls[0].method
+		}
+		if t.started {
+			names = append(names, fmt.Sprintf("%s of %v", what, t.owner))
+		}
+	}
+	sort.Strings(names)
+	return names
 }
 
 func (s *scheduler) grant() {
@@ -158,7 +189,7 @@ func (s *scheduler) interrupt(c cancellation) {
 	}
 	if c.discard {
 		if !a.dormant {
-			s.discard(a, "the node discarded it; finish handlers within its handoff_timeout")
+			s.discard(a, "the node discarded it; see the node's log")
 		}
 		s.forget(a)
 	}
@@ -197,7 +228,20 @@ func (s *scheduler) discardAll() {
 
 func (s *scheduler) returnUnstarted() {
 	s.returning = true
-	s.resume()
+	for _, a := range s.activations {
+		s.advance(a)
+	}
+}
+
+// returnCalls gives back the queued calls, unless a handler waits for one of them. It does not wait
+// for a running handler, with which they might be abandoned.
+func (s *scheduler) returnCalls(a *activation) {
+	for _, t := range a.queue {
+		if t.chained() {
+			return
+		}
+	}
+	s.skip(a, func(t *turn) bool { return t.kind != kindInvoke })
 }
 
 func (s *scheduler) resume() {
@@ -222,17 +266,16 @@ func (s *scheduler) start(t *turn) {
 // advance starts the turns that may run now.
 func (s *scheduler) advance(a *activation) {
 	if a.interrupted {
-		s.skipUnstarted(a)
+		s.skip(a, func(t *turn) bool { // a running handler may be waiting for a chained call
+			return !a.discarded && (t.kind == kindDeactivate || t.concurrent && t.chained())
+		})
+	} else if s.returning {
+		s.returnCalls(a)
 	}
 	for len(a.queue) > 0 {
 		t := a.queue[0]
 		if a.running > 0 && !(a.shared && t.readOnly && t.concurrent) {
 			return
-		}
-		if s.returning && t.kind == kindInvoke && !t.chained() {
-			a.interrupted = true
-			s.skipUnstarted(a)
-			continue
 		}
 		if s.starting >= maxStarting || !t.handsOver() && !s.session.leased() {
 			if !a.stalled {
@@ -247,16 +290,16 @@ func (s *scheduler) advance(a *activation) {
 		}
 		a.shared = a.running > 0
 		a.running++
+		t.started = true
 		s.starting++
 		go s.start(t)
 	}
 }
 
-func (s *scheduler) skipUnstarted(a *activation) {
+func (s *scheduler) skip(a *activation, stays func(*turn) bool) {
 	var kept []*turn
 	for _, t := range a.queue {
-		// A running handler may be waiting for a chained call.
-		if !a.discarded && (t.kind == kindDeactivate || t.concurrent && t.chained()) {
+		if stays(t) {
 			kept = append(kept, t)
 		} else {
 			t.outcome = outcomeSkipped

@@ -24,6 +24,7 @@ type session struct {
 	turns    *scheduler // only in a worker
 	served   bool       // the node has sent WELCOME
 	ended    refusal
+	pauses   pauseWatch
 
 	envelopes atomic.Uint64 // sent so far; the driver reads it without the lock
 
@@ -88,6 +89,7 @@ func (s *session) end(why refusal) {
 	if s.ended.err != nil {
 		return
 	}
+	why.err = s.pauses.explain(why.err, time.Now())
 	s.ended = why
 	signal(s.peer.wake)
 	if s.served {
@@ -115,6 +117,7 @@ func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
 		s.send(s.hello)
 	}
 	s.stepped = now
+	s.pauses.tick(now)
 	if s.ended.err != nil {
 		return nil, false
 	}
@@ -191,7 +194,7 @@ func (s *session) receive(frame []byte) {
 func (s *session) handshake(e envelope) {
 	switch body := e.body.(type) {
 	case welcome:
-		if err := s.peer.hosted.check(body); err != nil {
+		if err := s.peer.hosted.check(body, s.peer.config); err != nil {
 			s.end(refusal{err: err})
 			return
 		}
@@ -199,6 +202,7 @@ func (s *session) handshake(e envelope) {
 		s.leaseEnd, s.stepped = s.began.Add(body.lease), s.heard
 		if s.peer.hosted != nil {
 			s.turns = newScheduler(s)
+			s.pauses = newPauseWatch(body.ping, s.peer.config.MaxPause, s.heard)
 		}
 		s.peer.sessionOpened(s)
 	case refusal:

@@ -20,6 +20,7 @@ type turn struct {
 	size     int
 	received time.Time
 	readOnly bool
+	started  bool // the peer's mutex guards it
 
 	aborted atomic.Bool     // nobody waits for its calls
 	ctx     context.Context // of its handlers

@@ -57,6 +57,8 @@ type Type[S any] struct {
 	OnActivate func(ctx context.Context, e *Entity[S]) error
 	// OnDeactivate runs before the state is saved or dropped, but not after a crash or lost session.
 	OnDeactivate func(ctx context.Context, e *Entity[S], reason Reason) error
+	// OnDeadLetter is a handler that runs when a tell or reminder of a durable entity is given up.
+	OnDeadLetter func(ctx context.Context, e *Entity[S], letter DeadLetter) error
 
 	IdleTimeout      time.Duration // passivate an entity after this long without messages; 0: never
 	MaxActive        int           // entities per node; 0: no limit
@@ -68,6 +70,12 @@ type Type[S any] struct {
 	MaxConcurrency int      // handlers that run at once on a node; 0: no limit
 	Cancellable    []string // methods whose context is cancelled when their caller cancels
 	Coalesce       []string // HandleRead methods that run once for identical asks queued together
+
+	Redelivery       *Redelivery           // for the stored messages that it receives; nil: none
+	MethodRedelivery map[string]Redelivery // replaces Redelivery for these methods
+
+	Roles       []string // only a node with all of them runs the type; all its hosts must agree
+	SpreadZones bool     // spread the shards evenly over the nodes' zones; likewise
 
 	Persistence   Persistence
 	SnapshotEvery int     // events between snapshots; default 100; negative: no snapshots
@@ -159,6 +167,8 @@ type kind struct {
 	shards, version, snapshotEvery int
 	persistence                    Persistence
 	restarts, needsStore, limited  bool
+	needsWorkers, stateless        bool
+	hosted                         []any
 	saving, loading                rules
 	behaviour                      map[string]any
 	handlers                       map[string]handler
@@ -170,7 +180,7 @@ type kind struct {
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }
 
-func orDefault(value, fallback int) int {
+func orDefault[T ~int | ~int64](value, fallback T) T {
 	if value == 0 {
 		return fallback
 	}
@@ -196,11 +206,15 @@ func (t *Type[S]) compile() (*kind, *Error) {
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
 		saving: storing, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
-		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0}
+		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
+		stateless: typeOf[S]().Size() == 0}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		handler.cancellable = listed(t.Cancellable, name)
 		k.handlers[name] = handler
+	}
+	if err := t.declare(k); err != nil {
+		return nil, fail(ErrInvalidArgument, "type %s: %v", t.Name, err)
 	}
 	k.newState = func(id string) any {
 		var state S

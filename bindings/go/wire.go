@@ -46,7 +46,8 @@ const (
 	maxBatch     = 1024
 	frameBatch   = 64 // short frames let the client, the node and the worker overlap
 	maxInteger   = 1<<53 - 1
-	maxTimeLeft  = 24 * time.Hour
+	day          = 24 * time.Hour
+	maxTimeLeft  = day
 	flushBytes   = 64 << 10
 )
 
@@ -79,7 +80,7 @@ type welcome struct {
 	batch, frame, id, payload    int
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
-	calls                        bool
+	calls, workers               bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -87,6 +88,9 @@ type refusal struct {
 	err        *Error
 	retryAfter time.Duration
 }
+
+// lostStates is the body of GOODBYE: the in-memory states that had no other host, by type.
+type lostStates map[string]int
 
 // target names an entity, or with `all` every entity of a type.
 type target struct {
@@ -284,6 +288,12 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindReject, kindNoSession:
 		body := p.fields(items[3])
 		return refusal{p.failure(body["code"], body["text"]), p.duration(body["retry_after_ms"])}
+	case kindGoodbye:
+		lost := lostStates{}
+		for name, count := range p.fields(items[3]) {
+			lost[name] = int(p.integer(count))
+		}
+		return lost
 	case kindCredit:
 		return p.amount(items[3:])
 	case kindPressure:
@@ -328,6 +338,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		durable:   features["durable"],
 		transfer:  features["transfer"],
 		calls:     features["calls"],
+		workers:   features["workers"],
 	}
 }
 

@@ -2,21 +2,35 @@ package shardbus
 
 import (
 	"context"
+	"fmt"
+	"os"
+	signals "os/signal"
+	"strings"
+	"sync"
+	"syscall"
 	"time"
 )
 
-// How long a stopping worker keeps starting handlers. The rest of the node's handoff_timeout is
-// for those that are running then.
+// How long a stopping worker keeps starting handlers. The rest of its time is for those that are
+// running then.
 const finishTime = 2 * time.Second
 
 // Worker runs entities for one node at a time. If it loses that node, it drops them and connects
 // to the next. Stop it to hand its entities back.
-type Worker struct{ peer *peer }
+type Worker struct {
+	peer    *peer
+	stopped chan struct{} // closed when the first Stop returns
+	once    sync.Once
+	result  error // of that Stop
+}
 
 // StartWorker waits until a node has accepted the types. Errors and ctx are as for Connect.
 func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, error) {
 	if len(types) == 0 {
 		return nil, fail(ErrInvalidArgument, "a worker needs at least one type")
+	}
+	if config.MaxPause < 0 || config.MaxPause > day {
+		return nil, fail(ErrInvalidArgument, "MaxPause is %v; use 0 to 24h", config.MaxPause)
 	}
 	hosted := catalog{}
 	for _, t := range types {
@@ -34,7 +48,7 @@ func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, 
 	if err != nil {
 		return nil, err
 	}
-	return &Worker{p}, nil
+	return &Worker{peer: p, stopped: make(chan struct{})}, nil
 }
 
 // Entity is like Client.Entity, over the worker's connection.
@@ -48,13 +62,73 @@ func (w *Worker) Flush(ctx context.Context) error { return w.peer.flush(ctx) }
 // Stop hands all entities back to the node, flushes and disconnects. It handles queued messages for
 // up to 2 s and returns the others to the node. It waits for the handoff until ctx ends, without
 // Config.Timeout. An error means that a handler was abandoned, or that a state or tell was lost.
-// State that is not durable needs another host of its type to go to.
+// State that is not durable needs another host of its type to go to; see LostStates.
 func (w *Worker) Stop(ctx context.Context) error {
 	lost := w.handOff(ctx)
 	err := w.peer.close(ctx)
 	if lost != nil {
-		return lost
+		err = lost
 	}
+	w.once.Do(func() { w.result = err; close(w.stopped) })
+	return err
+}
+
+// LostStates says, after Stop, how many in-memory states were lost with their last host, by type.
+// That is logged, but is not an error of Stop.
+func (w *Worker) LostStates() map[string]int {
+	w.peer.mu.Lock()
+	defer w.peer.mu.Unlock()
+	counts := map[string]int{}
+	for name, count := range w.peer.lost {
+		counts[name] = count
+	}
+	return counts
+}
+
+// RunUntilSignal waits for SIGTERM, SIGINT or the end of ctx, and then stops the worker within the
+// timeout. It also returns after another goroutine's Stop. The error is that of Stop, or else
+// ErrUnknownOutcome if states were lost; pass it to log.Fatal, so that the exit code is not 0.
+// A second signal has its usual effect.
+func (w *Worker) RunUntilSignal(ctx context.Context, timeout time.Duration) error {
+	if timeout <= 0 {
+		return fail(ErrInvalidArgument, "the timeout is %v; allow time for the handoff", timeout)
+	}
+	signalled := make(chan os.Signal, 1)
+	signals.Notify(signalled, syscall.SIGTERM, os.Interrupt)
+	select {
+	case <-signalled:
+	case <-ctx.Done():
+	case <-w.stopped:
+	}
+	signals.Stop(signalled)
+	stopping, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_ = w.Stop(stopping) // only the first one knows what happened
+	if lost := lostStates(w.LostStates()); w.result == nil && len(lost) > 0 {
+		return fail(ErrUnknownOutcome, "%s", lost.describe())
+	}
+	return w.result
+}
+
+func (lost lostStates) describe() string {
+	var counts []string
+	for _, name := range sortedNames(lost) {
+		counts = append(counts, fmt.Sprintf("%d of %s", lost[name], name))
+	}
+	return "in-memory states were lost with their last host: " + strings.Join(counts, ", ") +
+		"; start another worker first, or set Persistence"
+}
+
+func (w *Worker) giveUp(unfinished []string) *Error {
+	text := "the worker stopped before the handoff was complete"
+	if len(unfinished) > 0 {
+		text += ", and abandoned " + strings.Join(unfinished[:least(len(unfinished), 3)], ", ")
+	}
+	if len(unfinished) > 3 {
+		text += fmt.Sprintf(" and %d more", len(unfinished)-3)
+	}
+	err := fail(ErrTimeout, "%s; allow more time", text)
+	w.peer.logf("shardbus: %v", err)
 	return err
 }
 
@@ -81,8 +155,7 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 	if !p.await(finishing, done) {
 		s.turns.returnUnstarted()
 		if !p.await(ctx, done) {
-			return fail(ErrTimeout, "the worker stopped before the handoff was complete; "+
-				"allow more time").because(ctx.Err())
+			return w.giveUp(s.turns.unfinished()).because(ctx.Err())
 		}
 	}
 	return s.turns.loss
@@ -129,22 +202,24 @@ func newAskSlots(w welcome) (slots []chan struct{}) {
 // catalog has a worker's types by name. It is nil in a client.
 type catalog map[string]*kind
 
-func (c catalog) announce(hello map[string]any) {
+func (c catalog) announce(hello map[string]any, config Config, addresses int) {
 	if c == nil {
 		return
 	}
 	types, behaviours := []any{}, map[string]any{}
 	for name, k := range c {
-		types, behaviours[name] = append(types, []any{name, k.shards}), k.behaviour
+		types, behaviours[name] = append(types, k.hosted), k.behaviour
 	}
 	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
 	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
-	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure", "calls"}
+	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers"}
+	hello["process"] = describeProcess(config, addresses)
 }
 
-func (c catalog) check(w welcome) *Error {
+func (c catalog) check(w welcome, config Config) *Error {
 	for name, k := range c {
-		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls {
+		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls ||
+			(k.needsWorkers || config.MaxPause > 0) && !w.workers {
 			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",
 				w.node, name)
 		}

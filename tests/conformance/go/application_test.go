@@ -292,3 +292,15 @@ func TestComputingHandlersDoNotDelayPings(t *testing.T) {
 		expect(t, client.Entity("t", fmt.Sprint(i)), "get", nil, 1)
 	}
 }
+
+func TestATypeWithoutStateLosesNone(t *testing.T) {
+	n, hosted := startNode(t), &shardbus.Type[struct{}]{Name: "t"}
+	shardbus.Handle(hosted, "one",
+		func(context.Context, *shardbus.Entity[struct{}], any) (int, error) { return 1, nil })
+	worker := host(t, hosted, n.address)
+	expect(t, worker.Entity("t", "a"), "one", nil, 1)
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	check(t, worker.RunUntilSignal(ended, time.Minute))
+	check(t, worker.RunUntilSignal(context.Background(), time.Minute)) // it has stopped
+}

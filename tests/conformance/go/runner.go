@@ -32,7 +32,9 @@ type command struct {
 	CancelAfterMs                      *int   `json:"cancel_after_ms"`
 	InFlight                           int    `json:"in_flight"`
 	Scripted                           string
-	MaxConcurrency                     int `json:"max_concurrency"`
+	MaxPauseMs                         int `json:"max_pause_ms"`
+	DeadlineMs                         int `json:"deadline_ms"`
+	deployment
 }
 
 type object = map[string]any
@@ -102,7 +104,9 @@ func (c *command) context() (context.Context, context.CancelFunc) {
 	if c.Traceparent != "" {
 		ctx = shardbus.WithTrace(ctx, shardbus.Trace{Parent: c.Traceparent, State: c.Tracestate})
 	}
-	if c.TimeoutMs > 0 {
+	if c.DeadlineMs > 0 {
+		timeout = milliseconds(c.DeadlineMs)
+	} else if c.TimeoutMs > 0 {
 		timeout = milliseconds(c.TimeoutMs)
 	}
 	return context.WithTimeout(ctx, timeout)
@@ -111,6 +115,11 @@ func (c *command) context() (context.Context, context.CancelFunc) {
 func (c *command) client() *shardbus.Client {
 	client, _ := clients.Load(c.Client)
 	return client.(*shardbus.Client)
+}
+
+func (c *command) worker() *shardbus.Worker {
+	worker, _ := workers.Load(c.Worker)
+	return worker.(*shardbus.Worker)
 }
 
 func unhex(text string) []byte {
@@ -139,7 +148,7 @@ func (c *command) run(result object) error {
 	ctx, cancel := c.context()
 	defer cancel()
 	config := shardbus.Config{Addresses: c.Addresses, Name: c.Name, ClientKey: c.ClientKey,
-		ServerKey: c.ServerKey}
+		ServerKey: c.ServerKey, MaxPause: milliseconds(c.MaxPauseMs)}
 	switch c.Do {
 	case "connect":
 		client, err := shardbus.Connect(ctx, config)
@@ -152,7 +161,7 @@ func (c *command) run(result object) error {
 		if c.Values {
 			types = valueTypes()
 		} else if c.Scripted != "" {
-			types = scriptedTypes(c.Scripted, c.MaxConcurrency)
+			types = scriptedTypes(c.Scripted, c.deployment)
 		}
 		worker, err := shardbus.StartWorker(ctx, config, types...)
 		if err == nil {
@@ -162,8 +171,13 @@ func (c *command) run(result object) error {
 	case "close":
 		return c.client().Close(ctx)
 	case "stop":
-		worker, _ := workers.Load(c.Worker)
-		return worker.(*shardbus.Worker).Stop(ctx)
+		return c.worker().Stop(ctx)
+	case "lost":
+		result["lost"] = c.worker().LostStates()
+		return nil
+	case "run":
+		runUntilSignal(c.worker(), milliseconds(c.DeadlineMs))
+		return nil
 	case "flush":
 		return c.client().Flush(ctx)
 	case "ask":

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -29,9 +30,9 @@ func gate(name string) chan struct{} {
 	return opened.(chan struct{})
 }
 
-func scriptedTypes(prefix string, limit int) (types []shardbus.Hosted) {
+func scriptedTypes(prefix string, given deployment) (types []shardbus.Hosted) {
 	for persistence, suffix := range []string{"_none", "_state", "_events"} {
-		t := &shardbus.Type[state]{Name: prefix + suffix, Shards: 4, MaxConcurrency: limit,
+		t := &shardbus.Type[state]{Name: prefix + suffix, Shards: 4,
 			Persistence: shardbus.Persistence(persistence), Cancellable: []string{"cancellable"}}
 		t.OnActivate = func(_ context.Context, e entity) error {
 			write(object{"event": "activated", "name": e.ID()})
@@ -50,6 +51,7 @@ func scriptedTypes(prefix string, limit int) (types []shardbus.Hosted) {
 			shardbus.HandleRead(t, "read", runSteps)
 			t.Coalesce = []string{"read"}
 		}
+		given.apply(t, suffix)
 		types = append(types, t)
 	}
 	return types
@@ -75,6 +77,11 @@ func (s step) perform(ctx context.Context, e entity) (any, error) {
 	case "say":
 		write(object{"event": "said", "name": s.Name})
 		return nil, nil
+	case "say_id":
+		write(object{"event": "said", "name": s.Name, "message_id": shardbus.MessageID(ctx)})
+		return nil, nil
+	case "exit":
+		os.Exit(3)
 	case "wait":
 		write(object{"event": "waiting", "name": s.Name})
 		select {
@@ -101,6 +108,11 @@ func (s step) perform(ctx context.Context, e entity) (any, error) {
 	case "tell":
 		return nil, e.Ref(s.Type, s.ID).Tell(ctx, s.Method, s.Steps)
 	case "ask":
+		if s.Ms > 0 {
+			var cancel func()
+			ctx, cancel = context.WithTimeout(ctx, timer.After)
+			defer cancel()
+		}
 		replies := make([]any, s.Count)
 		errs := together(s.Count, func(i int) (err error) {
 			replies[i], err = shardbus.Ask[any](ctx, e.Ref(s.Type, s.ID), s.Method, s.Steps)
