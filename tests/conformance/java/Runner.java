@@ -93,7 +93,9 @@ final class Runner {
       case "connect" -> clients.put(client, Client.connect(options(command)));
       case "close" -> clients.get(client).close();
       case "host" -> workers.put(worker, Worker.start(options(command), types(command)));
-      case "stop" -> workers.get(worker).close();
+      case "stop" -> workers.get(worker).close(deadline(command));
+      case "lost" -> result.putPOJO("lost", workers.get(worker).lostStates());
+      case "run" -> runUntilSignal(workers.get(worker), command);
       case "flush" -> clients.get(client).flush(timeout(command)).get();
       case "ask" -> result.put("value", packed(ask(command, result)));
       case "begin" -> groups.put(name, begin(command));
@@ -106,6 +108,31 @@ final class Runner {
           command.get("count").asInt(), command.get("in_flight").asInt(), payload(command)));
       default -> throw new IllegalArgumentException("unknown command " + command.get("do"));
     }
+  }
+
+  /** Returns once the signals are caught. The thread ends the process as a main thread would. */
+  private static void runUntilSignal(Worker worker, JsonNode command) {
+    Thread main = new Thread(() -> {
+      try {
+        if (command.has("hook")) {
+          worker.run();
+        } else {
+          worker.runUntilSignal(deadline(command));
+        }
+        System.exit(0);
+      } catch (InterruptedException | RuntimeException e) {
+        e.printStackTrace();
+        System.exit(1);
+      }
+    });
+    main.start();
+    while (main.getState() != Thread.State.WAITING) {
+      Thread.yield();
+    }
+  }
+
+  private static Duration deadline(JsonNode command) {
+    return Duration.ofMillis(command.path("deadline_ms").asLong(5000));
   }
 
   private static String packed(Object value) throws IOException {
@@ -169,8 +196,7 @@ final class Runner {
 
   private static EntityType<?>[] types(JsonNode command) {
     if (command.has("scripted")) {
-      return Scripted.types(
-          command.get("scripted").asText(), command.path("max_concurrency").asInt());
+      return Scripted.types(command.get("scripted").asText(), command);
     }
     return command.path("values").asBoolean()
         ? new EntityType<?>[] {Showcase.type(), Account.type()} : Probe.types();
@@ -178,6 +204,7 @@ final class Runner {
 
   private static Options options(JsonNode command) {
     Options options = Options.of(JSON.convertValue(command.get("addresses"), String[].class))
+        .maxPause(Duration.ofMillis(command.path("max_pause_ms").asLong()))
         .connectTimeout(timeout(command)).name(command.path("name").asText());
     if (command.path("values").asBoolean()) {
       options.portableKeys();

@@ -1,8 +1,11 @@
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.JsonNode;
 import io.shardbus.Context;
+import io.shardbus.DeadLetter;
 import io.shardbus.EntityRef;
 import io.shardbus.EntityType;
 import io.shardbus.ErrorCode;
+import io.shardbus.Redelivery;
 import io.shardbus.RefusalException;
 import io.shardbus.RejectedException;
 import java.time.Duration;
@@ -31,16 +34,63 @@ final class Scripted {
     return GATES.computeIfAbsent(name, absent -> new CountDownLatch(1));
   }
 
-  static EntityType<?>[] types(String prefix, int limit) {
+  static EntityType<?>[] types(String prefix, JsonNode given) {
     return new EntityType<?>[] {
-        type(prefix + "_none", limit),
-        type(prefix + "_state", limit).durable()
+        type(prefix + "_none", given),
+        type(prefix + "_state", given).durable()
             .reader("read", Step[].class, Scripted::run).coalesce("read"),
-        type(prefix + "_events", limit).durable().events(Long.class, (self, n) -> self.total += n)};
+        type(prefix + "_events", given).durable().events(Long.class, (self, n) -> self.total += n)};
   }
 
-  private static EntityType<Scripted> type(String name, int limit) {
-    return EntityType.of(name, Scripted::new).shards(4).maxConcurrency(limit)
+  private static EntityType<Scripted> deployed(String name, JsonNode given) {
+    EntityType<Scripted> type = EntityType.of(name, Scripted::new)
+        .version(given.path("version").asInt(1))
+        .upgradeState((version, stored) -> stored).upgradeEvent((version, stored) -> stored);
+    given.path("methods").forEach(each -> type.handler(each.asText(), Step[].class, Scripted::run));
+    given.path("redelivery").fieldNames().forEachRemaining(method -> {
+      Redelivery policy = policy(given.get("redelivery").get(method));
+      if (method.isEmpty()) {
+        type.redelivery(policy);
+      } else {
+        type.redelivery(method, policy);
+      }
+    });
+    for (JsonNode kind : given.path("hooked")) {
+      if (name.endsWith(kind.asText())) {
+        type.onDeadLetter(Scripted::onDeadLetter);
+      }
+    }
+    if (given.has("roles")) {
+      type.roles(Runner.MSGPACK.convertValue(given.get("roles"), String[].class));
+    }
+    return given.path("spread_zones").asBoolean() ? type.spreadZones() : type;
+  }
+
+  private static Redelivery policy(JsonNode given) {
+    return given.isEmpty() ? Redelivery.DEFAULT
+        : Redelivery.DEFAULT.withMaxAttempts(given.get(0).asInt()).withBackoff(
+            Duration.ofMillis(given.get(1).asLong()), Duration.ofMillis(given.get(2).asLong()));
+  }
+
+  private void onDeadLetter(Context context, DeadLetter letter) {
+    add(context, 100);
+    Runner.print(Runner.object().put("event", "dead_letter").put("name", context.id())
+        .put("type", letter.target().type()).put("method", letter.method())
+        .put("id_hex", Runner.HEX.formatHex(letter.target().idBytes()))
+        .put("error", letter.error().wireName()).put("text", letter.text())
+        .putPOJO("payload", letter.hasPayload() ? letter.payload(Object.class) : "omitted"));
+  }
+
+  private void add(Context context, long amount) {
+    if (context.type().endsWith("_events")) {
+      context.emit(amount);
+    } else {
+      total += amount;
+    }
+  }
+
+  private static EntityType<Scripted> type(String name, JsonNode given) {
+    return deployed(name, given).shards(4).maxConcurrency(given.path("max_concurrency").asInt())
         .state(Long.class, self -> self.total, (self, total) -> self.total = total)
         .onActivate((self, context) -> announce("activated", context.id()))
         .onDeactivate((self, context, reason) -> {
@@ -72,13 +122,10 @@ final class Scripted {
 
   private void act(Context context, Step step) throws InterruptedException {
     switch (step.action()) {
-      case "add" -> {
-        if (context.type().endsWith("_events")) {
-          context.emit(step.amount());
-        } else {
-          total += step.amount();
-        }
-      }
+      case "add" -> add(context, step.amount());
+      case "say_id" -> Runner.print(Runner.object().put("event", "said").put("name", step.name())
+          .put("message_id", context.messageId()));
+      case "exit" -> Runtime.getRuntime().halt(3);
       case "say" -> announce("said", step.name());
       case "wait" -> {
         context.onCancel(() -> announce("signalled", step.name()));

@@ -41,8 +41,8 @@ final class Activation {
   synchronized void cancel(boolean discard) {
     boolean onlyCopy = !type.durable && type.stateType != null && instance.isStarted();
     if (discard && !handedOver && (onlyCopy || !running.isEmpty())) {
-      turns.host.lose("a " + type.name + " was dropped, because the session ended or a handler "
-          + "outlasted the node's handoff_timeout");
+      turns.host.lose("a " + type.name + " was dropped, because the session ended or the node "
+          + "gave up on it; see the node's log");
     }
     interrupted = true;
     discarded |= discard;
@@ -53,6 +53,12 @@ final class Activation {
       }
     }
     advance();
+  }
+
+  /** Names the handlers and hooks that have not returned. */
+  synchronized List<String> unfinished() {
+    return running.stream().map(turn -> (turn.isInvoke() ? turn.calls.get(0).method() : "a hook")
+        + " of " + new EntityAddress(turn.type, turn.id)).toList();
   }
 
   synchronized void advance() {

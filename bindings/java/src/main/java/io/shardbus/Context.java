@@ -250,7 +250,7 @@ public final class Context {
     }
     if (discarded.getAsBoolean()) {
       throw new ShardbusException(ErrorCode.STALE_OWNER, this + " was discarded while this handler"
-          + " ran; finish handlers within the node's handoff_timeout");
+          + " ran; stop its work, and see the log for the cause");
     }
     headers.put("$act", turn.activation);
     if (ended || !ask) {

@@ -15,15 +15,20 @@ import java.util.function.Supplier;
 final class Definition<E> {
   record Method<E>(Type payloadType, EntityType.Handler<E, Object> handler, boolean readOnly) {}
 
+  static final int LISTED_METHODS = 1024; // the most that HELLO takes
+
   final String name;
   final Supplier<E> factory;
   final Map<String, Method<E>> methods = new TreeMap<>();
   final Map<String, Object> options = new HashMap<>(); // that only the node uses
   final Set<String> cancellable = new HashSet<>();
   final Set<String> coalesced = new HashSet<>();
+  final Map<String, Redelivery> redelivery = new TreeMap<>(); // by method; "" for all others
   int maxConcurrency;
   int shards = 256;
   String placement = "least-shards";
+  String roles = "";
+  boolean spreadZones;
   boolean durable;
   boolean restarts;
   boolean strictState;
@@ -48,19 +53,29 @@ final class Definition<E> {
     return durable || options.containsKey("remember");
   }
 
+  boolean hasDeadLetterHook() {
+    return options.containsKey("on_dead_letter");
+  }
+
   boolean onlyReads(Turn turn) {
     Method<E> method = turn.calls.isEmpty() ? null : methods.get(turn.calls.get(0).method());
     return method != null && method.readOnly();
   }
 
   List<Object> hosted() {
-    return List.of(name, shards, placement);
+    return List.of(name, shards, placement, roles, spreadZones);
   }
 
   Map<String, Object> behaviour() {
     Map<String, Object> keys = new HashMap<>(options);
     keys.put("on_failure", restarts ? 1 : 0);
     keys.put("max_concurrency", maxConcurrency);
+    keys.put("version", version);
+    if (methods.size() <= LISTED_METHODS) {
+      keys.put("handlers", List.copyOf(methods.keySet()));
+    }
+    keys.put("redelivery", redelivery.entrySet().stream()
+        .map(entry -> entry.getValue().encode(entry.getKey())).toList());
     if (durable) {
       keys.put("persistence", eventType == null ? 1 : 2);
     }

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -155,6 +156,43 @@ public final class EntityType<E> {
     return this;
   }
 
+  /** Adds the handler that runs when a tell or reminder of a durable entity is given up. */
+  public EntityType<E> onDeadLetter(Action<E, DeadLetter> hook) {
+    return action(DeadLetter.METHOD, DeadLetter.class, hook)
+        .option("on_dead_letter", DeadLetter.METHOD);
+  }
+
+  /** Sets the policy for the stored messages that this type receives; by default it has none. */
+  public EntityType<E> redelivery(Redelivery policy) {
+    edit().redelivery.put("", Objects.requireNonNull(policy));
+    return this;
+  }
+
+  /** Gives one method a policy of its own. */
+  public EntityType<E> redelivery(String method, Redelivery policy) {
+    Checks.text("the method of a redelivery policy", method, 1, Wire.METHOD_BYTES);
+    edit().redelivery.put(method, Objects.requireNonNull(policy));
+    return this;
+  }
+
+  /** Runs the type only on nodes that have all these roles. All its hosts must agree. */
+  public EntityType<E> roles(String... roles) {
+    for (String role : roles) {
+      Checks.require(role.matches("[\\w.:-]+"),
+          "one of the roles is \"" + role + "\"; use names made of A-Z a-z 0-9 . _ : -");
+    }
+    String joined = String.join(",", new TreeSet<>(List.of(roles)));
+    Checks.text("the list of roles", joined, 0, 64);
+    edit().roles = joined;
+    return this;
+  }
+
+  /** Spreads the shards evenly over the nodes' zones. All its hosts must agree. */
+  public EntityType<E> spreadZones() {
+    edit().spreadZones = true;
+    return this;
+  }
+
   /** Sets the shard count, which is fixed for the life of the cluster; default 256. */
   public EntityType<E> shards(int count) {
     edit().shards = (int) Checks.range("shards", count, 1, 65_536);
@@ -236,6 +274,14 @@ public final class EntityType<E> {
       Checks.require(method != null && method.readOnly(),
           definition.name + " cannot coalesce " + name + "; add it with reader(...)");
     }
+    for (String name : definition.redelivery.keySet()) {
+      Checks.require(name.isEmpty() || definition.methods.containsKey(name),
+          definition.name + " has no method " + name + " for a redelivery policy; add it");
+    }
+    Checks.range("the number of redelivery policies", definition.redelivery.size(), 0,
+        Definition.LISTED_METHODS);
+    Checks.require(definition.durable || !definition.hasDeadLetterHook(),
+        definition.name + " has onDeadLetter; make it durable");
     sealed = true;
     return definition;
   }

@@ -1,5 +1,6 @@
 package io.shardbus;
 
+import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -8,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 
 /** A worker's role: what it offers to nodes, and how it leaves. */
 final class Host implements Role {
@@ -17,6 +19,11 @@ final class Host implements Role {
   final CompletableFuture<Void> left = new CompletableFuture<>();
   final AtomicLong progress = new AtomicLong(); // grows with each report and part
   final AtomicReference<String> loss = new AtomicReference<>(); // the first one while leaving
+  volatile Map<String, Long> lostStates = Map.of();
+  volatile List<String> abandoned = List.of(); // by the end of the latest session
+  private final Map<String, Object> process;
+  private final long maxPauseMs;
+  private PauseWatch pauses;
   private Turns turns; // of the current session
   private boolean leaving;
 
@@ -28,6 +35,8 @@ final class Host implements Role {
           "two types are named " + definition.name + "; rename one");
       storages.put(definition.name, new Storage<>(definition, options.mapper));
     }
+    process = ProcessInfo.describe(options);
+    maxPauseMs = options.maxPauseMs;
     handlers = Threads.pool("shardbus-handler", options.threads);
   }
 
@@ -40,17 +49,19 @@ final class Host implements Role {
   public Map<String, Object> hello() {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
-    return Map.of("role", "worker", "behaviours", behaviours,
+    return Map.of("role", "worker", "behaviours", behaviours, "process", process,
         "types", types.values().stream().map(Definition::hosted).toList(),
         "credit", List.of(InboundCredit.WINDOW_COUNT, InboundCredit.WINDOW_BYTES),
-        "features", List.of("lifecycle", "durable", "transfer", "pressure", "calls"));
+        "features", List.of("lifecycle", "durable", "transfer", "pressure", "calls", "workers"));
   }
 
   @Override
   public void check(Welcome welcome) {
     boolean stores = types.values().stream().anyMatch(Definition::needsStore);
     boolean limits = types.values().stream().anyMatch(type -> type.maxConcurrency > 0);
-    String feature = limits ? "calls" : stores ? "durable" : "lifecycle";
+    boolean deploys = maxPauseMs > 0 || types.values().stream()
+        .anyMatch(type -> type.hasDeadLetterHook() || !type.redelivery.isEmpty());
+    String feature = deploys ? "workers" : limits ? "calls" : stores ? "durable" : "lifecycle";
     if (!welcome.features().contains(feature)) {
       throw new ShardbusException(ErrorCode.CONFIG_MISMATCH,
           "node " + welcome.node() + " lacks the " + feature + " feature; upgrade it");
@@ -60,11 +71,23 @@ final class Host implements Role {
   @Override
   public void opened(Link link, Session session) {
     turns = new Turns(this, link, session);
+    pauses = new PauseWatch(session.welcome.pingMs(), maxPauseMs);
+  }
+
+  @Override
+  public void tick(long now) {
+    pauses.tick(now);
+  }
+
+  @Override
+  public String explainEnd() {
+    return pauses.explain();
   }
 
   @Override
   public void received(Envelope envelope) {
     if (envelope.kind() == Wire.GOODBYE && leaving) {
+      noteLostStates(envelope.body(0));
       left.complete(null);
     }
     turns.received(envelope);
@@ -72,6 +95,7 @@ final class Host implements Role {
 
   @Override
   public void closed() {
+    abandoned = turns.unfinished();
     turns.discardAll();
     turns = null;
     if (leaving) {
@@ -99,6 +123,21 @@ final class Host implements Role {
     if (leaving) {
       loss.compareAndSet(null, what);
     }
+  }
+
+  private void noteLostStates(Field counts) {
+    Map<String, Long> lost = types.keySet().stream().filter(name -> !counts.get(name).isNil())
+        .collect(Collectors.toUnmodifiableMap(name -> name, name -> counts.get(name).number()));
+    if (!lost.isEmpty()) {
+      lostStates = lost;
+      Link.LOG.log(Level.WARNING, describeLostStates());
+    }
+  }
+
+  String describeLostStates() {
+    return "in-memory states were lost with their last host: " + lostStates.keySet().stream()
+        .sorted().map(name -> lostStates.get(name) + " of " + name)
+        .collect(Collectors.joining(", ")) + "; start another worker first, or make them durable";
   }
 
   void returnUnstarted() {

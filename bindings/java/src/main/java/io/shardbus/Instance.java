@@ -163,7 +163,9 @@ final class Instance<E> {
       if (context.cancellation.isRequested()) { // during the activation hook
         throw new ShardbusException(ErrorCode.EXPIRED, "the handler did not start in time");
       }
-      payload = link.codec.decode(request.payload(), method.payloadType());
+      payload = method.payloadType() == DeadLetter.class
+          ? DeadLetter.read(request.payload(), link.codec)
+          : link.codec.decode(request.payload(), method.payloadType());
     } catch (ShardbusException e) {
       if (request.correlation().isNil()) {
         Link.LOG.log(Level.WARNING, context + " dropped a tell: " + e.getMessage());

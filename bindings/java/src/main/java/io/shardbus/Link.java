@@ -281,6 +281,7 @@ final class Link {
 
   /** Returns whether anything happened that needs another round. */
   private boolean exchange(long now) {
+    role.tick(now);
     // After a node's GOODBYE new messages wait for the next node.
     if (nodeLeavesAt == Clock.NEVER || role.isLeaving()) {
       queue.send(session, now);
@@ -328,8 +329,10 @@ final class Link {
   }
 
   private boolean endSession(String why) {
-    String text = "the session with node " + session.welcome.node() + " ended: " + why;
-    LOG.log(Level.INFO, text);
+    String cause = role.explainEnd();
+    String text = "the session with node " + session.welcome.node() + " ended: " + why
+        + (cause == null ? "" : ": " + cause);
+    LOG.log(cause == null ? Level.INFO : Level.WARNING, text);
     session.dealer.close(0);
     session = null;
     pressure.replace(List.of());

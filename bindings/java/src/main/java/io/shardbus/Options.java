@@ -15,6 +15,7 @@ public final class Options {
   String name = "";
   long connectTimeoutMs = 5000;
   long timeoutMs = 5000;
+  long maxPauseMs;
   RetryPolicy retry;
   Path clientKey;
   Path serverKey;
@@ -58,6 +59,16 @@ public final class Options {
   /** Sets the default timeout of asks, otherwise 5 s. */
   public Options timeout(Duration timeout) {
     timeoutMs = Checks.millis("timeout", timeout, 1);
+    return this;
+  }
+
+  /**
+   * Sets how long a worker's JVM may stand still, as for garbage collection, before the node ends
+   * its session; default four of the node's ping intervals, and at most a day. A worker that hangs
+   * keeps its entities for as long.
+   */
+  public Options maxPause(Duration pause) {
+    maxPauseMs = Checks.millis("maxPause", pause, 0, Duration.ofDays(1));
     return this;
   }
 

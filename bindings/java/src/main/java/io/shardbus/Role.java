@@ -22,6 +22,14 @@ interface Role {
   /** Gets every envelope. */
   default void received(Envelope envelope) {}
 
+  /** Comes in every round of an open session. */
+  default void tick(long now) {}
+
+  /** Returns what this process has done to lose its session, or null. */
+  default String explainEnd() {
+    return null;
+  }
+
   default void closed() {}
 
   /** Returns whether the role wants no further session. */

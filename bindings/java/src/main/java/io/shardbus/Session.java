@@ -7,7 +7,7 @@ import java.util.Queue;
 final class Session {
   private record Ping(long sentAt, long tells, long bytes) {}
 
-  private static final int SILENT_PINGS = 4;
+  static final int SILENT_PINGS = 4;
   private static final int PINGS_PER_LEASE = 4;
   private static final long UNREAD_BYTES_MAX = 32 << 20;
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
@@ -87,6 +88,10 @@ final class Turns {
   void returnUnstarted() {
     returning = true;
     activations.values().forEach(Activation::advance);
+  }
+
+  List<String> unfinished() {
+    return activations.values().stream().flatMap(each -> each.unfinished().stream()).toList();
   }
 
   boolean hasEnded() {

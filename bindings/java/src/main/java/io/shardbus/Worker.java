@@ -1,7 +1,10 @@
 package io.shardbus;
 
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /** Hosts entities for a node, and reconnects by itself. It can also call entities. */
@@ -30,9 +33,40 @@ public final class Worker extends Caller {
     return new Worker(Link.open(options, host), host);
   }
 
-  /** Blocks until the worker is closed. Meanwhile, SIGTERM and Ctrl-C close it gracefully. */
+  /**
+   * Blocks until SIGTERM or Ctrl-C, closes the worker with this timeout, and returns. It also
+   * returns if another thread closes the worker. A second signal has its usual effect.
+   *
+   * @throws ShardbusException as {@link #close(Duration)} does, or UNKNOWN_OUTCOME if states were
+   *     lost. If it leaves {@code main}, the exit code is 1
+   */
+  public void runUntilSignal(Duration timeout) throws InterruptedException {
+    Checks.millis("timeout", timeout, 1);
+    CompletableFuture<Void> woken = link.ended.copy();
+    Runnable wake = () -> woken.complete(null);
+    Signals.add(wake);
+    try {
+      woken.get();
+    } catch (ExecutionException e) {
+      throw (ShardbusException) e.getCause();
+    } finally {
+      Signals.remove(wake);
+    }
+    if (!link.isStopping()) { // otherwise the errors belong to the thread that closes
+      close(timeout);
+    }
+    requireNoLostStates();
+  }
+
+  /**
+   * Blocks until the worker is closed. Meanwhile, a shutdown hook closes it gracefully, and prints
+   * any loss. After a signal the JVM's exit code is never 0; see {@link #runUntilSignal}.
+   */
   public void run() throws InterruptedException {
-    Runnable removeHook = Threads.atExit(this::close);
+    Runnable removeHook = Threads.atExit(() -> {
+      close();
+      requireNoLostStates(); // logging may have shut down by now
+    });
     try {
       link.ended.get();
     } catch (ExecutionException e) {
@@ -45,7 +79,8 @@ public final class Worker extends Caller {
   /**
    * Finishes running handlers and hands all entities and their states to the node. Messages that
    * have not started after 2 s, or half the timeout, go back too. A handler that outlasts the
-   * timeout is interrupted, and its entity's unsaved state is lost.
+   * timeout is interrupted, and its entity's unsaved state is lost. States that no other host takes
+   * are not an error; see {@link #lostStates}.
    *
    * @throws ShardbusException once it is closed: TIMEOUT in that case, UNKNOWN_OUTCOME if an entity
    *     could not be saved or was dropped, or what {@link #flush} would report
@@ -61,9 +96,10 @@ public final class Worker extends Caller {
     host.handlers.shutdownNow();
     String loss = host.loss.getAndSet(null);
     if (stuck) {
-      throw new ShardbusException(ErrorCode.TIMEOUT, "the worker stopped before the node had all "
-          + "its entities; shorten their handlers, or raise the timeout of close and the node's "
-          + "handoff_timeout", undelivered);
+      String text = "the worker stopped before the node had all its entities"
+          + describe(host.abandoned) + "; raise the timeout of close";
+      Link.LOG.log(Level.WARNING, text);
+      throw new ShardbusException(ErrorCode.TIMEOUT, text, undelivered);
     }
     if (loss != null) {
       throw new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, loss, undelivered);
@@ -71,5 +107,22 @@ public final class Worker extends Caller {
     if (undelivered != null) {
       throw undelivered;
     }
+  }
+
+  /** Says, after closing, how many in-memory states were lost with their last host, by type. */
+  public Map<String, Long> lostStates() {
+    return host.lostStates;
+  }
+
+  private void requireNoLostStates() {
+    if (!host.lostStates.isEmpty()) {
+      throw new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, host.describeLostStates());
+    }
+  }
+
+  private static String describe(List<String> abandoned) {
+    int shown = Math.min(abandoned.size(), 3);
+    return shown == 0 ? "" : ", and abandoned " + String.join(", ", abandoned.subList(0, shown))
+        + (shown < abandoned.size() ? " and " + (abandoned.size() - shown) + " more" : "");
   }
 }

@@ -252,8 +252,12 @@ class ApplicationCheck {
     assertEquals(501, ask(client, "a", "add", 1));
     current.close();
     host(node, boxes().durable());
-    assertEquals(ErrorCode.RECOVERY_FAILED,
-        failure(client.entity("box", "a").ask("add", 1, Long.class)).code());
+    ShardbusException refusal = failure(
+        client.entity("box", "a").withTimeout(Duration.ofSeconds(5)).ask("add", 1, Long.class));
+    assertEquals(ErrorCode.EXPIRED, refusal.code());
+    assertTrue(refusal.text().contains("no worker of box has"));
+    host(node, boxes().durable().version(2));
+    assertEquals(501, ask(client, "a", "get", null));
   }
 
   @Test
