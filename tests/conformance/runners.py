@@ -89,13 +89,13 @@ class Runner:
         return result
 
     def take_event(self, **fields):
-        """Waits for an event with these fields, and removes it."""
+        """Waits for an event with these fields, and removes and returns it."""
         def find():
             return next((event for event in self._events if fields.items() <= event.items()), None)
 
         with self._changed:
             assert self._changed.wait_for(find, PATIENCE), f"no {fields} in {self._events[-20:]}"
-            self._events.remove(find())
+            return self._events.pop(self._events.index(find()))
 
     def count_events(self, **fields):
         with self._changed:

@@ -48,9 +48,9 @@ class Stage(contextlib.ExitStack):
     def __init__(self, runners, *options):
         super().__init__()
         self.runners, self.label, self._joined = runners, unique(), set()
-        self.node = self.enter_context(Daemon(
-            "--store", "memory", "--ping-interval", "15s", "--store-timeout", "30s",
-            "--failure-timeout", "30s", *options)).ready()
+        flags = {"--store": "memory", "--ping-interval": "15s", "--store-timeout": "30s",
+                 "--failure-timeout": "30s", **dict(zip(options[::2], options[1::2]))}
+        self.node = self.enter_context(Daemon(*itertools.chain(*flags.items()))).ready()
         self.place = {"addresses": [self.node.address], "timeout_ms": 60000}
 
     def host(self, name, prefix, **options):
