@@ -19,6 +19,8 @@ BEFORE_VERSION = {
     "bindings/go/version.go": 'const Version = "',
     "bindings/java/README.md": MAVEN,
     "bindings/java/pom.xml": MAVEN,
+    "bindings/java/src/main/java/io/shardbus/ProcessInfo.java": 'VERSION = "',
+    "bindings/typescript/src/process.ts": 'VERSION = "',
     "bindings/python/shardbus/version.py": '__version__ = "',
     "bindings/typescript/README.md": "PATH/TO/shardbus-",
     "bindings/typescript/package.json": '"version": "',

@@ -139,7 +139,11 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 	s := p.session
 	if !p.leaving {
 		p.leaving = true
-		s.send(control(kindOffer, []any{}))
+		if _, bounded := ctx.Deadline(); bounded {
+			s.send(control(kindOffer, []any{}))
+		} else { // the node then ends a stuck handler
+			s.send(control(kindOffer, []any{}, true))
+		}
 		p.notify()
 	}
 	if !s.open() {

@@ -9,6 +9,7 @@ wire::Hello lifecycle_hello(const HostedType& type, const PeerContext& context) 
   hello.types = {type};
   hello.lifecycle = true;
   hello.transfer = !features.large_states && context.seed % 4 != 0;  // it takes no parts
+  hello.workers = hello.transfer;
   if (features.any()) hello.behaviours[type.name] = features.behaviour;
   return hello;
 }

@@ -78,7 +78,7 @@ void RemoteBackend::drain(EntityShard& shard) {
 
 bool RemoteBackend::host_leaves(const EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
-  return worker != nullptr && worker->leaving;
+  return worker != nullptr && worker->leaving && worker->has_deadline;
 }
 
 bool RemoteBackend::keeps_objects(const EntityShard& shard) {

@@ -32,7 +32,7 @@ Worker& WorkerDirectory::add(const FrontSession& session, wire::Hello& hello) {
   worker.label = session.label;
   worker.lifecycle = session.lifecycle;
   worker.transfer = session.transfer;
-  worker.takes_losses = session.workers;
+  worker.takes_losses = worker.has_deadline = session.workers;
   worker.process = std::move(hello.process);
   worker.attached = context_.now;
   if (worker.lifecycle) worker.behaviours = std::move(hello.behaviours);
@@ -139,7 +139,7 @@ void WorkerDirectory::evacuate(Worker& worker) {
   for (const auto& [key, shard] : std::map(worker.shards)) {
     if (shard->backend == nullptr || assigned(*shard) != &worker) continue;
     Worker* const heir =
-        worker.lifecycle && shard->kind.local == nullptr ? least_loaded(*shard, true) : nullptr;
+        worker.has_deadline && shard->kind.local == nullptr ? least_loaded(*shard, true) : nullptr;
     if (heir != nullptr && (shard->mode == Mode::serving || shard->mode == Mode::rehosting)) {
       set_home(*shard, *heir);
       if (shard->draining()) entities_.moves.call_off(*shard);

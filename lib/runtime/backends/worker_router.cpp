@@ -131,7 +131,10 @@ void WorkerRouter::wait(Work& work, Need need, Work::Hints::Waits what,
   }
   if (context_.now < work.hints.reviewed + kLastMoment / 4) return;
   work.hints.reviewed = context_.now;
-  const bool expected = need.method != 0 || type.releases.expects(context_.now, need);
+  // An older worker that has started since the last newer one stopped is a rollback, not a restart.
+  const Time outlasts = workers_.assigned(*work.shard)->attached + placement::ReleaseBook::kGrace;
+  const bool expected =
+      need.method != 0 || type.releases.expects(std::max(context_.now, outlasts), need);
   bool first = true;  // what follows a missing method can run once that has ended
   Letters late = work.mailbox.take_if([&](const Letter& letter) {
     const Time deadline = letter.kept.deadline();

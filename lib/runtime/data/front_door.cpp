@@ -172,7 +172,9 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       std::vector<HostedType> types;
       if (wire::decode_offer(envelope, types) != Errc::ok) break;
       const bool goes = types.empty() || refuses_workers_;
-      if (goes) return remote_.workers().retire(*remote_.workers().find(session->number));
+      Worker& worker = *remote_.workers().find(session->number);
+      if (envelope.body_items > 1) worker.has_deadline = false;
+      if (goes) return remote_.workers().retire(worker);
       return offer(*session, types);
     }
     case wire::Kind::goodbye:

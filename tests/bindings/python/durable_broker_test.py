@@ -23,8 +23,8 @@ class Lists(Cluster):
     def __call__(self, method, payload=None, at="a", **options):
         return self.ask("list", at, method, payload, **options)
 
-    def later(self, method, payload=None, at="a", **options):
-        return self.bus.entity("list", at).ask_future(method, payload, 30, **options)
+    def later(self, method, payload=None, at="a", timeout=30, **options):
+        return self.bus.entity("list", at).ask_future(method, payload, timeout, **options)
 
     def context(self, name, *arguments, at="a"):
         self("call", {"name": name, "arguments": arguments}, at)
@@ -152,10 +152,10 @@ class Unloadable(Items):
 
 
 def test_upgrades_and_failed_recoveries(lists, persistence):
-    def refused(cls, text):
+    def refused(cls, text, timeout=30):
         before, lists.classes = lists.ctl("state", "list", "a"), [cls]
         lists.restart()
-        for future in [lists.later("add", "lost") for _ in range(3)]:
+        for future in [lists.later("add", "lost", timeout=timeout) for _ in range(3)]:
             with pytest.raises(shardbus.RecoveryFailed, match=text):
                 future.result()
         lists.node.wait_for_log("entity.recovery_failed")
@@ -168,7 +168,7 @@ def test_upgrades_and_failed_recoveries(lists, persistence):
     lists.classes = [variant(persistence, Upgraded, version=2)]
     assert lists.restart()("add", "new") == 10
     assert lists.restart()("get") == [*(f"{number} of 1" for number in range(9)), "new"]
-    refused(variant(persistence), "has version 2.*run the newer")
+    refused(variant(persistence), "has version 2.*run the newer", timeout=8)  # it waits for one
 
 
 def test_a_type_can_change_its_persistence(tmp_path):

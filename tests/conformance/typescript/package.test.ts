@@ -196,7 +196,7 @@ await test("stored data is upgraded, and never read by older code", async () => 
   await hosting([version(2, true)], async () => assert.equal(await add(), 31));
   await hosting([version(1, true)], async () => {
     await assert.rejects(client.entity("meter", "m").ask("add", 1, { timeoutMs: 3000 }),
-      /expired: no worker of meter has/);
+      /recovery_failed: no worker of meter has/);
     const waiting = add();
     await hosting([version(2, true)], async () => assert.equal(await waiting, 32));
   });

@@ -254,7 +254,7 @@ class ApplicationCheck {
     host(node, boxes().durable());
     ShardbusException refusal = failure(
         client.entity("box", "a").withTimeout(Duration.ofSeconds(5)).ask("add", 1, Long.class));
-    assertEquals(ErrorCode.EXPIRED, refusal.code());
+    assertEquals(ErrorCode.RECOVERY_FAILED, refusal.code());
     assertTrue(refusal.text().contains("no worker of box has"));
     host(node, boxes().durable().version(2));
     assertEquals(501, ask(client, "a", "get", null));
