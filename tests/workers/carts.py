@@ -59,6 +59,10 @@ class Cart:
             await self.ctx.entity("cart", then_ask).ask_async("add", timeout=60)
         return self.add()
 
+    def hang(self):
+        note("started", self.ctx.id)
+        time.sleep(3600)
+
     def keep_lock(self, seconds):
         ctypes.PyDLL(None).sleep(seconds)  # PyDLL keeps the interpreter lock during the call
 
@@ -149,12 +153,14 @@ class NewFormat(Cart):
         return {"count": state[0], "notes": state[1]}
 
 
-def main(addresses, parts=(), max_pause=None, stop_timeout=30, attempts=None, **options):
+def main(addresses, parts=(), max_pause=None, stop_timeout=30, attempts=None, threads=4,
+         **options):
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     cls = type("Release", (*(globals()[name] for name in parts), Cart), {})
     policy = attempts and shardbus.Redelivery(max_attempts=attempts, backoff=0.01)
     hosted = shardbus.host("cart", redelivery=policy, slow_handler=None, **options)(cls)
-    shardbus.Worker(addresses, [hosted], max_pause=max_pause).run(60, stop_timeout=stop_timeout)
+    worker = shardbus.Worker(addresses, [hosted], max_pause=max_pause, threads=threads)
+    worker.run(60, stop_timeout=stop_timeout)
 
 
 if __name__ == "__main__":

@@ -55,3 +55,17 @@ def test_each_stored_message_of_a_batch_method_has_its_own_attempts(deploy):
     site.call("sender", "send_all", numbers=[1, 2, 0, 3, 4])
     wait_until(lambda: site.read(["batch"], "notes") == [[12, 6, 4, 3]], "all but one are taken")
     assert site.counted("dead_letters") == 1
+
+
+@cases(shape=["one-memory"])
+def test_a_handler_that_keeps_the_only_thread_costs_no_other_state(deploy):
+    site = deploy()
+    first = site.join(threads=1, stop_timeout=2)
+    site.each(CARTS, "add")
+    site.begin(["stuck"], "hang")
+    wait_until(lambda: site.notes("started"), "it hangs")
+    asks = site.begin(CARTS, "add")
+    site.join()
+    first.send(signal.SIGTERM)
+    assert {ask.result() for ask in asks} == {2}
+    assert first.wait() == 6

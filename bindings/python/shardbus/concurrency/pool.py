@@ -119,10 +119,10 @@ class Pool:
                     if not self._awaited[key]:
                         del self._awaited[key]
 
-    def rescue(self) -> None:
+    def rescue(self, only_first: bool = False) -> None:
         """Starts temporary threads for urgent items that have no free thread."""
         with self._lock:
-            if self._saturated():
+            if self._saturated() and not (only_first and self._rescuers):
                 room = MAX_EXTRA_THREADS - self._rescuers
                 for _ in range(min(len(self._urgent), self.size, room)):
                     self._rescuers += self._spawn("urgent", self._work_urgent)

@@ -65,6 +65,10 @@ class Parts:
         self._acknowledged = max(self._acknowledged, total)
         self._pump()
 
+    @property
+    def backed_up(self) -> bool:
+        return bool(self._states)
+
     def _pump(self) -> None:
         while self._states and self._sent - self._acknowledged < WINDOW_BYTES:
             turn, rest, sent = self._states.popleft()

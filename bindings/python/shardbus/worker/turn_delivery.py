@@ -96,6 +96,10 @@ class TurnDelivery(Delivery):
             self.busy.pop(slot, None)  # it may never end, and nothing that it does counts
             self._protocol.idle()
 
+    @property
+    def activations(self) -> int:
+        return len(self._slots)
+
     def return_unstarted(self) -> None:
         for slot in list(self.busy):
             self._interrupt(slot)

@@ -12,6 +12,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
 
 from .. import behaviour, checks, clock, wire
@@ -41,6 +42,8 @@ LOG = logging.getLogger("shardbus")
 
 STOP_PATIENCE = 5.0
 FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
+STOP_POLL_SECONDS = 0.02
+STATE_PAUSE_SECONDS = 2.0  # between two parts of the states that extend a stop
 MAX_THREADS = 4096
 WINDOW = (256, 4 << 20)  # envelopes and bytes that the node may send ahead
 BACKLOG = (32768, 32 << 20)  # unfinished messages and their bytes, with the default window
@@ -224,7 +227,6 @@ class Worker(Caller):
             self.link.call(lambda: self._protocol.leave(parted))
             if not parted.wait(timeout * FINISH_SHARE):
                 self.link.call(self._protocol.return_unstarted)
-                self.link.call(self._executor.pool.rescue)
                 if not self._wait_for_states(parted, timeout * (1 - FINISH_SHARE)):
                     self.link.call(self._protocol.abandon)
             self.link.stop()
@@ -236,13 +238,20 @@ class Worker(Caller):
         return self._report
 
     def _wait_for_states(self, parted: blocking.Event, patience: float) -> bool:
-        parts = self._protocol.turns.parts
-        while True:
-            before = parts.progress
-            if parted.wait(patience):
-                return True
-            if parts.progress == before:
+        turns = self._protocol.turns
+        deadline = time.monotonic() + patience
+        sent, fewest = turns.parts.progress, turns.activations
+        while not parted.wait(STOP_POLL_SECONDS):
+            # The node asks for a state only after its entity's messages have gone back.
+            self._executor.pool.rescue(only_first=True)
+            # Entities that are served meanwhile are saved again and again, which is no progress.
+            advanced = turns.parts.backed_up or turns.activations < fewest
+            if advanced and turns.parts.progress != sent:
+                deadline = max(deadline, time.monotonic() + min(patience, STATE_PAUSE_SECONDS))
+            sent, fewest = turns.parts.progress, min(fewest, turns.activations)
+            if time.monotonic() >= deadline:
                 return False
+        return True
 
     def run(self, timeout: float = 5.0, *, stop_timeout: float = STOP_PATIENCE,
             fail_on_lost_state: bool = True) -> None:
