@@ -196,6 +196,11 @@ bool Catalog::hosted_elsewhere(std::string_view type) const {
 }
 
 void Catalog::note_releases() {
+  if (!unsure_until_) {
+    const std::shared_ptr<Store>& store = context_.config.store.custom;
+    const bool restarted = store != nullptr && !store->describe().types.empty();
+    unsure_until_ = restarted ? context_.now + placement::ReleaseBook::kGrace : Time{};
+  }
   for (TypeInfo& type : types_) {
     const HostedType* const others = known(type.name);
     Workforce all = others == nullptr ? Workforce{} : others->workers;
@@ -207,7 +212,7 @@ void Catalog::note_releases() {
 bool Catalog::is_undeclared(std::string_view type, std::string_view method) const {
   const Time now = context_.now;
   const TypeInfo* const info = find(type);
-  if (info == nullptr || info->releases.count(now) == 0 ||
+  if (info == nullptr || now < unsure_until_ || info->releases.count(now) == 0 ||
       info->releases.expects(now, {0, method_hash(method)}))
     return false;
   return std::ranges::none_of(types_,

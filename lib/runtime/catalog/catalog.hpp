@@ -126,6 +126,8 @@ class Catalog {
   DataContext& context_;
   std::deque<TypeInfo> types_;
   std::uint32_t shards_ = 0;
+  // A node that starts on stored data cannot know the releases that ran just before.
+  std::optional<Time> unsure_until_;
   std::vector<HostedType> known_types_;
 };
 
