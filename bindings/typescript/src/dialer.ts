@@ -19,6 +19,11 @@ export interface ConnectOptions {
   cluster?: string;
   /** A label for the node's log. */
   name?: string;
+  /**
+   * For a worker: how long its event loop may be blocked before the node ends the session, up to a
+   * day. One that hangs keeps its entities for as long. Default: four of the node's ping intervals.
+   */
+  maxPauseMs?: number;
   /** Path of this program's secret certificate. */
   clientKey?: string;
   /** Path of the nodes' public certificate, or of a folder of `*.key` files. */

@@ -16,4 +16,4 @@ export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
 export { TrackedMap as Map } from "./tracked-map.js";
 export { pack, unpack } from "./values.js";
-export { Worker, type WorkerOptions } from "./worker.js";
+export { Worker } from "./worker.js";

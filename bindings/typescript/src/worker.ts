@@ -19,14 +19,6 @@ const FINISH_MS = 2000;
 const STOP_MS = 10_000;
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
-export interface WorkerOptions extends ConnectOptions {
-  /**
-   * How long the event loop may be blocked before the node ends the session, up to a day. A worker
-   * that hangs keeps its entities for as long. Default: four of the node's ping intervals.
-   */
-  maxPauseMs?: number;
-}
-
 /** Runs entities for one node at a time. It reconnects by itself until it is stopped. */
 export class Worker implements AsyncDisposable {
   readonly #types = new Map<string, EntityType>();
@@ -44,14 +36,14 @@ export class Worker implements AsyncDisposable {
 
   /** Resolves once a node has accepted the worker. It starts at a random one of the addresses. */
   static async start(addresses: string | readonly string[], types: readonly EntityType[],
-                     options: WorkerOptions = {}): Promise<Worker> {
+                     options: ConnectOptions = {}): Promise<Worker> {
     const worker = new Worker(addresses, types, options);
     await worker.#dialer.start();
     return worker;
   }
 
   private constructor(addresses: string | readonly string[], types: readonly EntityType[],
-                      options: WorkerOptions) {
+                      options: ConnectOptions) {
     for (const type of Array.isArray(types) ? types as unknown[] : []) {
       if (type instanceof EntityType) this.#types.set(type.name, type as EntityType);
     }

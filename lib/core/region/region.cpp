@@ -299,7 +299,7 @@ void Region::on_dead(NodeKey node, Outputs& out) {
   }
   if (waiting_begin_.has_value() && waiting_begin_->second == node) waiting_begin_.reset();
   std::erase_if(inflows_, [node](const Inflow& inflow) { return inflow.from == node; });
-  marks_.forget(node.value);
+  marks_.retire(node.value);
   if (other_ != node) return;
   if (state_ == RegionState::sending || state_ == RegionState::forward) lost_to_ = node;
   if (state_ == RegionState::sending) {
@@ -313,7 +313,7 @@ void Region::on_dead(NodeKey node, Outputs& out) {
 }
 
 void Region::forget_sender(std::uint64_t sender) {
-  marks_.forget(sender);
+  marks_.retire(sender);
 }
 
 void Region::expire(Time now, Outputs& out) {

@@ -96,6 +96,7 @@ class Region {
   void resend_own_fence(Outputs& out);
   // A client or worker is gone: its mark is not needed any more.
   void forget_sender(std::uint64_t sender);
+  void on_sender_back(std::uint64_t sender) { marks_.on_return(sender); }
   // Drops what is held past its deadline (rule 19), and a transfer that was overtaken.
   void expire(Time now, Outputs& out);
 

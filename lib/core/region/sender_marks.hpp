@@ -26,16 +26,23 @@ class SenderMarks {
   // The sender is gone, but an older message of it may still be with a former owner. So its mark
   // stays until kGoneMax others have gone.
   static constexpr std::size_t kGoneMax = 64;
-  void forget(std::uint64_t sender) {
+  void retire(std::uint64_t sender) {
     if (!marks_.contains(sender)) return;
     std::erase(gone_, sender);
     gone_.push_back(sender);
-    if (gone_.size() <= kGoneMax) return;
-    marks_.erase(gone_.front());
-    gone_.erase(gone_.begin());
+    if (gone_.size() > kGoneMax) forget(gone_.front());
+  }
+  void forget(std::uint64_t sender) {
+    marks_.erase(sender);
+    std::erase(gone_, sender);
     last_ = nullptr;
   }
   void clear() { (void)take(); }
+  // It may have an older table now, from the other side of a split brain.
+  void on_return(std::uint64_t sender) {
+    if (std::ranges::count(gone_, sender) > 0) forget(sender);
+  }
+
   // Takes all of them out, ordered by sender; the oldest ones are left out beyond kMax, so that the
   // head of a stream fits a frame.
   std::vector<SenderMark> take() {

@@ -334,6 +334,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
     session->takes_reports = hello.pressure;
     session->pressed = core::PressedTargets(Pressure::overflow);
   }
+  shards_.on_sender_back(hello.sender);
   sessions_.set_sender(*session, hello.sender);
   session->label =
       hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;

@@ -64,6 +64,12 @@ void ShardTable::forget_sender(std::uint64_t sender) {
   }
 }
 
+void ShardTable::on_sender_back(std::uint64_t sender) {
+  for (Type& type : types_) {
+    for (Shard& shard : type.shards) shard.region.on_sender_back(sender);
+  }
+}
+
 RegionReport ShardTable::report(Term term, NodeKey claimant) const {
   RegionReport answer{term, claimant, context_.self(), {}};
   for (const Type& type : types_) {

@@ -89,6 +89,7 @@ class ShardTable {
   using Delayed = std::map<std::pair<const Shard*, std::uint64_t>, wire::Fence>;
   [[nodiscard]] Delayed& delayed() { return delayed_; }
   void forget_sender(std::uint64_t sender);
+  void on_sender_back(std::uint64_t sender);
 
   [[nodiscard]] RegionReport report(Term term, NodeKey claimant) const;
   [[nodiscard]] std::size_t owned() const;

@@ -114,7 +114,7 @@ struct Suspends {
 TEST(Handoffs, AreListedAndLimitedByTheTypesConcurrency) {
   suspended = {};
   const TypeOptions options{.shard_count = 8, .rebalance = {.concurrency = 1}};
-  Node a = start("a");
+  Node a = start("a", nullptr, {.handoff_timeout = 600s});  // so that the move is not put off
   a.host<Suspends>("total", options, on<int>("wait")).check();
   a.wait_ready(20s).check();
   ASSERT_EQ(a.entity("total", "foobar").shard_id().value(), 0U);  // the first to be rebalanced

@@ -10,7 +10,7 @@ TEST(SenderMarks, RefuseAnOvertakenMessageAfterItsSenderHasGone) {
   SenderMarks marks;
   for (std::uint64_t sender = 1; sender <= 1000; ++sender) {
     ASSERT_TRUE(marks.admit(sender, newer));
-    marks.forget(sender);
+    marks.retire(sender);
     ASSERT_FALSE(marks.admit(sender, older));
   }
   EXPECT_EQ(marks.take().size(), SenderMarks::kGoneMax);
