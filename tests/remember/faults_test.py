@@ -122,3 +122,35 @@ def test_ids_that_could_not_be_read_return_later(files, tmp_path):
         cluster.node.wait_for_log("remember.failed")
         (tmp_path / "away").rename(tmp_path / "ids")
         cluster.wait_active("room", [b"r"])
+
+
+def test_fail_closed_refuses_the_first_message_if_ids_cannot_be_read(files, tmp_path):
+    with Cluster([*files, "--remember-on-failure", "fail-closed"]) as cluster:
+        cluster.start().classes = [Room]
+        (tmp_path / "ids").rename(tmp_path / "away")
+        cluster.add_worker()
+        with pytest.raises(shardbus.StoreUnavailable, match="cannot be read"):
+            cluster.ask("room", "r", "since")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("mode, policy", [
+    ("write-behind", "fail-closed"), ("strict", "fail-closed"), ("write-behind", "fail-open")])
+def test_ids_that_can_be_written_but_not_read(database, mode, policy):
+    url = database.new_database()
+    flags = ["--store", url, "--remember-mode", mode, "--remember-on-failure", policy]
+    with Cluster(flags) as cluster:
+        cluster.start().classes = [Room]
+        database.sql("ALTER FUNCTION shardbus.list_remembered RENAME TO hidden", url)
+        cluster.add_worker()
+
+        def refusal():
+            try:
+                cluster.ask("room", "r", "since")
+            except shardbus.StoreUnavailable as error:
+                return str(error)
+            return ""
+
+        assert ("cannot be read" in refusal()) == (policy == "fail-closed")
+        database.sql("ALTER FUNCTION shardbus.hidden RENAME TO list_remembered", url)
+        wait_until(lambda: not refusal(), "the entity starts")

@@ -40,7 +40,15 @@ bool RememberRuntime::may_activate(Work& work) {
                                   "the entity cannot be remembered: " + write_failure_);
     return false;
   }
-  if (unwritten() < options.queue) {
+  // Only the load shows whether the store works for this shard. A moved entity has started before.
+  const bool needs_load =
+      !shard.loaded && options.on_failure == RememberFailure::fail_closed && !work.state.arrived();
+  if (needs_load && !load_failure_.empty()) {
+    entities_.turns.refuse_queued(work, Turns::Which::all, Errc::store_unavailable,
+                                  "the remembered ids cannot be read: " + load_failure_);
+    return false;
+  }
+  if (!needs_load && unwritten() < options.queue) {
     if (options.mode == RememberMode::write_behind) return true;
     restarts_.add(shard, id, ids_.remember(shard, id));  // its message may expire meanwhile
   }
