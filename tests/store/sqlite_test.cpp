@@ -4,6 +4,8 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 
+#include <fstream>
+
 #include "store/caller.hpp"
 #include "store/databases.hpp"
 
@@ -155,6 +157,14 @@ TEST_F(Sqlite, AFileThatCannotGrowRefusesTheCommitUntilItCan) {
   EXPECT_EQ(a.send(commit).get(), Outcomes{committed});
 }
 
+// That program's checkpoint could be writing them at the same moment.
+TEST_F(Sqlite, NoSpaceIsReservedForPagesThatAnotherProgramCommitted) {
+  const auto size = std::filesystem::file_size(path);
+  run_sqlite(path, "CREATE TABLE other AS SELECT zeroblob(50000)");
+  EXPECT_EQ(a.write(fence, put("z", 1, "v")), committed);
+  EXPECT_EQ(std::filesystem::file_size(path), size);
+}
+
 TEST_F(Sqlite, NothingIsAcknowledgedIntoADeletedFile) {
   for (const std::string& name : {path, path + "-wal"}) {
     std::filesystem::rename(name, folder / "away");
@@ -162,6 +172,75 @@ TEST_F(Sqlite, NothingIsAcknowledgedIntoADeletedFile) {
     std::filesystem::rename(folder / "away", name);
   }
   EXPECT_EQ(a.write(fence, put("z", 1, "v")), committed);
+}
+
+// Of the ids 1 to `rows`, each has a reminder, and each in `every` is due at time 1.
+class SqliteBacklog : public Sqlite {
+ public:
+  void fill(int rows, int every, int outbox_every = 0, int outbox_shard = 0) {
+    const std::string ids =
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < " +
+        std::to_string(rows) + ") SELECT 1, CAST(printf('%07d', i) AS BLOB), ";
+    run_sqlite(path, "DELETE FROM reminders; DELETE FROM outbox; INSERT INTO reminders " + ids +
+                         "x'00', 0, x'', 1 + (i % " + std::to_string(every) +
+                         " > 0), 0, x'', x'' FROM n; INSERT INTO outbox " + ids + "1, " +
+                         std::to_string(outbox_shard) +
+                         ", x'', 0, x'', x'', x'', x'', x'' FROM n WHERE i % " +
+                         std::to_string(outbox_every) + " = 0");
+  }
+
+  // SQLite's cache is far smaller than these tables, so the bytes read measure its work.
+  static double bytes_read() {
+    std::string label;
+    double bytes = 0;
+    std::ifstream("/proc/self/io") >> label >> bytes;
+    return bytes;
+  }
+
+  // Reads all pages, within this many times the size of the file.
+  void expect_due(int count, double passes, std::uint32_t limit = 1000) {
+    const double end =
+        bytes_read() + passes * static_cast<double>(std::filesystem::file_size(path));
+    DueQuery query{"cart", {0}, 1, {}, limit};
+    for (auto page = a.due(query); !page.empty() && bytes_read() <= end; page = a.due(query)) {
+      for (const std::string& id : page) {
+        ASSERT_LT(query.after, id);
+        query.after = id;
+        --count;
+      }
+    }
+    EXPECT_LE(bytes_read(), end);
+    EXPECT_EQ(count, 0);
+  }
+};
+
+TEST_F(SqliteBacklog, NoIdIsLostOrRepeatedWhereTheSearchChangesItsIndex) {
+  for (const int every : {1, 2, 10, 30}) {
+    fill(4200, every, 7);
+    for (const std::uint32_t limit : {17U, 1000U})
+      expect_due(4200 / every + 600 - 600 / every, 1000, limit);
+  }
+}
+
+TEST_F(SqliteBacklog, FullSizeOverdueRemindersAreReadAboutOnce) {
+  for (const int every : {1, 25}) {
+    fill(1'000'000, every);
+    expect_due(1'000'000 / every, 3);
+  }
+}
+
+TEST_F(SqliteBacklog, FullSizeRemindersThatAreNotDueAreNotRead) {
+  for (const int every : {2'000'000, 10'000}) {
+    fill(1'000'000, every);
+    expect_due(1'000'000 / every, 0.05);
+  }
+}
+
+TEST_F(SqliteBacklog, FullSizeOutboxIsReadAboutOnce) {
+  fill(1'000'000, 100, 1);
+  expect_due(1'000'000, 3);
+  fill(1'000'000, 100, 1, 1);
+  expect_due(10'000, 3);
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ Connection::Connection(const DriverOptions& options) : options_(options) {
 
 bool Connection::wait_for_lock(int attempts) {
   constexpr milliseconds kPause{5};
+  if (trimming_) return false;  // Checkpointer does its own waiting.
   std::this_thread::sleep_for(kPause);
   return !interrupted_ && attempts * kPause < options_.timeout;
 }
@@ -90,6 +91,24 @@ std::int64_t Connection::number(const char* sql, SqlValues values) {
 void Connection::script(const char* sql) {
   const int code = sqlite3_exec(handle(), sql, nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) raise(code);
+}
+
+void Connection::manage_log() {
+  checkpointer_.emplace(handle(), static_cast<int>(number("PRAGMA page_size")));
+  trim_log(true);  // The last process may have left a log that fills the disk.
+}
+
+void Connection::reserve_pages(std::int64_t committed) {
+  if (!checkpointer_ || checkpointer_->reserve(committed, number("PRAGMA page_count"))) return;
+  fail(Errc::store_unavailable,
+       options_.location + " cannot grow: the disk is full or failing; free some space");
+}
+
+void Connection::trim_log(bool at_any_size) {
+  if (!checkpointer_ || interrupted_) return;
+  trimming_ = true;
+  checkpointer_->trim(at_any_size);
+  trimming_ = false;
 }
 
 void Connection::checkpoint_on_close(bool enabled) {
@@ -135,14 +154,33 @@ void Connection::raise(int code) const {
   }
 }
 
-Transaction::Transaction(Connection& connection, Mode mode) : connection_(connection) {
+Transaction::Transaction(Connection& connection, Mode mode) : connection_(connection), mode_(mode) {
   if (mode == Mode::write) connection.check_not_moved();
   connection.run(mode == Mode::write ? "BEGIN IMMEDIATE" : "BEGIN");
+  if (mode == Mode::read) return;
+  try {
+    pages_before_ = connection.number("PRAGMA page_count");
+  } catch (const ResultError&) {
+    roll_back();
+    throw;
+  }
+}
+
+void Transaction::roll_back() {
+  if (sqlite3_get_autocommit(connection_.handle()) == 0)
+    sqlite3_exec(connection_.handle(), "ROLLBACK", nullptr, nullptr, nullptr);
 }
 
 Transaction::~Transaction() {
-  if (sqlite3_get_autocommit(connection_.handle()) != 0) return;
-  sqlite3_exec(connection_.handle(), "ROLLBACK", nullptr, nullptr, nullptr);
+  roll_back();
+  // A write may have failed for want of the space that the log takes.
+  if (mode_ == Mode::write) connection_.trim_log(!committed_);
+}
+
+void Transaction::commit() {
+  if (mode_ == Mode::write) connection_.reserve_pages(pages_before_);
+  connection_.run("COMMIT");
+  committed_ = true;
 }
 
 }  // namespace shardbus::store::sqlite

@@ -9,6 +9,7 @@
 
 #include "store/drivers.hpp"
 #include "store/sql_rows.hpp"
+#include "store/sqlite/checkpointer.hpp"
 
 namespace shardbus::store::sqlite {
 
@@ -47,6 +48,11 @@ class Connection {
   std::int64_t number(const char* sql, SqlValues values = {});
   void script(const char* sql);
 
+  // For the writer, once the file has a log. Until then the next two do nothing; see Checkpointer.
+  void manage_log();
+  void reserve_pages(std::int64_t committed);
+  void trim_log(bool at_any_size);
+
   void checkpoint_on_close(bool enabled);
   // SQLite would go on committing to a deleted file.
   void check_not_moved();
@@ -64,12 +70,14 @@ class Connection {
 
   const DriverOptions& options_;
   bool had_log_ = false;
+  bool trimming_ = false;
   std::atomic<bool> interrupted_ = false;
   std::unique_ptr<sqlite3, Close> database_;
   std::map<const char*, std::unique_ptr<sqlite3_stmt, Close>> statements_;
+  std::optional<Checkpointer> checkpointer_;
 };
 
-// Rolls back unless it was committed.
+// Rolls back unless it was committed. Every write needs one, as its end keeps the log small.
 class Transaction {
  public:
   enum class Mode : std::uint8_t { read, write };
@@ -79,10 +87,15 @@ class Transaction {
   Transaction(const Transaction&) = delete;
   Transaction& operator=(const Transaction&) = delete;
 
-  void commit() { connection_.run("COMMIT"); }
+  void commit();
 
  private:
+  void roll_back();
+
   Connection& connection_;
+  Mode mode_;
+  std::int64_t pages_before_ = 0;
+  bool committed_ = false;
 };
 
 }  // namespace shardbus::store::sqlite

@@ -1,4 +1,5 @@
 #include "store/pooled_store.hpp"
+#include "store/sqlite/due_search.hpp"
 #include "store/sqlite/file_lock.hpp"
 #include "store/sqlite/schema.hpp"
 #include "store/sqlite/tables.hpp"
@@ -19,12 +20,6 @@ constexpr const char* kSummarySql = R"(
     (SELECT count(*) FROM leases WHERE type = t.type AND held AND ?2),
     (SELECT max(epoch) FROM leases WHERE type = t.type)
   FROM types t WHERE cluster = CAST(?1 AS TEXT) ORDER BY name)";
-
-constexpr const char* kDueSql = R"(
-  SELECT id, shard, layout FROM outbox WHERE type = ?1 AND id >= ?2
-  UNION ALL SELECT id, shard, layout FROM reminders INDEXED BY reminders_by_time
-    WHERE type = ?1 AND id >= ?2 AND due_ms <= ?3
-  ORDER BY id)";
 
 constexpr const char* kDeadLettersSql = R"(
   SELECT sequence, created_ms, number, code, time_ms, payload, to_type, to_id, method, headers,
@@ -145,16 +140,7 @@ class FileSession final : public Session {
 
   std::vector<std::string> find_due(const DueQuery& query) override {
     Tables tables = reading(reader_);
-    const Tables::Type& type = tables.type(query.type);
-    const std::set<std::uint32_t> roots = roots_of(query.shards);
-    const std::string first = first_id(query);
-    Rows rows = reader_.query(kDueSql, {type.number, first, query.until_ms});
-    std::vector<std::string> ids;
-    while (ids.size() < query.limit && rows.next()) {
-      if (!roots.contains(root_of(rows.u32(1))) && rows.view(2) == type.layout) continue;
-      if (ids.empty() || ids.back() != rows.view(0)) ids.push_back(rows.bytes(0));
-    }
-    return ids;
+    return DueSearch(reader_, tables.type(query.type), query).page();
   }
 
   std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
@@ -182,10 +168,13 @@ class FileSession final : public Session {
   }
 
   std::uint64_t remove_dead_letters(std::uint64_t to_number) override {
-    return static_cast<std::uint64_t>(
-        writer_.run("DELETE FROM dead_letters WHERE number <= ? "
-                    "AND type IN (SELECT type FROM types WHERE cluster = CAST(? AS TEXT))",
-                    {sql_bound(to_number), options_.cluster}));
+    Tables tables = writing();
+    const std::int64_t removed = writer_.run(
+        "DELETE FROM dead_letters WHERE number <= ? "
+        "AND type IN (SELECT type FROM types WHERE cluster = CAST(? AS TEXT))",
+        {sql_bound(to_number), options_.cluster});
+    tables.commit();
+    return static_cast<std::uint64_t>(removed);
   }
 
   std::vector<TypeSummary> summarize() override {
@@ -225,11 +214,14 @@ class FileSession final : public Session {
 
   bool prune() override {
     const std::int64_t now = unix_now_ms();
+    Tables tables = writing();
     writer_.run("DELETE FROM writers WHERE time_ms < ?", {now - kWriterRetention.count()});
-    return kPruneRows == writer_.run(
-                             "DELETE FROM operations WHERE rowid IN "
-                             "(SELECT rowid FROM operations WHERE expires_ms < ? LIMIT ?)",
-                             {now, kPruneRows});
+    const std::int64_t removed = writer_.run(
+        "DELETE FROM operations WHERE rowid IN "
+        "(SELECT rowid FROM operations WHERE expires_ms < ? LIMIT ?)",
+        {now, kPruneRows});
+    tables.commit();
+    return removed == kPruneRows;
   }
 
  private:

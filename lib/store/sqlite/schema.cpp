@@ -52,11 +52,11 @@ void start_writing(Connection& connection, const DriverOptions& options) {
     fail(Errc::store_unavailable,
          options.location + " cannot use a write-ahead log; put it on a local file system");
   }
-  // A batch touches a page for each entity, so the default would checkpoint every few commits.
-  connection.script(
-      "PRAGMA wal_autocheckpoint = 8192; PRAGMA journal_size_limit = 67108864;"
-      "PRAGMA cache_size = -32768; PRAGMA secure_delete = FAST;"
-      "UPDATE leases SET held = 0 WHERE held");
+  connection.script("PRAGMA cache_size = -32768; PRAGMA secure_delete = FAST");
+  connection.manage_log();
+  Transaction transaction(connection, Transaction::Mode::write);
+  connection.run("UPDATE leases SET held = 0 WHERE held");
+  transaction.commit();
   connection.checkpoint_on_close(true);
 }
 
