@@ -109,6 +109,7 @@ class FileRows final : public RowDatabase {
     order_.expect_complete();
     if (!has_id(table)) fail(Errc::invalid_argument, shape_of(table).table + " has no ids");
     const std::int64_t of = type(name);
+    if (!shape_of(table).key.starts_with("id")) return remove_by_scan(table, of, ids);
     const char* sql = keep("DELETE FROM " + shape_of(table).table + " WHERE type = ? AND id = ?");
     for (const std::string& id : ids) {
       if (table == Table::entities) {
@@ -130,7 +131,8 @@ class FileRows final : public RowDatabase {
 
   void commit() override {
     order_.expect_complete();
-    db_.run("COMMIT");
+    if (!transaction_) fail(Errc::invalid_argument, "no transaction is open; begin one first");
+    transaction_->commit();
     transaction_.reset();
   }
 
@@ -153,6 +155,17 @@ class FileRows final : public RowDatabase {
             {options_.cluster, sql_bytes(name)});
     last_type_name_ = name;
     return last_type_ = type(name);
+  }
+
+  // No index of these tables leads to an id, so a statement for each id would read them each time.
+  void remove_by_scan(Table table, std::int64_t of, const std::vector<std::string>& ids) {
+    const std::set<std::string_view> unwanted(ids.begin(), ids.end());
+    const std::string& key = shape_of(table).numbers.front();
+    const std::string from = " FROM " + shape_of(table).table + " WHERE type = ?";
+    const char* sql = keep("DELETE" + from + " AND " + key + " = ? AND id = ?");
+    for (Rows rows = db_.query(keep("SELECT " + key + ", id" + from), {of}); rows.next();) {
+      if (unwanted.contains(rows.view(1))) db_.run(sql, {of, rows.i64(0), rows.bytes(1)});
+    }
   }
 
   void read_types(const Sink& sink) {
@@ -227,6 +240,13 @@ class FileRows final : public RowDatabase {
             "CASE WHEN ?2 THEN zeroblob(?2) ELSE ?1 END)",
             {values[0], values[1], numbers[2], numbers[3], numbers[4]});
         return true;
+      case Table::events:
+        // In PostgreSQL an entity's row may lag behind its events. Here it alone has the revision.
+        db_.run(
+            "UPDATE entities SET revision = ?3, epoch = ?4 "
+            "WHERE type = ?1 AND id = ?2 AND revision < ?3",
+            {of, sql_bytes(row.id), numbers[0], numbers[1]});
+        break;
       default:
         break;
     }
