@@ -62,4 +62,23 @@ SHARDBUS_EXPORT Result<BackupInfo> restore_store(const std::string& path,
                                                  const std::string& cluster = {},
                                                  const BackupProgress& progress = {});
 
+// One of a cluster's several PostgreSQL databases. The URLs must have no password.
+struct LostDatabase {
+  std::string name;   // in the directory, or "first"
+  std::string url{};  // of its empty replacement; empty: the URL that it had. Not for "first"
+  // Only for "first": where the other databases are; empty: where the archive says.
+  std::vector<std::string> survivors{};
+};
+
+// Loads the shards that one lost database had last, while nodes may keep running. `options.url` is
+// the first database, or its empty replacement. The other databases keep their later writes, so a
+// message between them and this one may be lost or take effect twice. Returns the inventory of the
+// whole archive. Errors: those of restore_store and DatabaseAdmin; config_mismatch (it is not
+// lost).
+SHARDBUS_EXPORT Result<BackupInfo> restore_database(const std::string& path,
+                                                    const StoreOptions& options,
+                                                    const LostDatabase& lost,
+                                                    const std::string& cluster = {},
+                                                    const BackupProgress& progress = {});
+
 }  // namespace shardbus

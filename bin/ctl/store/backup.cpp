@@ -19,6 +19,7 @@ using shardbus::ShardInventory;
 struct BackupArguments {
   std::string file, url, cluster;
   bool shards = false;
+  shardbus::LostDatabase lost;
 };
 
 constexpr std::array<std::pair<const char*, std::uint64_t ShardInventory::*>, 8> kInventoryFields{{
@@ -74,6 +75,13 @@ Json inventory_json(const BackupInfo& info, bool each_shard) {
   return rows;
 }
 
+std::string lost_messages_warning(const std::string& name) {
+  return "only database '" + name +
+         "' went back to the time of the backup. Messages that it received from the others since "
+         "then are lost. Those that it sent them since then keep their effect, and take effect "
+         "again if their cause is repeated. Reconcile whatever spans databases";
+}
+
 void show_backup(const Globals& globals, const BackupArguments& given,
                  const shardbus::Result<BackupInfo>& info) {
   if (!info) {
@@ -90,6 +98,10 @@ void show_backup(const Globals& globals, const BackupArguments& given,
   for (const std::string& location : info->databases)
     result["databases"].push_back(id_json(location));
   if (given.shards) result["shards"] = inventory_json(*info, true);
+  if (!given.lost.name.empty()) {
+    result["restored_database"] = given.lost.name;
+    result["warning"] = lost_messages_warning(given.lost.name);
+  }
   print(globals, result, &render_backup);
   if (info->damaged > 0 && !globals.json) {
     print_progress("warning: " + std::to_string(info->damaged) +
@@ -118,6 +130,33 @@ CLI::App& add_archive_command(CLI::App& store, const std::string& name, const st
       ->check(CLI::Validator(&check_archive_name, ""));
   command.add_flag("--shards", given.shards)->description("List each shard, with its checksum.");
   return command;
+}
+
+const CLI::Option* add_lost_options(CLI::App& restore, shardbus::LostDatabase& lost) {
+  CLI::Option* database =
+      restore.add_option("--database", lost.name)
+          ->description(
+              "Restore only this lost database of several; --store names the first. "
+              "Messages between it and the others may be lost or repeated.")
+          ->type_name("NAME");
+  restore.add_option("--into", lost.url, "Its empty replacement, if that has another URL.")
+      ->type_name("URL")
+      ->needs(database);
+  restore.add_option("--survivor", lost.survivors)
+      ->description("For `first`: another database, if the backup lacks its URL. Repeatable.")
+      ->type_name("URL")
+      ->allow_extra_args(false)
+      ->needs(database);
+  return database;
+}
+
+void restore_lost(const Globals& globals, const BackupArguments& given) {
+  show_backup(globals, given,
+              shardbus::restore_database(given.file, backup_options(globals, given), given.lost,
+                                         given.cluster, watch_backup(globals)));
+  if (globals.json) return;
+  print_progress("restored; `store databases` shows its shards");
+  print_progress("warning: " + lost_messages_warning(given.lost.name));
 }
 
 }  // namespace
@@ -149,7 +188,9 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
       ->required()
       ->type_name("URL");
   restore.add_option("--cluster", in->cluster, "The cluster's name, if not that in the backup.");
-  restore.callback([&globals, in] {
+  const CLI::Option* database = add_lost_options(restore, in->lost);
+  restore.callback([&globals, in, database] {
+    if (database->count() > 0) return restore_lost(globals, *in);
     show_backup(globals, *in,
                 shardbus::restore_store(in->file, backup_options(globals, *in), in->cluster,
                                         watch_backup(globals)));

@@ -1,6 +1,7 @@
 #include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
+#include "store/backup/share.hpp"
 
 namespace shardbus::store::backup {
 namespace {
@@ -27,16 +28,24 @@ void look_before_writing(const StoreOptions& options, const std::string& cluster
 
 // The cluster may have gone on granting leases after the backup, but less often than once a
 // millisecond for each shard. So epochs advance by the backup's age, also for shards that had none.
-void load_row(RowDatabase& target, Row row, std::int64_t age_ms) {
+void load_row(const RowDatabase::Sink& write, Row row, std::int64_t age_ms) {
   const std::int64_t skipped = std::max<std::int64_t>(age_ms, 1);
-  shift_retention(row, age_ms);
   if (row.table == Table::leases)
     row.numbers[1] = std::min(row.numbers[1], INT64_MAX - skipped) + skipped;
-  target.write(row);
+  write(row);
   if (row.table != Table::types) return;
   const std::uint32_t shards = any_shard_count(row.texts[0]);
   for (std::uint32_t shard = 0; shard < shards; ++shard) {
-    target.write({.table = Table::leases, .type = row.type, .numbers = {shard, skipped}});
+    write({.table = Table::leases, .type = row.type, .numbers = {shard, skipped}});
+  }
+}
+
+void load_rows(BlockReader& file, const BackupInfo& verified, std::int64_t age_ms,
+               const RowDatabase::Sink& write) {
+  const BackupInfo loaded =
+      read_archive(file, [&](const Row& row) { load_row(write, row, age_ms); });
+  if (loaded.time_ms != verified.time_ms || loaded.shards != verified.shards) {
+    file.damaged("it changed during the restore");
   }
 }
 
@@ -54,14 +63,51 @@ void load_archive(BlockReader& file, const BackupInfo& verified, RowDatabase& ta
   const std::int64_t age_ms = now_ms - std::max<std::int64_t>(verified.time_ms, 0);
   target.set_restoring(false);
   require_empty(target, cluster);
-  const BackupInfo loaded =
-      read_archive(file, [&](const Row& row) { load_row(target, row, age_ms); });
-  if (loaded.time_ms != verified.time_ms || loaded.shards != verified.shards) {
-    file.damaged("it changed during the restore");
+  load_rows(file, verified, age_ms, [&](Row row) {
+    shift_retention(row, age_ms);
+    target.write(row);
+  });
+}
+
+bool belongs_to(const Directory& directory, std::uint32_t number, const Row& row) {
+  const auto listed = directory.types.find(row.type);
+  if (row.table == Table::dead_letters) {
+    // Letters never move, but an archive tells only whether one was in the first database.
+    if (number == 0 || row.numbers[0] != 0) return number == 0 && row.numbers[0] != 0;
+    const std::uint32_t home = directory.home_of(row.type, row.id);
+    return home == number || home == 0;
   }
+  if (listed == directory.types.end()) return number == 0;
+  if (row.table == Table::types) return false;  // The directory has the present layout.
+  const auto shard = static_cast<std::uint32_t>(row.numbers[0]);
+  if (!has_id(row.table)) return number == 0 || directory.home(row.type, shard) == number;
+  if (row.table == Table::remembered)
+    return listed->second[root_of(shard) % listed->second.size()] == number;
+  return directory.home_of(row.type, row.id) == number;
 }
 
 }  // namespace
+
+void load_share(BlockReader& file, const BackupInfo& verified, const Directory& directory,
+                std::uint32_t number, RowDatabase& target) {
+  const std::int64_t age_ms = target.begin_write() - std::max<std::int64_t>(verified.time_ms, 0);
+  const auto write = [&](Row row) {
+    if (!belongs_to(directory, number, row)) return;
+    // A receiver elsewhere has gone on forgetting operation ids, so its messages must age too.
+    if (row.table != Table::outbox || directory.home_of(row.texts[1], row.texts[2]) == number)
+      shift_retention(row, age_ms);
+    target.write(row);
+  };
+  for (const auto& [type, homes] : directory.types) {
+    const std::string layout = std::to_string(homes.size()) + " shards";
+    const Row row{.type = type, .texts = {layout}};
+    target.write(row);
+    load_row(write, row, age_ms);
+  }
+  load_rows(file, verified, age_ms, write);
+  target.commit();
+}
+
 }  // namespace shardbus::store::backup
 
 namespace shardbus {

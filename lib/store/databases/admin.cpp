@@ -3,6 +3,7 @@
 
 #include "store/databases/removal.hpp"
 #include "store/databases/routed.hpp"
+#include "store/databases/survivors.hpp"
 #include "store/databases/transfer.hpp"
 #include "store/url.hpp"
 
@@ -15,28 +16,13 @@ using Progress = DatabaseAdmin::Progress;
   fail(Errc::invalid_argument, why);
 }
 
-std::uint32_t database_named(const Directory& directory, const std::string& name) {
-  std::string names;
-  for (std::uint32_t number = 0; number < directory.databases.size(); ++number) {
-    if (directory.databases[number].removed()) continue;
-    if (directory.databases[number].name == name) return number;
-    names += (number == 0 ? "" : ", ") + directory.databases[number].name;
-  }
-  refuse_command("there is no database '" + redact_store_url(name) + "'; use one of " + names +
-                 ", or check --cluster and `store databases`");
-}
-
 void check_new_database(const std::string& name, const std::string& url) {
   constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyz0123456789-_";
   if (name.empty() || name.size() > 32 || name.find_first_not_of(kAllowed) != std::string::npos) {
     refuse_command("'" + redact_store_url(name) +
                    "' is no name for a database; use 1 to 32 of a-z, 0-9, - and _");
   }
-  if (has_password(url)) {
-    refuse_command("the URL '" + redact_store_url(url) +
-                   "' has a password, which the directory must not store; put it into the password "
-                   "file (~/.pgpass or PGPASSFILE) of every node and of this command");
-  }
+  require_no_password(url);
 }
 
 // A directory under a mistyped name would be used by no node.
@@ -157,9 +143,11 @@ class Admin final : public DatabaseAdmin {
       *known = database;
     } else {
       refuse_command("'" + name + "' already names another database, added as " + known->url +
-                     "; choose another name, or if it is lost, use `store remove --lost`");
+                     "; choose another name, or if it is lost, use `store restore --database` or "
+                     "`store remove --lost`");
     }
     fleet.save();
+    copy_directory_to_all(fleet);
   }
 
   void move(const std::string& type, const std::vector<std::uint32_t>& shards,
@@ -218,6 +206,7 @@ class Admin final : public DatabaseAdmin {
   void remove(const std::string& name, bool lost) override {
     Fleet fleet(options_);
     remove_database(fleet, database_named(fleet.directory(), name), lost);
+    copy_directory_to_all(fleet);
   }
 
  private:
@@ -261,6 +250,7 @@ void Admin::carry_out(std::unique_ptr<Fleet> fleet, const std::string& type,
       Side side(fleet->at(leg.from), survey(fleet->at(leg.from), fleet->cluster(), type).type);
       sweep(side, leg, pacer, false);
     } else {
+      copy_directory(*fleet, {leg.from, leg.to});
       transfer(fleet, leg, pacer);
       for (const std::uint32_t root : leg.roots) fleet->directory().types.at(type)[root] = leg.to;
       fleet->save();
@@ -272,6 +262,7 @@ void Admin::carry_out(std::unique_ptr<Fleet> fleet, const std::string& type,
   for (const std::uint32_t database : databases_of(move)) stop_logging(*fleet, database, type);
   move.phase = move.phase == MovePhase::moving ? MovePhase::moved : MovePhase::rolled_back;
   fleet->save();
+  copy_directory(*fleet, databases_of(move));
 }
 
 // The source ends a session that keeps its commits waiting for too long.
@@ -328,6 +319,7 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
   if (options.dry_run) return;
   forget_move(*fleet, type);
   fleet->save();
+  copy_directory(*fleet, databases_of(move));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "store/databases/directory_table.hpp"
 
 #include "shardbus/codec.hpp"
+#include "store/url.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -101,9 +102,30 @@ void store_directory(Connection& db, const std::string& cluster, Directory& dire
 
 void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory) {
   db.query(
-      "INSERT INTO shardbus.directory VALUES ($1, 1, $2) "
-      "ON CONFLICT (cluster) DO UPDATE SET content = $2",
-      {cluster, encode_directory(directory)});
+      "INSERT INTO shardbus.directory VALUES ($1, greatest($3::bigint, 1), $2) "
+      "ON CONFLICT (cluster) DO UPDATE SET version = excluded.version, content = $2",
+      {cluster, encode_directory(directory), directory.version});
+}
+
+std::uint32_t database_named(const Directory& directory, const std::string& name) {
+  std::string names;
+  for (std::uint32_t number = 0; number < directory.databases.size(); ++number) {
+    if (directory.databases[number].removed()) continue;
+    if (directory.databases[number].name == name) return number;
+    names += (number == 0 ? "" : ", ") + directory.databases[number].name;
+  }
+  fail(Errc::invalid_argument, "there is no database '" + redact_store_url(name) +
+                                   "'; use one of " + names +
+                                   ", or check --cluster and `store databases`");
+}
+
+void require_no_password(const std::string& url) {
+  if (has_password(url)) {
+    fail(Errc::invalid_argument,
+         "the URL '" + redact_store_url(url) +
+             "' has a password, which the directory must not store; put it into the password "
+             "file (~/.pgpass or PGPASSFILE) of every node and of this command");
+  }
 }
 
 void require_first(const Directory& directory, const std::string& identity,

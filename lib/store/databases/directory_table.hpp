@@ -15,9 +15,14 @@ inline constexpr std::size_t kDatabasesMax = 64;
 Directory load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
 // Stores it as the next version. Fails if another has been stored since it was loaded.
 void store_directory(Connection& db, const std::string& cluster, Directory& directory);
-// The other databases keep the directory that added them, so that none is mistaken for the first.
+// The other databases keep a copy, so that none is mistaken for the first, and so that the first
+// can be restored.
 void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory);
 void require_first(const Directory& directory, const std::string& identity,
                    const std::string& location);
+
+// These check a command's arguments, and fail with invalid_argument.
+std::uint32_t database_named(const Directory& directory, const std::string& name);
+void require_no_password(const std::string& url);
 
 }  // namespace shardbus::store::databases

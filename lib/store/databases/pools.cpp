@@ -48,7 +48,7 @@ void require_identity(const Database& database, const std::string& identity) {
   fail(Errc::config_mismatch, redact_store_url(database.url) +
                                   " is not the database that was added as '" + database.name +
                                   "'; give that one's URL to `store add`, or if it is lost, "
-                                  "use `store remove --lost` or restore a backup of the cluster");
+                                  "use `store restore --database` or `store remove --lost`");
 }
 
 Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
@@ -63,11 +63,12 @@ void Pools::connect(const std::vector<Database>& databases) {
   for (std::uint32_t number = 1; number < databases.size(); ++number) {
     Slot& slot = slots_[number];
     slot.removed = databases[number].removed();
-    if (slot.opening || slot.url == databases[number].url) continue;
+    const bool ended = slot.store && slot.identity != databases[number].identity;
+    if (slot.opening || (!ended && slot.url == databases[number].url)) continue;
     try {
-      transport::start_thread("sb-store-open", [self = shared_from_this(), number,
+      transport::start_thread("sb-store-open", [self = shared_from_this(), number, ended,
                                                 database = databases[number]] {
-        database.removed() ? self->retire(number) : self->open(number, database);
+        ended ? self->retire(number) : self->open(number, database);
       }).detach();
       slot.opening = true;
     } catch (const std::system_error& error) {
@@ -103,6 +104,7 @@ void Pools::open(std::uint32_t number, const Database& database) {
       if (error.empty()) {
         std::swap(slot.store, pool);
         slot.url = database.url;
+        slot.identity = database.identity;
         replaces = pool != nullptr;
         if (replaces) ++retiring_;
       }
@@ -129,7 +131,7 @@ void Pools::retire(std::uint32_t number) {
   {
     const std::lock_guard lock(mutex_);
     if (closed_) return;
-    before = std::exchange(slots_[number], {.removed = true});
+    before = std::exchange(slots_[number], {.removed = slots_[number].removed});
     ++retiring_;
   }
   end_retired(std::move(before.store));

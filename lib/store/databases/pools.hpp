@@ -15,7 +15,8 @@ class Pools : public std::enable_shared_from_this<Pools> {
  public:
   Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log);
 
-  // Starts opening those that are not open at their URL, and closing those that were removed.
+  // Starts opening those that are not open at their URL, and closing those that were removed
+  // or that a restore has replaced.
   void connect(const std::vector<Database>& databases);
   // Until each of those attempts has ended, or the limit.
   void await(milliseconds limit);
@@ -54,7 +55,8 @@ class Pools : public std::enable_shared_from_this<Pools> {
 
   struct Slot {
     std::shared_ptr<SessionStore> store{};
-    std::string url{};  // of `store`
+    std::string url{};       // of `store`
+    std::string identity{};  // likewise
     std::string error = "connecting";
     bool opening = false;
     bool removed = false;

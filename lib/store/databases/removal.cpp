@@ -28,7 +28,7 @@ std::string obstacle_in(const Directory& directory, std::uint32_t number, bool l
   for (const auto& [type, homes] : directory.types) {
     if (const auto shards = std::ranges::count(homes, number); shards > 0) {
       return "it has " + std::to_string(shards) + " shards of " + type +
-             (lost ? "; bring it back, or restore a backup of the cluster" : "; move them first");
+             (lost ? "; bring it back, or use `store restore --database`" : "; move them first");
     }
   }
   for (const auto& [type, move] : directory.moves) {
@@ -42,7 +42,8 @@ std::string obstacle_at(Fleet& fleet, std::uint32_t number) {
   try {
     Connection& db = fleet.at(number);
     if (db.query(kAnyEntitySql, {fleet.cluster()}).next())
-      return "it has entities that the directory places elsewhere; was `first` restored alone?";
+      return "it has entities that the directory places elsewhere; if `first` went back in time, "
+             "drop it and use `store restore --database first`";
     if (!db.query(kAnyDeadLetterSql, {fleet.cluster()}).next()) return {};
     return "it has dead letters; redeliver them, and use `dead-letters --remove-through " +
            std::to_string((number + 1) * kDeadLetterStride - 1) + "`";

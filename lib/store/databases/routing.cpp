@@ -171,9 +171,10 @@ void Routing::search(const std::shared_ptr<Search>& state) {
       continue;
     }
     if (surveyed && ++state->repeats > kDatabasesMax) {
-      return state->done(Status(Errc::store_unavailable,
-                                "no database has a shard of " + key.type +
-                                    "; if one was restored on its own, restore all of them"));
+      return state->done(
+          Status(Errc::store_unavailable,
+                 "no database has a shard of " + key.type +
+                     "; if one went back in time, drop it and use `store restore --database`"));
     }
     return pools_->run<Survey>(
         database, CallKind::load,
