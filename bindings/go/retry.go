@@ -20,11 +20,17 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 	if r.MaxBackoff <= 0 {
 		r.MaxBackoff = time.Second
 	}
-	if m.headers["op"] == nil {
-		m.setHeader("op", pack(random(), random()))
-	}
 	began := time.Now()
 	deadline, _ := ctx.Deadline()
+	if m.headers["op"] == nil {
+		m.setHeader("op", pack(random(), random()))
+		// Nobody can repeat this id after the deadline, so the node may forget it then.
+		keep := uint64(1)
+		if left := deadline.Sub(began); left > 0 {
+			keep += uint64((left - 1).Milliseconds())
+		}
+		m.setHeader("$keep", keep)
+	}
 	var uncertain *Error // of an attempt that may have taken effect
 	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
 		m.repeat = uncertain != nil

@@ -43,7 +43,9 @@ async function requireDeduplication(attempt: Attempt, type: string, sinceMs: num
 export async function retrying(attempt: Attempt, first: Message, given: RetryPolicy,
                                timeoutMs: number, signal?: AbortSignal): ReturnType<Attempt> {
   const policy = completePolicy(given);
-  const headers = { ...first.headers, op: first.headers?.op ?? randomBytes(16) };
+  // Nobody can repeat a generated id after the timeout, so the node may forget it then.
+  const headers = first.headers?.op ? first.headers
+    : { ...first.headers, op: randomBytes(16), $keep: Math.max(1, Math.ceil(timeoutMs)) };
   const began = performance.now();
   const elapsed = () => performance.now() - began;
   const left = () => Math.max(1, Math.min(policy.attemptTimeoutMs, timeoutMs - (elapsed() | 0)));

@@ -33,6 +33,18 @@ def test_each_call_has_one_id_for_all_attempts(node):
     assert first == second == third != other and given == ["mine", "mine"]
 
 
+@pytest.mark.parametrize("timeout", [None, 1e30])
+def test_an_ask_without_an_end_does_not_limit_the_life_of_its_id(node, timeout):
+    assert ask(node, timeout=timeout) == 5
+    assert [list(headers) for _, _, headers in node.messages] == [["op"]]
+
+
+def test_an_id_is_kept_beyond_the_timeout_of_one_attempt(node):
+    assert ask(node, UnknownOutcome, timeout=600, retry=RetryPolicy(attempt_timeout=30)) == 5
+    first, second = (headers["$keep"] for _, _, headers in node.messages)
+    assert 30_000 < first == second <= 600_000
+
+
 def test_a_permanent_error_is_not_retried(node):
     with pytest.raises(HandlerFailed):
         ask(node, HandlerFailed)

@@ -22,6 +22,8 @@ from ..error_table import (
 from ..errors import ShardbusError
 from ..session.link import Link
 
+_LONGEST_RETENTION = checks.YEAR_DAYS * 86_400  # of an operation id on any node, in seconds
+
 
 @dataclasses.dataclass(frozen=True)
 class RetryPolicy:
@@ -68,6 +70,9 @@ def first_attempt(link: Link, policy: RetryPolicy, call: Call) -> Call:
     headers, deadline, began = {**call.headers} if call.headers else {}, call.deadline, clock.now()
     if not headers.get("op"):
         headers["op"] = next(link.operations).to_bytes(16, "big")
+        # Nobody can repeat this id after the deadline, so the node may forget it then.
+        if deadline is not None and deadline - began <= _LONGEST_RETENTION:
+            headers["$keep"] = max(1, math.ceil((deadline - began) * 1000))
     if policy.attempt_timeout:
         deadline = min(deadline or math.inf, began + policy.attempt_timeout)
     done = types.MethodType(_first_answer, (link, policy, call, headers, began))

@@ -161,8 +161,10 @@ public final class EntityRef {
       long deadline = Math.min(
           Clock.now() + settings.timeoutMs(),
           sender == null ? Clock.NEVER : sender.stamp(headers, true));
-      if (settings.retry() != null) {
-        headers.computeIfAbsent("op", absent -> UUID.randomUUID().toString());
+      if (settings.retry() != null && settings.operation() == null) {
+        headers.put("op", UUID.randomUUID().toString());
+        // Nobody can repeat this id after the deadline, so the node may forget it then.
+        headers.put("$keep", Math.max(1, deadline - Clock.now()));
       }
       Call call = new Call(message(method, headers, payload), deadline, false, result,
           (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));

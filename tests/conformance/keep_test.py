@@ -1,0 +1,80 @@
+"""The header `$keep`, which lets a node forget an operation id that a retry policy generated."""
+
+import io
+import math
+import time
+
+import msgpack
+import pytest
+from proxy import Proxy
+from raw_peer import ASK, TELL
+from runners import LANGUAGES, PATIENCE, embeds_node
+from scripts import Entity, Runners, Stage, step, unique, unpacked
+from waiting import wait_until
+
+TIMEOUT_MS = 600_000
+ADD, GET = step("add", amount=5), step("get")
+ID, HEADERS = 4, 10  # positions in an envelope
+
+
+class Tap(Proxy):
+    """Records the envelopes between a node and one client or worker."""
+
+    def __init__(self, node):
+        self.envelopes = []
+        super().__init__(int(node.address.rpartition(":")[2]), edit=self._record)
+        self.place = {"addresses": [self.address], "timeout_ms": 60000}
+
+    def _record(self, body):
+        self.envelopes += msgpack.Unpacker(io.BytesIO(body), strict_map_key=False)
+        return [body]
+
+    def headers_for(self, entity):
+        return [one[HEADERS] or {} for one in self.envelopes
+                if one[0] in (ASK, TELL) and one[ID] in (entity.id, entity.id.encode())]
+
+
+@pytest.fixture(scope="module", params=[name for name in LANGUAGES if not embeds_node(name)])
+def tapped(request, tmp_path_factory):
+    """Gives a function that makes entities, the client's tap and the worker's tap."""
+    with Runners(tmp_path_factory.mktemp("logs")) as runners, Stage(runners) as stage, \
+            Tap(stage.node) as client, Tap(stage.node) as worker:
+        runner = runners[request.param]
+        runner.call("host", worker="w", scripted="t", **worker.place)
+        runner.call("connect", client="c", **client.place)
+        yield lambda kind: Entity(runner, "c", f"t_{kind}", unique()), client, worker
+
+
+def test_every_attempt_names_the_whole_timeout(tapped):
+    new, client, _ = tapped
+    entity, began = new("state"), time.monotonic()
+    ask = entity.start(step("wait", entity.id), ADD, GET, retry=True, timeout_ms=TIMEOUT_MS)
+    entity.expect("waiting")
+    spent_ms = math.ceil((time.monotonic() - began) * 1000)
+    client.cut()
+    wait_until(lambda: len(client.headers_for(entity)) > 1, "the ask is repeated")
+    entity.runner.call("open", name=entity.id)
+    assert unpacked(ask.result(PATIENCE)["value"]) == 5
+    [(_, keep)] = {(headers["op"], headers["$keep"]) for headers in client.headers_for(entity)}
+    assert isinstance(keep, int) and TIMEOUT_MS - spent_ms <= keep <= TIMEOUT_MS
+
+
+def test_an_id_of_the_user_is_kept_for_the_full_retention(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    entity.ask(ADD, retry=True, operation="first")
+    entity.ask(ADD, operation="second")
+    entity.ask(ADD)
+    assert {key for headers in client.headers_for(entity) for key in headers} == {"op"}
+
+
+@pytest.mark.parametrize("kind", ["none", "state"])
+def test_a_handler_does_not_pass_it_on(tapped, kind):
+    new, _, worker = tapped
+    outer, inner = new(kind), new("state")
+    worker.envelopes.clear()
+    tell = inner.nested(step("say", inner.id), do="tell")
+    assert outer.ask(tell, inner.nested(ADD, GET), retry=True) == 5
+    inner.expect("said")
+    assert worker.headers_for(inner)
+    assert repr(worker.envelopes).count("$keep") == 1  # the outer call's own delivery
