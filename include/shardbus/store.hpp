@@ -47,7 +47,7 @@ class SHARDBUS_EXPORT Store {
   // May return only the first entities, but at least one, to limit the size of the result.
   virtual void load(std::vector<store::EntityKey> keys,
                     Done<std::vector<store::StoredEntity>> done) = 0;
-  // An operation is kept for at least StoreOptions::operation_retention.
+  // An operation is kept for at least StoreOptions::operation_retention, or its own `keep_ms`.
   virtual void find_operations(std::vector<store::OperationKey> keys,
                                Done<std::vector<std::optional<store::Operation>>> done) = 0;
   virtual void find_due(store::DueQuery query, Done<std::vector<std::string>> done) = 0;
@@ -82,6 +82,12 @@ class SHARDBUS_EXPORT Store {
     (void)type, (void)layout;
     done(store::Partition{});
   }
+
+  // The one that the store last found its database on.
+  [[nodiscard]] virtual store::Timeline timeline() const { return {}; }
+  // Another node has seen this one, so servers on an earlier one, or without its commit, are
+  // refused.
+  virtual void require_timeline(const store::Timeline& /*seen*/) {}
 };
 
 enum class StoreAccess : std::uint8_t {

@@ -31,6 +31,18 @@ struct Partition {
   std::string map{};          // any bytes
 };
 
+// --- failover ---
+
+// One line of a database's history. Commits are lost only where a later one begins.
+struct Timeline {
+  std::uint64_t database = 0;  // 53 bits; the same for all who share the data
+  std::uint64_t number = 0;    // 53 bits; 0: the store has no timelines
+  // A commit that is part of it, by which an older copy can be recognised. Both may be 0.
+  std::uint64_t writer = 0;
+  std::uint64_t commit = 0;
+  friend bool operator==(const Timeline&, const Timeline&) = default;
+};
+
 // --- leases ---
 
 // One incarnation of a node.
@@ -54,16 +66,21 @@ struct LeaseRequest {
 
 struct Lease {
   bool granted = false;
-  std::uint64_t epoch = 0;  // 1 for the first grant, and one more for each
+  // 1 for the first grant, and one more for each. It jumps ahead if grants may have been lost.
+  std::uint64_t epoch = 0;
   Owner holder{};
-  std::string layout{};   // that of the type now
-  Partition partition{};  // set if it is newer than the request's
+  std::string layout{};        // that of the type now
+  Partition partition{};       // set if it is newer than the request's
+  std::uint64_t timeline = 0;  // see Timeline::number
 };
 
 struct Fence {
   std::string type;
   std::uint32_t shard = 0;
   std::uint64_t epoch = 0;
+  // Unless they are 0, the fence is also stale under another owner or on another timeline.
+  std::uint64_t owner = 0;     // Owner::key; the same for all fences of a call
+  std::uint64_t timeline = 0;  // Lease::timeline
 };
 
 // --- what an entity has ---
@@ -88,6 +105,8 @@ struct Operation {
   std::uint64_t fingerprint = 0;  // of the message; 53 bits
   Errc code = Errc::ok;
   std::string reply{};  // the payload, or the text of an error
+  std::int64_t keep_ms =
+      0;  // in a commit: the store may drop it this early; 0: the usual retention
 };
 
 struct OutboxMessage {
@@ -145,9 +164,12 @@ struct ShardCommit {
 };
 
 struct Commit {
-  std::uint64_t writer = 0;           // Owner::key
+  std::uint64_t writer = 0;           // Owner::key; see Description::several_writers
   std::uint64_t number = 0;           // grows with each commit of the writer, from 1
   std::vector<ShardCommit> shards{};  // distinct, in any order
+  // Each expected revision was read or written under its fence. A store may then check an append
+  // by the revisions of its events alone.
+  bool fenced_revisions = false;
 };
 
 enum class Outcome : std::uint8_t {
@@ -214,13 +236,15 @@ struct Description {
   bool shared = false;                  // several nodes can use it
   std::vector<std::string> types{};     // that had stored entities when it was opened
   std::vector<Partition> partitions{};  // the newest of each type and layout when it was opened
+  bool several_writers = false;  // a node may also commit as a writer other than its Owner::key
 };
 
 struct Health {
   bool available = true;  // false while the circuit breaker is open
   std::string last_error{};
   std::uint32_t connections = 0;
-  std::uint64_t queued = 0;  // calls
+  std::uint64_t queued = 0;       // calls
+  std::uint64_t rolled_back = 0;  // times that the database lost commits which it had acknowledged
 };
 
 }  // namespace shardbus::store

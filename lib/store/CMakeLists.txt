@@ -1,5 +1,5 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
-shardbus_module(store SOURCES checksum.cpp memory_database.cpp memory_store.cpp open.cpp
+shardbus_module(store SOURCES checksum.cpp history.cpp memory_database.cpp memory_store.cpp open.cpp
                 pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
                 row_shapes.cpp rows_open.cpp ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
 foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
@@ -10,13 +10,13 @@ endforeach()
 shardbus_module(store_backup SOURCES backup/archive.cpp backup/archive_file.cpp backup/backup.cpp
                 backup/inventory.cpp backup/restore.cpp backup/snapshot.cpp)
 
-# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ... UPGRADE ...)
+# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ... UPGRADE ... [VERSION_3 ...])
 #
-# The SQL files become the result of the driver's schema_sql(), which creates version 1, and the
-# UPGRADE files that of upgrade_sql().
+# The SQL files become the result of the driver's schema_sql(), which creates version 1, the UPGRADE
+# files that of upgrade_sql(), and the others that of version_3_sql().
 function(shardbus_store_driver folder library)
-  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL;UPGRADE")
-  foreach(part IN ITEMS SQL UPGRADE)
+  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL;UPGRADE;VERSION_3")
+  foreach(part IN ITEMS SQL UPGRADE VERSION_3)
     set(text_${part} "")
     foreach(name IN LISTS driver_${part})
       file(READ ${folder}/${name} text)
@@ -25,10 +25,15 @@ function(shardbus_store_driver folder library)
     endforeach()
   endforeach()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/${folder}/schema_sql.cpp)
+  if(driver_VERSION_3)
+    set(version_3 "const char* shardbus::store::${folder}::version_3_sql() {
+  return R\"sql(${text_VERSION_3})sql\"; }")
+  endif()
   file(CONFIGURE OUTPUT ${generated} @ONLY CONTENT [[
 #include "store/@folder@/schema.hpp"
 const char* shardbus::store::@folder@::schema_sql() { return R"sql(@text_SQL@)sql"; }
 const char* shardbus::store::@folder@::upgrade_sql() { return R"sql(@text_UPGRADE@)sql"; }
+@version_3@
 ]])
   list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
   shardbus_module(store_${folder} SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
@@ -43,10 +48,14 @@ endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
-            row_copy.cpp schema.cpp server_rows.cpp server_session.cpp
+            row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
+            repair.cpp
     SQL tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
         cleanup.sql plans.sql
-    UPGRADE version_2.sql away.sql partitions.sql plans.sql)
+    UPGRADE version_2.sql away.sql partitions.sql plans.sql
+    VERSION_3 version_3/tables.sql version_3/history.sql version_3/renewals.sql
+              version_3/takeover.sql version_3/commit.sql version_3/commit_one.sql
+              version_3/reads.sql version_3/older_nodes.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

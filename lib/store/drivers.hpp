@@ -5,6 +5,8 @@
 
 namespace shardbus::store {
 
+class History;
+
 struct DriverOptions {
   std::string target;    // StoreUrl::target
   std::string location;  // the URL without its password
@@ -13,11 +15,17 @@ struct DriverOptions {
   milliseconds timeout{};
   milliseconds operation_retention{};
   bool read_only = false;
+  // For an added database, whose history outlasts a change of its URL and a restore.
+  std::shared_ptr<History> history{};
+  std::string identity{};  // a server with another one is kept out of that history
+  std::string lineage{};   // replaces the identity in Timeline::database
 };
 
 std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);
 std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log);
 void check_postgresql_url(const std::string& url);
+void accept_postgresql_history(const DriverOptions& options);
+std::uint64_t clear_postgresql_leases(const DriverOptions& options, milliseconds within);
 
 inline std::int64_t unix_now_ms() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();

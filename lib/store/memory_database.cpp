@@ -29,7 +29,16 @@ bool MemoryDatabase::holds(const Fence& fence) const {
   const auto& leases = type_of(fence.type).leases;
   const auto found = leases.find(fence.shard);
   return found != leases.end() && found->second.epoch == fence.epoch &&
-         found->second.expires_ms > clock_();
+         found->second.expires_ms > clock_() &&
+         (fence.owner == 0 || fence.owner == found->second.holder.key) &&
+         (fence.timeline == 0 || fence.timeline == timeline_);
+}
+
+std::function<void()> MemoryDatabase::detach_standby() {
+  return [this, copy = std::tuple(types_, writers_, expiries_, dead_letters_)] {
+    std::tie(types_, writers_, expiries_, dead_letters_) = copy;
+    ++timeline_;
+  };
 }
 
 Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds duration,
@@ -49,8 +58,9 @@ Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds dur
     const bool granted = type.layout == request.layout && !outdated &&
                          (lease.expires_ms <= leases.now_ms || lease.holder.key == owner.key ||
                           (lease.holder.key == request.displace && !lease.pinned));
-    if (granted) lease = {owner, lease.epoch + 1, leases.now_ms + duration.count(), request.pinned};
-    leases.results.push_back({granted, lease.epoch, lease.holder, type.layout});
+    const std::uint64_t next = std::max(lease.epoch, (timeline_ - 1) << 32U) + 1;
+    if (granted) lease = {owner, next, leases.now_ms + duration.count(), request.pinned};
+    leases.results.push_back({granted, lease.epoch, lease.holder, type.layout, {}, timeline_});
     if (outdated) leases.results.back().partition = stored->second;
   }
   return leases;
@@ -150,8 +160,10 @@ void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write) {
     entity.events[event.revision] = {event.revision, event.version, event.data, fence.epoch, now};
   }
   for (const Operation& operation : write.operations) {
-    entity.operations[operation.id] = {operation, now + retention_.count()};
-    expiries_.push_back({now + retention_.count(), {{fence.type, write.id}, operation.id}});
+    const std::int64_t expires = now + retention_of(operation, retention_);
+    entity.operations[operation.id] = {operation, expires};
+    expiries_.emplace_hint(expiries_.end(), expires,
+                           OperationKey{{fence.type, write.id}, operation.id});
   }
   for (const std::uint64_t sequence : write.remove_outbox) entity.outbox.erase(sequence);
   for (const OutboxMessage& message : write.outbox) {
@@ -295,8 +307,8 @@ void MemoryDatabase::remember(const std::vector<RememberChange>& changes) {
 
 bool MemoryDatabase::prune() {
   const std::int64_t now = clock_();
-  for (; !expiries_.empty() && expiries_.front().at_ms < now; expiries_.pop_front()) {
-    const OperationKey& key = expiries_.front().key;
+  for (; !expiries_.empty() && expiries_.begin()->first < now; expiries_.erase(expiries_.begin())) {
+    const OperationKey& key = expiries_.begin()->second;
     auto& operations = types_[key.entity.type].entities[key.entity.id].operations;
     const auto found = operations.find(key.id);
     if (found != operations.end() && found->second.expires_ms < now) operations.erase(found);

@@ -61,6 +61,9 @@ class MemoryDatabase : public Session {
   std::mutex& mutex() { return mutex_; }
   std::map<std::string, MemoryType>& types() { return types_; }
   [[nodiscard]] const std::string& identity() const { return identity_; }
+  [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
+  // Copies the data, like a standby that stops following. The result promotes that copy.
+  std::function<void()> detach_standby();
   // The newest of each type and layout.
   [[nodiscard]] std::vector<Partition> partitions() const;
 
@@ -94,10 +97,6 @@ class MemoryDatabase : public Session {
     std::uint64_t number = 0;
     std::vector<Outcome> outcomes;
   };
-  struct Expiry {
-    std::int64_t at_ms = 0;
-    OperationKey key;
-  };
 
   Outcome commit_shard(const ShardCommit& shard);
   // Empty ones for what does not exist.
@@ -110,9 +109,10 @@ class MemoryDatabase : public Session {
   std::mutex mutex_;
   std::map<std::string, MemoryType> types_;
   std::map<std::uint64_t, LastCommit> writers_;
-  std::deque<Expiry> expiries_;
+  std::multimap<std::int64_t, OperationKey> expiries_;
   std::vector<DeadLetter> dead_letters_;
   std::uint64_t last_dead_letter_ = 0;
+  std::uint64_t timeline_ = 1;
 };
 
 }  // namespace shardbus::store

@@ -1,4 +1,5 @@
 #include "store/memory_store.hpp"
+#include <atomic>
 
 namespace shardbus::store {
 
@@ -12,6 +13,8 @@ class MemoryStore::Link : public std::enable_shared_from_this<Link> {
     const std::lock_guard lock(database_->mutex());
     return database_->partitions();
   }
+
+  [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
 
   void run_now(Call& call) { call.finish(run(call, fate_of(call).failure)); }
 
@@ -53,6 +56,7 @@ class MemoryStore::Link : public std::enable_shared_from_this<Link> {
     if (failure == Failure::refused) return {Errc::store_unavailable, "the memory store is down"};
     if (failure == Failure::lost_request) return lost(call);
     const std::lock_guard lock(database_->mutex());
+    timeline_ = database_->timeline();
     const Status status = call.run(*database_);
     return failure == Failure::none ? status : lost(call);
   }
@@ -71,6 +75,7 @@ class MemoryStore::Link : public std::enable_shared_from_this<Link> {
   std::mutex mutex_;
   std::vector<std::shared_ptr<Call>> open_;
   bool closed_ = false;
+  std::atomic<std::uint64_t> timeline_{0};  // at the last call
 };
 
 MemoryStore::MemoryStore(std::shared_ptr<MemoryDatabase> database, MemoryFaults faults)
@@ -82,7 +87,11 @@ MemoryStore::~MemoryStore() {
 }
 
 Description MemoryStore::describe() const {
-  return {"memory", "memory", identity_, kSchemaVersion, true, {}, link_->partitions()};
+  return {"memory", "memory", identity_, kSchemaVersion, true, {}, link_->partitions(), true};
+}
+
+Timeline MemoryStore::timeline() const {
+  return {database_hash(identity_), link_->timeline()};
 }
 
 std::shared_ptr<RememberStore> MemoryStore::remember_store() {

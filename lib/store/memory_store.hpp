@@ -39,6 +39,7 @@ class MemoryStore : public SessionStore {
 
   // Its partitions are the current ones, so that a restarted node can use the same store.
   [[nodiscard]] Description describe() const override;
+  [[nodiscard]] Timeline timeline() const override;
   std::shared_ptr<RememberStore> remember_store() override;
 
  private:

@@ -1,5 +1,6 @@
 #include <random>
 
+#include "shardbus/store_repair.hpp"
 #include "store/databases/routed.hpp"
 #include "store/drivers.hpp"
 #include "store/memory_store.hpp"
@@ -46,6 +47,15 @@ DriverOptions checked_options(const StoreOptions& options, const StoreUrl& url,
           .timeout = options.timeout,
           .operation_retention = options.operation_retention,
           .read_only = access == StoreAccess::read_only};
+}
+
+DriverOptions server_options(const StoreOptions& options, const std::string& cluster) {
+  const StoreUrl url = usable_url(options.url);
+  if (url.driver != Driver::postgresql) {
+    fail(Errc::invalid_argument,
+         redact_store_url(options.url) + " needs no such repair; it is for postgresql://... only");
+  }
+  return checked_options(options, url, cluster, StoreAccess::read_write);
 }
 
 std::shared_ptr<Store> open_memory(const DriverOptions& options) {
@@ -118,6 +128,32 @@ Result<store::Directory> read_directory(const std::string& url, const std::strin
   } catch (const ResultError& error) {
     if (error.status().code() != Errc::unknown_outcome) return error.status();
     return Status(Errc::store_unavailable, error.status().text());
+  }
+}
+
+Status accept_store_history(const StoreOptions& options) {
+  try {
+    [[maybe_unused]] const store::DriverOptions server = store::server_options(options, {});
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    store::accept_postgresql_history(server);
+#endif
+    return {};
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+Result<std::uint64_t> clear_store_leases(const StoreOptions& options, const std::string& cluster) {
+  try {
+    [[maybe_unused]] const store::DriverOptions server = store::server_options(options, cluster);
+    store::check_store_range("lease_time (ms)", options.lease_time.count(), 0, INT32_MAX);
+    std::uint64_t cleared = 0;
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    cleared = store::clear_postgresql_leases(server, options.lease_time);
+#endif
+    return cleared;
+  } catch (const ResultError& error) {
+    return error.status();
   }
 }
 

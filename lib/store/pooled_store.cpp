@@ -3,6 +3,7 @@
 #include <future>
 
 #include "store/call_queue.hpp"
+#include "store/drivers.hpp"
 #include "store/session_pool.hpp"
 #include "transport/threads.hpp"
 
@@ -10,6 +11,7 @@ namespace shardbus::store {
 namespace {
 
 constexpr milliseconds kPruneInterval{1000};
+constexpr milliseconds kSuspension{30'000};
 
 class PruneCall final : public Call {
  public:
@@ -51,7 +53,10 @@ class PooledStore final : public SessionStore {
  public:
   PooledStore(std::unique_ptr<SessionSource> source, const PoolOptions& options)
       : pool_(std::move(source), options.timeout, options.log),
-        queues_(std::make_shared<LaneQueues>(options)) {}
+        queues_(std::make_shared<LaneQueues>(options)),
+        history_(options.history),
+        database_(
+            database_hash(options.lineage.empty() ? pool_.describe().identity : options.lineage)) {}
 
   ~PooledStore() override {
     closing_.set_value();
@@ -73,12 +78,28 @@ class PooledStore final : public SessionStore {
     threads_.push_back(transport::start_thread("sb-store-prune", [this] { keep_pruning(); }));
   }
 
-  [[nodiscard]] Description describe() const override { return pool_.describe(); }
+  [[nodiscard]] Description describe() const override {
+    Description about = pool_.describe();
+    about.several_writers = true;
+    return about;
+  }
 
   [[nodiscard]] Health health() const override {
     Health health = pool_.health();
     for (const CallQueue& queue : queues_->all()) health.queued += queue.size();
+    if (history_) health.rolled_back = history_->rollbacks();
     return health;
+  }
+
+  [[nodiscard]] Timeline timeline() const override {
+    if (!history_) return {};
+    Timeline current = history_->timeline(unix_now_ms());
+    current.database = database_;
+    return current;
+  }
+
+  void require_timeline(const Timeline& seen) override {
+    if (history_) history_->require(seen, unix_now_ms());
   }
 
   std::shared_ptr<RememberStore> remember_store() override {
@@ -92,7 +113,14 @@ class PooledStore final : public SessionStore {
   // This also keeps the health of an idle store current.
   void keep_pruning() {
     milliseconds pause = kPruneInterval;
+    auto last = SessionPool::Clock::now();
     while (closed_.wait_for(pause) == std::future_status::timeout) {
+      // A process that was suspended first reads the repeats that have waited in its sockets.
+      const auto now = SessionPool::Clock::now();
+      if (now - std::exchange(last, now) > kSuspension) {
+        pause = kSuspension / 2;
+        continue;
+      }
       auto call = std::make_shared<PruneCall>();
       auto more_left = call->more_left();
       queues_->push(std::move(call));
@@ -102,6 +130,8 @@ class PooledStore final : public SessionStore {
 
   SessionPool pool_;
   std::shared_ptr<LaneQueues> queues_;
+  std::shared_ptr<History> history_;
+  std::uint64_t database_;
   std::promise<void> closing_;
   std::future<void> closed_ = closing_.get_future();
   std::vector<std::thread> threads_;

@@ -1,6 +1,7 @@
 // A Store that runs its calls on a fixed set of threads, with a pool of sessions.
 #pragma once
 
+#include "store/history.hpp"
 #include "store/session_store.hpp"
 
 namespace shardbus::store {
@@ -27,6 +28,8 @@ struct PoolOptions {
   milliseconds timeout{};
   bool read_only = false;
   LogSink log{};
+  std::shared_ptr<History> history{};  // null: the database cannot fail over
+  std::string lineage{};               // see DriverOptions
 };
 
 // Connects once, and throws ResultError if that fails.

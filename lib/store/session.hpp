@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/hash.hpp"
 #include "shardbus/store.hpp"
 
 namespace shardbus::store {
@@ -15,6 +16,7 @@ namespace postgresql {
 class Connection;
 }
 
+// The highest `meta.version` that this release can use.
 inline constexpr std::uint32_t kSchemaVersion = 2;
 // A result ends with the entity or row that takes it past this size.
 inline constexpr std::size_t kPageBytes = 16U << 20;
@@ -50,6 +52,8 @@ class Session {
   virtual bool prune() = 0;
   // False once the connection is known to be lost. Does not block.
   virtual bool connected() { return true; }
+  // Whether the last call found another server behind the connection, and so did not run.
+  virtual bool redirected() { return false; }
   // For calls that only PostgreSQL has; null for other databases.
   virtual postgresql::Connection* server() { return nullptr; }
 };
@@ -70,6 +74,16 @@ inline std::set<std::uint32_t> roots_of(const std::vector<std::uint32_t>& shards
   std::set<std::uint32_t> roots;
   for (const std::uint32_t shard : shards) roots.insert(root_of(shard));
   return roots;
+}
+
+inline std::int64_t retention_of(const Operation& operation, milliseconds usual) {
+  return operation.keep_ms > 0 ? std::min<std::int64_t>(operation.keep_ms, usual.count())
+                               : usual.count();
+}
+
+// For Timeline::database.
+inline std::uint64_t database_hash(const std::string& identity) {
+  return fnv1a64(identity) >> 11U;
 }
 
 inline bool has_changes(const ShardCommit& shard) {

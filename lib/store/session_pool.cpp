@@ -14,13 +14,15 @@ SessionPool::SessionPool(std::unique_ptr<SessionSource> source, milliseconds tim
       log_(std::move(log)),
       idle_{source_->connect()} {}
 
-Status SessionPool::run(Call& call) {
+Status SessionPool::run(Call& call, bool may_repeat) {
   auto borrowed = borrow();
   if (!borrowed) return borrowed.error();
   std::shared_ptr<Session> session = std::move(*borrowed);
   Status status = call.run(*session);
+  const bool repeats =
+      may_repeat && status.code() == Errc::store_unavailable && session->redirected();
   if (!status && !session->connected()) session.reset();
-  const Lock lock(mutex_);
+  Lock lock(mutex_);
   --lent_;
   if (!status) last_error_ = status.text();
   if (session) {
@@ -29,7 +31,8 @@ Status SessionPool::run(Call& call) {
     idle_.clear();  // They are probably dead too, and finding out could take a timeout each.
   }
   changed_.notify_all();
-  return status;
+  lock.unlock();
+  return repeats ? run(call, false) : status;
 }
 
 Result<std::shared_ptr<Session>> SessionPool::borrow() {

@@ -16,7 +16,7 @@ class SessionPool {
   SessionPool(std::unique_ptr<SessionSource> source, milliseconds timeout, LogSink log);
 
   // While the breaker is open this fails at once, except for one attempt after each backoff.
-  Status run(Call& call);
+  Status run(Call& call, bool may_repeat = true);
   void close();
   [[nodiscard]] Health health() const;
   [[nodiscard]] Description describe() const { return source_->describe(); }

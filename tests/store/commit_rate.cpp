@@ -34,7 +34,9 @@ class Writer {
       if (shape_ == "operations") write.operations = {{std::to_string(random_()), 1, {}, "ok"}};
       shards[i % shards.size()].writes.push_back(std::move(write));
     }
-    for (const Outcome outcome : node_.commit(std::move(shards))) {
+    const auto all =
+        std::make_shared<const Commit>(Commit{node_.key, ++node_.number, std::move(shards), true});
+    for (const Outcome outcome : node_.send(all).get()) {
       if (outcome != Outcome::committed) throw std::runtime_error("a commit was refused");
     }
   }

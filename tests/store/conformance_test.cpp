@@ -72,6 +72,64 @@ class Conformance : public testing::TestWithParam<std::string> {
 INSTANTIATE_TEST_SUITE_P(Stores, Conformance, testing::Values("memory", "sqlite", "postgresql"),
                          [](const auto& test) { return test.param; });
 
+TEST_P(Conformance, AFenceIsStaleUnderAnotherOwner) {
+  Fence fence = a.own(0);
+  fence.owner = a.key;
+  EXPECT_EQ(a.write(fence, put("x", 1, "v")), committed);
+  fence.owner = b.key;
+  EXPECT_EQ(b.write(fence, put("x", 2, "w")), stale);
+  EXPECT_EQ(b.check(fence), stale);
+  EXPECT_EQ(b.renew({fence}), Outcomes{stale});
+}
+
+TEST_P(Conformance, AppendsUnderFencedRevisionsStillConflict) {
+  const Fence one = a.own(0), two = a.own(1);
+  const auto append_to_both = [&](std::uint64_t x, std::uint64_t y) {
+    const Commit commit{
+        a.key, ++a.number, {{one, {append("x", x, "e")}}, {two, {append("y", y, "e")}}}, true};
+    return a.send(std::make_shared<const Commit>(commit)).get();
+  };
+  for (std::uint64_t revision = 1; revision <= 3; ++revision)
+    ASSERT_EQ(append_to_both(revision, revision), Outcomes(2, committed));
+  EXPECT_EQ(a.load("x").revision, 3);
+  EXPECT_EQ(append_to_both(3, 4), (Outcomes{conflict, committed}));
+  EXPECT_EQ(a.write(one, put("x", 2, "old")), conflict);
+  EXPECT_EQ(a.write(one, {"x", 3, 3, {}, 3}), committed);
+  EXPECT_EQ(a.load("x").revision, 3);
+}
+
+TEST_P(Conformance, AnOperationCanExpireEarly) {
+  const Fence fence = a.own(0);
+  EntityWrite write = put("x", 1, "v");
+  write.operations = {{.id = "usual"}, {.id = "brief", .keep_ms = 1}};
+  ASSERT_EQ(a.write(fence, write), committed);
+  eventually([&] { return a.check(fence) == committed && a.operation("x", "brief").id.empty(); });
+  EXPECT_EQ(a.operation("x", "usual").id, "usual");
+}
+
+TEST_P(Conformance, DueEntitiesAreFoundHoweverTheyAreSpread) {
+  ShardCommit own{a.own(0)}, other{a.own(1)};
+  for (int n = 1000; n < 1400; ++n) {
+    EntityWrite& write =
+        (n % 5 == 0 ? other : own).writes.emplace_back(EntityWrite{std::to_string(n)});
+    write.reminders = {{"a", n * 7919 % 400}, {"b", 500}};
+    if (n % 97 == 0) write.outbox = {{1}, {2}};
+  }
+  ASSERT_EQ(a.commit({own, other}), Outcomes(2, committed));
+  for (const std::int64_t until : {-1, 5, 60, 600}) {
+    Ids expected, found;
+    for (const EntityWrite& write : own.writes) {
+      if (write.reminders[0].due_ms <= until || !write.outbox.empty()) expected.push_back(write.id);
+    }
+    for (DueQuery query{"cart", {0}, until, {}, 7};; query.after = found.back()) {
+      const Ids page = a.due(query);
+      found.insert(found.end(), page.begin(), page.end());
+      if (page.size() < query.limit) break;
+    }
+    EXPECT_EQ(found, expected) << until;
+  }
+}
+
 TEST_P(Conformance, MV26_AcquireRenewRelease) {
   const Fence fence = a.own(3);
   EXPECT_EQ(a.renew({{"cart", 4, 1}, fence, {"none", 3, 1}, {"cart", 3, 2}}),

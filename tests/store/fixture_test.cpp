@@ -74,7 +74,7 @@ void adopt(const std::string& url, std::uint32_t version) {
   }
   check_fixture(url);
   if (version >= 2) check_version_2(url);
-  EXPECT_EQ(open_url(url)->describe().schema, 2);
+  EXPECT_EQ(open_url(url)->describe().schema, url.starts_with("sqlite") ? 2 : 3);
 }
 
 std::string load_postgresql(std::uint32_t version) {
@@ -101,7 +101,10 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
       << "a changed schema needs a new version and a migration";
 }
 
-TEST_P(Fixtures, MV44_PostgresqlIsAdopted) {
+class ServerFixtures : public testing::TestWithParam<std::uint32_t> {};
+INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3));
+
+TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
   const Psql sql(url);
   adopt(url, GetParam());
@@ -132,7 +135,7 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
       "shardbus.writers IN ROW EXCLUSIVE MODE");
   std::vector<std::future<std::shared_ptr<Store>>> opening(6);
   for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
-  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 2);
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 3);
   writer("COMMIT");
 
   EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");

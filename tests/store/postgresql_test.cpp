@@ -66,6 +66,25 @@ TEST_F(Postgresql, MV39_MV40_ATransferWaitsForACommitButRenewalsDoNot) {
   EXPECT_EQ(commit.get(), Outcomes{committed});
 }
 
+TEST_F(Postgresql, ALeaseThatRenewalsLeaveOutExpiresForGood) {
+  Caller a{open_url(url)};
+  const auto set_clock = [this](int ms) {
+    sql("CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE sql AS 'SELECT " +
+        std::to_string(ms) + "'");
+  };
+  set_clock(1000);
+  const Fence kept = a.own(0, 0, 1s), left = a.own(1, 0, 1s);
+  EXPECT_EQ(a.renew({kept, left}, 2s), Outcomes(2, committed));
+  set_clock(2500);
+  EXPECT_EQ(a.renew({kept}, 2s), Outcomes{committed});
+  EXPECT_EQ(a.check(left), committed);
+  set_clock(3500);
+  EXPECT_EQ(a.renew({kept, left}, 2s), (Outcomes{committed, stale}));
+  const Caller b{a.store, 2};
+  EXPECT_FALSE(b.acquire({"cart", 0}).granted);
+  EXPECT_TRUE(b.acquire({"cart", 1}).granted);
+}
+
 TEST_F(Postgresql, ANewLayoutWaitsForCommitsOfAnyOldShard) {
   Caller a{open_url(url)};
   const Fence fence = a.own(5);

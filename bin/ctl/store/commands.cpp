@@ -11,6 +11,7 @@
 #include "ctl/store/reader.hpp"
 #include "ctl/store/redeliver.hpp"
 #include "ctl/store/render.hpp"
+#include "ctl/store/repair.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -142,6 +143,7 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   add_source(status, given->source);
   status.callback([&globals, given] { show_store_status(globals, given->source); });
   add_database_commands(store, globals);
+  add_repair_commands(store, globals);
 
   CLI::App& state =
       add_command(app, "state", "What is stored for an entity, without activating it.");

@@ -20,7 +20,9 @@ constexpr const char* kExtendChainsSql = R"(
     CASE c.last_epoch WHEN excluded.first_epoch THEN c.first_epoch ELSE excluded.first_epoch END)";
 
 constexpr const char* kReadLeasesSql = R"(
-  SELECT coalesce(array_agg(l), '{}')::text, coalesce(array_agg(c), '{}')::text, shardbus.now_ms()
+  SELECT coalesce(array_agg((type, shard, epoch, shardbus.expiry(expires_ms), owner, incarnation,
+                           pinned, owner_name)::shardbus.leases), '{}')::text,
+       coalesce(array_agg(c), '{}')::text, shardbus.now_ms()
   FROM shardbus.leases l JOIN shardbus.carried c USING (type, shard)
   WHERE type = $1::bigint AND shard % 65536 = ANY ($2::text::bigint[]))";
 
@@ -51,7 +53,8 @@ constexpr const char* kDepartSql = R"(
     WHERE type = $1::bigint AND shard % 65536 = ANY ($2::text::bigint[])),
   versioned AS (UPDATE shardbus.meta SET version = 2 WHERE version < 2)
   INSERT INTO shardbus.away SELECT $1, root, $3::bigint, $4::bigint, false, true, $5::bigint + (
-    SELECT greatest(max(expires_ms), shardbus.now_ms()) FROM shardbus.leases WHERE type = $1)
+    SELECT greatest(max(shardbus.expiry(expires_ms)), shardbus.now_ms())
+  FROM shardbus.leases WHERE type = $1)
   FROM unnest($2::text::bigint[]) root)";
 
 template <class Numbers>
@@ -138,7 +141,7 @@ void CutOver::await_nodes(const std::function<void()>& meanwhile) {
     std::vector<std::int64_t> owners;
     Rows rows = source_.db.query(
         "SELECT DISTINCT owner, owner_name FROM shardbus.leases "
-        "WHERE type = $1::bigint AND expires_ms > shardbus.now_ms()",
+        "WHERE type = $1::bigint AND shardbus.expiry(expires_ms) > shardbus.now_ms()",
         {source_.type});
     while (rows.next()) names[owners.emplace_back(rows.i64(0))] = rows.bytes(1);
     Rows absent = target_.db.query(kAbsentOwnerSql, {fleet_.cluster(), sql_array_of(owners)});

@@ -11,7 +11,7 @@ class DirectLink {
   // Changes nothing in the database.
   explicit DirectLink(DriverOptions options);
 
-  [[nodiscard]] Connection& db() { return db_; }
+  [[nodiscard]] Connection& db() { return *db_; }
   [[nodiscard]] const DriverOptions& options() const { return options_; }
   // Empty if it had no schema.
   [[nodiscard]] const std::string& identity() const { return identity_; }
@@ -22,7 +22,7 @@ class DirectLink {
 
  private:
   DriverOptions options_;
-  Connection db_;
+  std::unique_ptr<Connection> db_;
   std::string identity_;
 };
 

@@ -4,7 +4,7 @@
 
 #include "base/hash.hpp"
 #include "store/databases/pools.hpp"
-#include "store/postgresql/dialer.hpp"
+#include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
 
 namespace shardbus::store::databases {
@@ -17,7 +17,7 @@ constexpr const char* kToolSettings = R"(
   SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET statement_timeout = 0;
   SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
   SELECT set_config('synchronous_commit', 'on', false)
-  WHERE current_setting('synchronous_commit') = 'off')";
+  WHERE current_setting('synchronous_commit') IN ('off', 'local'))";
 
 }  // namespace
 
@@ -37,30 +37,18 @@ Fleet::Fleet(const DriverOptions& first) : options_(first) {
 
 std::unique_ptr<Fleet::Link> Fleet::connect(DriverOptions options, bool prepare) {
   auto link = std::make_unique<Link>(Link{std::move(options)});
-  postgresql::Dialer dialer(link->options);
-  link->db = std::make_unique<Connection>(dialer.dial(dialer.time_for_all_hosts()), link->options,
-                                          never_.descriptor());
-  link->db->set_grace(dialer.time_for_all_hosts());
+  link->db = connect_tool(link->options);
   DriverOptions check = link->options;
   check.read_only = !prepare;
   link->identity = postgresql::prepare_database(*link->db, check, {});
-  link->db->script(kToolSettings);
   return link;
 }
 
-// The session of a tool that was killed may take a moment to end.
 void Fleet::lock_out_others(Link& link) {
   if (options_.read_only) return;
-  try {
-    link.db->script("BEGIN; SET LOCAL lock_timeout = 2000");
-    link.db->query("SELECT pg_advisory_lock($1::bigint)", {fnv1a64("shardbus move " + cluster())});
-    link.db->script("COMMIT");
-  } catch (const ResultError&) {
-    if (!roll_back_if_locked(*link.db)) throw;
-    fail(Errc::config_mismatch, "another `store move`, `add` or `remove` is working on " +
-                                    link.options.location + "; wait for it, or stop it");
-  }
+  lock_for_tool(*link.db, link.options);
   link.db->set_grace(std::chrono::minutes(1));  // a batch may have very large states
+  postgresql::upgrade_schema(*link.db);         // rows must mean the same on both sides
 }
 
 Connection& Fleet::at(std::uint32_t number) {
@@ -99,8 +87,9 @@ void Fleet::trace(const std::string& type) {
         break;
       }
       if (hops > 2 * kDatabasesMax) {
-        fail(Errc::store_corrupt, "no database has shard " + std::to_string(root) + " of " + type +
-                                      "; if one was restored on its own, restore all of them");
+        fail(Errc::store_corrupt,
+             "no database has shard " + std::to_string(root) + " of " + type +
+                 "; if one went back in time, drop it and use `store restore --database`");
       }
       ticket = away->arriving ? 0 : away->ticket;
       home = away->database;
@@ -114,6 +103,26 @@ bool roll_back_if_locked(Connection& db) {
   if (db.error_state() != "55P03" && db.error_state() != "40P01") return false;
   db.script("ROLLBACK");
   return true;
+}
+
+std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
+  auto db = postgresql::Hosts(options).connect_to_newest();
+  db->script(kToolSettings);
+  return db;
+}
+
+// The session of a tool that was killed may take a moment to end.
+void lock_for_tool(Connection& db, const DriverOptions& options) {
+  try {
+    db.script("BEGIN; SET LOCAL lock_timeout = 2000");
+    db.query("SELECT pg_advisory_lock($1::bigint)", {fnv1a64("shardbus move " + options.cluster)});
+    db.script("COMMIT");
+  } catch (const ResultError&) {
+    if (!roll_back_if_locked(db)) throw;
+    fail(Errc::config_mismatch,
+         "another `store move`, `add`, `remove` or `restore` is working on " + options.location +
+             "; wait for it, or stop it");
+  }
 }
 
 }  // namespace shardbus::store::databases

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "store/databases/away.hpp"
-#include "transport/wakeup.hpp"
 
 namespace shardbus::store::databases {
 
@@ -37,7 +36,6 @@ class Fleet {
   void lock_out_others(Link& link);
 
   DriverOptions options_;
-  transport::Wakeup never_;
   Directory directory_;
   std::map<std::uint32_t, std::unique_ptr<Link>> links_;
   std::unique_ptr<Link> examined_;
@@ -45,5 +43,10 @@ class Fleet {
 
 // Ends a transaction in which a statement gave up waiting for a lock. False after other errors.
 bool roll_back_if_locked(Connection& db);
+
+// A connection with the settings of a tool. `options` must outlive it.
+std::unique_ptr<Connection> connect_tool(const DriverOptions& options);
+// Excludes other tools that change the cluster's databases, until the connection ends.
+void lock_for_tool(Connection& db, const DriverOptions& options);
 
 }  // namespace shardbus::store::databases

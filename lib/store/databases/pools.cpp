@@ -53,6 +53,7 @@ void require_identity(const Database& database, const std::string& identity) {
 
 Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
     : options_(std::move(options)),
+      first_identity_(first->describe().identity),
       log_(std::move(log)),
       slots_{{std::static_pointer_cast<SessionStore>(std::move(first))}} {}
 
@@ -67,8 +68,9 @@ void Pools::connect(const std::vector<Database>& databases) {
     if (slot.opening || (!ended && slot.url == databases[number].url)) continue;
     try {
       transport::start_thread("sb-store-open", [self = shared_from_this(), number, ended,
-                                                database = databases[number]] {
-        ended ? self->retire(number) : self->open(number, database);
+                                                database = databases[number],
+                                                history = slot.history] {
+        ended ? self->retire(number) : self->open(number, database, history);
       }).detach();
       slot.opening = true;
     } catch (const std::system_error& error) {
@@ -77,16 +79,19 @@ void Pools::connect(const std::vector<Database>& databases) {
   }
 }
 
-void Pools::open(std::uint32_t number, const Database& database) {
+void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr<History> history) {
   std::shared_ptr<SessionStore> pool;
   std::string error;
   try {
+    DriverOptions options = options_for(database, options_);
+    options.history = std::move(history);
+    options.identity = database.identity;
+    options.lineage = first_identity_ + "/" + std::to_string(number);
     // The pool is destroyed by `close`, or below, while this object is alive.
-    pool = std::static_pointer_cast<SessionStore>(
-        open_postgresql(options_for(database, options_),
-                        [this](LogLevel level, std::string_view event, std::string_view text) {
-                          log(level, event, text);
-                        }));
+    pool = std::static_pointer_cast<SessionStore>(open_postgresql(
+        std::move(options), [this](LogLevel level, std::string_view event, std::string_view text) {
+          log(level, event, text);
+        }));
     require_identity(database, pool->describe().identity);
   } catch (const ResultError& failure) {
     error = "database '" + database.name + "': " + failure.status().text();

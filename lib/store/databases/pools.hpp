@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "store/databases/directory_table.hpp"
+#include "store/history.hpp"
 #include "store/session_store.hpp"
 
 namespace shardbus::store::databases {
@@ -60,14 +61,16 @@ class Pools : public std::enable_shared_from_this<Pools> {
     std::string error = "connecting";
     bool opening = false;
     bool removed = false;
+    std::shared_ptr<History> history = std::make_shared<History>();
   };
 
-  void open(std::uint32_t number, const Database& database);
+  void open(std::uint32_t number, const Database& database, std::shared_ptr<History> history);
   void retire(std::uint32_t number);
   void end_retired(std::shared_ptr<SessionStore> pool);
   void log(LogLevel level, std::string_view event, std::string_view text);
 
   const DriverOptions options_;
+  const std::string first_identity_;
   std::mutex log_mutex_;
   LogSink log_;  // empty once closed, as its node may be gone
   mutable std::mutex mutex_;

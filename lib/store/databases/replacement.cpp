@@ -12,12 +12,6 @@ constexpr const char* kElsewhereSql = R"(
   FROM shardbus.types, unnest(0::bigint || $3::text::bigint[]) WITH ORDINALITY h (home, place)
   WHERE cluster = $1 AND name = $2 AND (place = 1 OR home <> $4))";
 
-// If only the schema was dropped, nodes still have sessions that know its numbers for the types.
-constexpr const char* kEndOldSessionsSql = R"(
-  SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-  WHERE datname = current_database() AND usename = current_user AND application_name = 'shardbus'
-    AND pid <> pg_backend_pid())";
-
 }  // namespace
 
 Replacement::Replacement(DriverOptions options, std::string identity)
@@ -64,7 +58,7 @@ void Replacement::refuse_other_shards(const Directory& directory, std::uint32_t 
 
 void Replacement::publish(Directory directory, std::uint32_t number) {
   Connection& db = link_.db();
-  if (link_.identity() != identity_) db.script(kEndOldSessionsSql);
+  db.call("CALL shardbus.accept_history($1)", {});
   db.script("BEGIN");
   refuse_other_shards(directory, number);
   number == 0 ? store_directory(db, cluster(), directory) : mark_as_added(db, cluster(), directory);

@@ -28,7 +28,12 @@ void require_lost(Database database, const DriverOptions& first) {
     if (link.identity() != database.identity || link.directory().version == 0) return;
   } catch (const ResultError& error) {
     const Errc code = error.status().code();
-    if (code == Errc::store_unavailable || code == Errc::unknown_outcome) return;
+    // A server that is full, starting or read-only is not lost. libpq gives only the text.
+    const auto says = [&](const char* words) {
+      return error.status().text().find(words) != std::string::npos;
+    };
+    const bool answers = (says("FATAL:") && !says("does not exist")) || says("read-only");
+    if (!answers && (code == Errc::store_unavailable || code == Errc::unknown_outcome)) return;
     fail(code, "cannot tell whether database '" + database.name + "' is lost: " +
                    error.status().text() + "; stop that server, or add it to the password file");
   }

@@ -276,9 +276,13 @@ class RoutedStore final : public Store, public DatabaseSet {
       all.available = all.available && one.available;
       all.connections += one.connections;
       all.queued += one.queued;
+      all.rolled_back += one.rolled_back;
     }
     return all;
   }
+
+  [[nodiscard]] Timeline timeline() const override { return pools().at(0)->timeline(); }
+  void require_timeline(const Timeline& seen) override { pools().at(0)->require_timeline(seen); }
 
   std::shared_ptr<RememberStore> remember_store() override {
     return routed_remember_store(routing_);

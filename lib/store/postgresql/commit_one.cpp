@@ -31,11 +31,12 @@ bool try_commit_one(Connection& connection, const DriverOptions& options, std::i
   const SqlValue operation_id = write.operations.empty() ? SqlValue() : operation.id;
   const Rows done = connection.call(
       "CALL shardbus.commit_one($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-      "$16, $17, $18, $19, NULL)",
-      {options.cluster, commit.writer, commit.number, options.operation_retention.count(), type,
-       shard.fence.shard, shard.fence.epoch, write.id, write.expected_revision, write.revision,
-       version, checksum, state_data, event_data, operation_id, operation.fingerprint,
-       operation.code, operation.reply});
+      "$16, $17, $18, $19, $20, NULL)",
+      {options.cluster, commit.writer, commit.number,
+       retention_of(operation, options.operation_retention), type, shard.fence.shard,
+       shard.fence.epoch, write.id, write.expected_revision, write.revision, version, checksum,
+       state_data, event_data, operation_id, operation.fingerprint, operation.code, operation.reply,
+       shard.fence.owner});
   return done.i64(0) != 0;
 }
 

@@ -2,9 +2,9 @@
 
 namespace shardbus::store::postgresql {
 
-void CommitRequest::add(std::int64_t type, const ShardCommit& shard) {
+void CommitRequest::add(std::int64_t type, std::int64_t epoch, const ShardCommit& shard) {
   const Fence& fence = shard.fence;
-  fences_.add({part_, type, fence.shard, fence.epoch});
+  fences_.add({part_, type, fence.shard, epoch});
   if (shard.release) releases_.add({part_, type, fence.shard, fence.epoch});
   for (const EntityWrite& write : shard.writes) {
     add_entity(type, fence, write);
@@ -20,8 +20,11 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
   if (const auto& state = write.state) {
     rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch,
               state->revision, state->version, checksum_of(*state), sql_data(*state)});
-  } else if (revised) {
-    rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch});
+  } else if (revised || (write.remove_events_to > 0 && write.expected_revision > 0)) {
+    const bool only_appends = write.expected_revision > 0 && write.remove_events_to == 0 &&
+                              write.events.size() == write.revision - write.expected_revision;
+    if (!only_appends || !fenced_revisions_)
+      rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch});
   } else {
     unchanged_.add({part_, type, write.id, write.expected_revision});
   }
@@ -34,7 +37,8 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
   }
   for (const Operation& operation : write.operations) {
     operations_.add({part_, type, write.id, operation.id, operation.fingerprint, operation.code,
-                     operation.reply});
+                     operation.reply,
+                     operation.keep_ms > 0 ? SqlValue(operation.keep_ms) : SqlValue()});
   }
 }
 
@@ -63,19 +67,22 @@ void CommitRequest::add_messages(std::int64_t type, const Fence& fence, const En
 
 std::vector<Outcome> CommitRequest::send(Connection& connection, const DriverOptions& options,
                                          const Commit& commit) const {
+  const std::uint64_t owner = commit.shards.empty() ? 0 : commit.shards[0].fence.owner;
   if (has_changes(commit)) {
     const Rows result = connection.call(
         "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-        "$16, $17, $18, NULL)",
+        "$16, $17, $18, $19, $20, NULL)",
         {options.cluster, commit.writer, commit.number, options.operation_retention.count(),
          fences_.value(), created_.value(), changed_.value(), unchanged_.value(),
          old_events_.value(), events_.value(), operations_.value(), old_outbox_.value(),
          outbox_.value(), old_reminders_.value(), reminders_.value(), dead_letters_.value(),
-         releases_.value()});
+         releases_.value(), owner, fenced_revisions_});
     if (!result.is_null(0)) return read_outcomes(result.view(0), part_);
   }
   // There are no changes, or a later commit of the writer has overtaken them.
-  Rows result = connection.query("SELECT shardbus.check_fences($1)", {fences_.value()});
+  Rows result = owner == 0 ? connection.query("SELECT shardbus.check_fences($1)", {fences_.value()})
+                           : connection.query("SELECT shardbus.check_fences($1, $2)",
+                                              {fences_.value(), owner});
   result.next();
   std::vector<Outcome> outcomes = read_outcomes(result.view(0), part_);
   for (std::size_t i = 0; i < part_; ++i) {

@@ -1,4 +1,4 @@
-// A Commit as the arguments of the procedure in commit.sql.
+// A Commit as the arguments of the procedure in version_3/commit.sql.
 #pragma once
 
 #include "store/postgresql/connection.hpp"
@@ -8,9 +8,10 @@ namespace shardbus::store::postgresql {
 
 class CommitRequest {
  public:
-  explicit CommitRequest(const RowTypes& types) : types_(types) {}
+  CommitRequest(const RowTypes& types, bool fenced_revisions)
+      : types_(types), fenced_revisions_(fenced_revisions) {}
 
-  void add(std::int64_t type, const ShardCommit& shard);
+  void add(std::int64_t type, std::int64_t epoch, const ShardCommit& shard);
   // `commit` is the one whose shards were added.
   std::vector<Outcome> send(Connection& connection, const DriverOptions& options,
                             const Commit& commit) const;
@@ -20,14 +21,16 @@ class CommitRequest {
   void add_messages(std::int64_t type, const Fence& fence, const EntityWrite& write);
 
   const RowTypes& types_;
+  bool fenced_revisions_;
   std::size_t part_ = 0;
+
   RowArray fences_{types_, "fence"};
   RowArray created_{types_, "entity_write"};
   RowArray changed_{types_, "entity_write"};
   RowArray unchanged_{types_, "entity_write"};
   RowArray old_events_{types_, "numbered"};
   RowArray events_{types_, "event_write"};
-  RowArray operations_{types_, "operation_write"};
+  RowArray operations_{types_, "kept_operation"};
   RowArray old_outbox_{types_, "numbered"};
   RowArray outbox_{types_, "message_write"};
   RowArray old_reminders_{types_, "named"};

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/hash.hpp"
+#include "store/postgresql/cancel.hpp"
 #include "wire/big_endian.hpp"
 #include "wire/text.hpp"
 
@@ -41,6 +42,10 @@ void receive_notice(void* into, const PGresult* notice) {
   if (error_field(notice, PG_DIAG_SQLSTATE) != "SB001") return;
   const std::string bytes = error_field(notice, PG_DIAG_MESSAGE_PRIMARY);
   notices.work = std::max(notices.work, work_time(std::strtoull(bytes.c_str(), nullptr, 10)));
+}
+
+bool is_select(std::string_view sql) {
+  return sql.substr(sql.find_first_not_of(" \n")).starts_with("SELECT");
 }
 
 bool in_classes(std::string_view state, std::initializer_list<std::string_view> classes) {
@@ -124,7 +129,19 @@ bool Connection::connected() {
   return PQstatus(handle_.get()) == CONNECTION_OK && ::poll(&socket, 1, 0) <= 0;
 }
 
+void Connection::require_run(std::uint64_t run) {
+  guard_ = "shardbus.require_run(" + std::to_string(static_cast<std::int64_t>(run)) + ")";
+  prepared_.clear();
+}
+
+std::string Connection::guarded(std::string sql) const {
+  if (guard_.empty()) return sql;
+  if (sql.starts_with("CALL")) return sql.insert(sql.find("$1"), guard_ + " + ");
+  return is_select(sql) ? "SELECT * FROM (" + sql + ") guarded WHERE " + guard_ + " = 0" : sql;
+}
+
 Rows Connection::query(const char* sql, SqlValues values) {
+  if (!guard_.empty() && !is_select(sql)) query("SELECT");  // it has no place for the check
   return execute(sql, values, work_time(values));
 }
 
@@ -174,8 +191,8 @@ Rows Connection::execute(const char* sql, const std::vector<SqlValue>& values, m
     if (state_ == "26000") may_prepare_ = false;
   }
   if (!may_prepare_) {
-    result = exchange(PQsendQueryParams(handle_.get(), sql, all.count, nullptr, all.data.data(),
-                                        all.sizes.data(), all.binary.data(), 1),
+    result = exchange(PQsendQueryParams(handle_.get(), guarded(sql).c_str(), all.count, nullptr,
+                                        all.data.data(), all.sizes.data(), all.binary.data(), 1),
                       work);
   }
   check(result.get());
@@ -188,9 +205,11 @@ const char* Connection::prepared_name(const char* sql) {
   std::string& known = prepared_[sql];
   if (!known.empty()) return known.c_str();
   // Named after its text, because behind a pooler other clients share the names.
-  const std::string name = "shardbus_" + std::to_string(fnv1a64(sql));
+  const std::string text = guarded(sql);
+  const std::string name = "shardbus_" + std::to_string(fnv1a64(text));
   try {
-    const auto result = exchange(PQsendPrepare(handle_.get(), name.c_str(), sql, 0, nullptr), {});
+    const auto result =
+        exchange(PQsendPrepare(handle_.get(), name.c_str(), text.c_str(), 0, nullptr), {});
     if (state_ != "42P05") check(result.get());
   } catch (const ResultError& error) {
     fail(Errc::store_unavailable, error.status().text());  // Nothing has run yet.
@@ -246,6 +265,7 @@ void Connection::wait(short events, milliseconds work) {
     ready = ::poll(polled.data(), polled.size(),
                    static_cast<int>(std::clamp<std::int64_t>(left, 0, INT32_MAX)));
   } while (ready < 0 && errno == EINTR);
+  if (polled[1].revents != 0 || ready <= 0) cancel_and_close(std::move(handle_));
   if (polled[1].revents != 0) lose("the store is closed");
   if (ready <= 0) lose("no answer for " + std::to_string(limit.count()) + " ms");
   if (PQconsumeInput(handle_.get()) == 0) lose(one_line(PQerrorMessage(handle_.get())));
@@ -264,7 +284,7 @@ void Connection::check(const PGresult* result) {
   if (in_classes(state_, {"XX001", "XX002"})) fail(Errc::store_corrupt, text);
   // The server has turned read-only, or lost the schema. Connecting again finds the primary, or
   // says what is wrong.
-  if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX"})) close();
+  if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX", "SB003"})) close();
   // These can strike after a procedure has committed.
   const bool unknown = state_.empty() || in_classes(state_, {"08", "40003", "53200", "57", "XX"});
   fail(unknown ? Errc::unknown_outcome : Errc::store_unavailable, text);

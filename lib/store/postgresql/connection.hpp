@@ -63,6 +63,9 @@ class Connection {
   void send_copy(std::string_view data);
   void end_copy(std::size_t bytes);
 
+  // From now on, `query` and `call` fail with SB003 in any other run of the server (history.hpp).
+  // The check is part of each statement, because a pooler hides reconnections.
+  void require_run(std::uint64_t run);
   // Allows each wait to take this much longer than the timeout.
   void set_grace(milliseconds grace) { grace_ = grace; }
   [[nodiscard]] bool connected();
@@ -73,6 +76,7 @@ class Connection {
  private:
   Rows execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work);
   const char* prepared_name(const char* sql);
+  [[nodiscard]] std::string guarded(std::string sql) const;
   void flush(int queued);
   ResultHandle exchange(int queued, milliseconds work,
                         const std::function<void(const SqlRow&)>& each = {});
@@ -89,6 +93,7 @@ class Connection {
   milliseconds grace_{0};
   Notices notices_;
   std::string state_;
+  std::string guard_;  // an SQL expression; empty: none
 };
 
 }  // namespace shardbus::store::postgresql

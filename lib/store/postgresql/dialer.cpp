@@ -19,7 +19,7 @@ std::chrono::seconds time_for_one_host(const DriverOptions& options) {
                   std::chrono::duration_cast<std::chrono::seconds>(options.timeout));
 }
 
-Handle connect_blocking(const DriverOptions& options) {
+Handle connect_blocking(const DriverOptions& options, const Dialer::Overrides& overrides) {
   const std::string seconds = std::to_string(time_for_one_host(options).count());
   std::vector<const char*> names;
   std::vector<const char*> values;
@@ -34,6 +34,7 @@ Handle connect_blocking(const DriverOptions& options) {
   set("keepalives_interval", "5");
   if (!options.read_only) set("target_session_attrs", "read-write", "PGTARGETSESSIONATTRS");
   set("dbname", options.target.c_str());  // The URL overrides what comes before it.
+  for (const auto& [name, value] : overrides) set(name.c_str(), value.c_str());
   set(nullptr, nullptr);
   return Handle(PQconnectdbParams(names.data(), values.data(), 1));
 }
@@ -64,18 +65,21 @@ struct Dialer::Attempt {
 
 struct Dialer::Shared {
   DriverOptions options;
+  Overrides overrides;
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<std::shared_ptr<Attempt>> unclaimed;
   bool interrupted = false;
 };
 
-Dialer::Dialer(const DriverOptions& options) : shared_(std::make_shared<Shared>()) {
+Dialer::Dialer(const DriverOptions& options, Overrides overrides)
+    : shared_(std::make_shared<Shared>()) {
   // An attempt that hangs outlives the store, so OpenSSL must not free its state as the process
   // exits.
   constexpr std::uint64_t kNoExitHandler = 0x80000;  // OPENSSL_INIT_NO_ATEXIT
   if (OPENSSL_init_crypto != nullptr) OPENSSL_init_crypto(kNoExitHandler, nullptr);
   shared_->options = options;
+  shared_->overrides = std::move(overrides);
 }
 
 milliseconds Dialer::time_for_all_hosts() const {
@@ -92,7 +96,7 @@ std::shared_ptr<Dialer::Attempt> Dialer::start() {
   }
   auto attempt = std::make_shared<Attempt>();
   attempt->thread = transport::start_thread("sb-store-dial", [shared = shared_, attempt] {
-    Handle handle = connect_blocking(shared->options);
+    Handle handle = connect_blocking(shared->options, shared->overrides);
     const std::lock_guard lock(shared->mutex);
     attempt->handle = std::move(handle);
     attempt->finished = true;

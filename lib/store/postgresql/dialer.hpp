@@ -12,7 +12,10 @@ namespace shardbus::store::postgresql {
 // Threads: safe from any.
 class Dialer {
  public:
-  explicit Dialer(const DriverOptions& options);
+  // libpq's keywords, with values that override those of the URL.
+  using Overrides = std::map<std::string, std::string>;
+
+  Dialer(const DriverOptions& options, Overrides overrides);
 
   // Throws ResultError (not_authorised, store_unavailable).
   Handle dial(milliseconds limit);

@@ -1,5 +1,6 @@
+
 #include "store/pooled_store.hpp"
-#include "store/postgresql/dialer.hpp"
+#include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/postgresql/server_session.hpp"
 #include "transport/wakeup.hpp"
@@ -9,30 +10,28 @@ namespace {
 
 class ServerSource final : public SessionSource {
  public:
-  ServerSource(DriverOptions options, LogSink log)
-      : options_(std::move(options)), log_(std::move(log)) {}
+  ServerSource(DriverOptions options, LogSink log, std::shared_ptr<History> history)
+      : options_(std::move(options)), log_(std::move(log)), history_(std::move(history)) {}
 
   // The first call comes before the store has threads. It is not retried, so it waits longer.
   std::shared_ptr<Session> connect() override {
-    const bool first = identity_.empty();
-    const milliseconds limit = first ? dialer_.time_for_all_hosts() : options_.timeout;
-    auto connection =
-        std::make_unique<Connection>(dialer_.dial(limit), options_, stop_.descriptor());
-    if (first) {
-      connection->set_grace(limit);
-      identity_ = prepare_database(*connection, options_, log_);
-      survey(*connection);
-    } else {
-      verify_database(*connection, options_, identity_);
+    std::optional<Status> refusal;
+    const auto known = [this](std::uint64_t run) { return history_->is_current(run); };
+    for (Hosts::Found& server : hosts_.connect(identity_.empty(), known)) {
+      const bool first = identity_.empty();
+      try {
+        return open(server);
+      } catch (const ResultError& error) {
+        if (first) throw;
+        if (!refusal) refusal = error.status();
+      }
     }
-    RowTypes row_types = read_row_types(*connection);
-    connection->set_grace({});
-    return make_session(std::move(connection), std::move(row_types), options_, identity_);
+    throw ResultError(*refusal);
   }
 
   void interrupt() override {
     stop_.signal();
-    dialer_.interrupt();
+    hosts_.interrupt();
   }
 
   [[nodiscard]] Description describe() const override {
@@ -40,6 +39,59 @@ class ServerSource final : public SessionSource {
   }
 
  private:
+  std::shared_ptr<Session> open(Hosts::Found& server) {
+    Connection& db = *server.connection;
+    if (identity_.empty()) {
+      identity_ = prepare_database(db, options_, log_);
+      survey(db);
+    } else {
+      verify_database(db, options_, identity_);
+    }
+    const bool expected = options_.identity.empty() || options_.identity == identity_;
+    if (!options_.read_only && expected) admit(server);
+    refusing_ = false;
+    RowTypes row_types = read_row_types(db);
+    db.set_grace({});
+    return make_session(std::move(server), std::move(row_types), options_, identity_, *history_);
+  }
+
+  History::Verdict examine(Hosts::Found& server) {
+    History::Server found{
+        server.run, server.timeline, {}, unix_now_ms() - kWriterRetention.count()};
+    Rows rows = server.connection->query(
+        "SELECT writer, number FROM shardbus.writers WHERE cluster = $1", {options_.cluster});
+    while (rows.next()) found.commits[rows.u64(0)] = rows.u64(1);
+    return history_->admit(found);
+  }
+
+  void admit(Hosts::Found& server) {
+    using Verdict = History::Verdict;
+    Hosts::identify(server);
+    if (server.run == 0) refuse("is from before the upgrade of its schema");
+    server.connection->require_run(server.run);
+    if (history_->is_current(server.run)) return;
+    Verdict verdict = examine(server);
+    // The run can change on a healthy server, and a commit be acknowledged just after the reading.
+    if (verdict == Verdict::commits_missing) verdict = examine(server);
+    if (verdict == Verdict::former_primary)
+      refuse("is a former primary, on the earlier timeline " + std::to_string(server.timeline));
+    if (verdict == Verdict::commits_missing) refuse("lacks commits that it has acknowledged");
+    if (verdict == Verdict::intact || !log_) return;
+    const std::string text =
+        "store=" + options_.location + " timeline=" + std::to_string(server.timeline);
+    if (verdict == Verdict::failed_over) return log_(LogLevel::warn, "store.failed_over", text);
+    log_(LogLevel::error, "store.rolled_back",
+         text + " reason=acknowledged commits are lost; entities continue from what is stored");
+  }
+
+  [[noreturn]] void refuse(const std::string& reason) {
+    const std::string text = "the server at " + options_.location + " " + reason +
+                             "; bring back the current primary, or run `shardbusctl store accept` "
+                             "to go on with this data";
+    if (!refusing_.exchange(true) && log_) log_(LogLevel::error, "store.refused", "reason=" + text);
+    fail(Errc::store_unavailable, text);
+  }
+
   void survey(Connection& connection) {
     if (is_restoring(connection, options_)) refuse_unfinished_restore(options_.location);
     Rows rows = connection.query(
@@ -59,8 +111,10 @@ class ServerSource final : public SessionSource {
 
   DriverOptions options_;
   LogSink log_;
-  Dialer dialer_{options_};
+  std::shared_ptr<History> history_;
   transport::Wakeup stop_;
+  Hosts hosts_{options_, stop_.descriptor()};
+  std::atomic<bool> refusing_{true};  // At first, the caller reports a refusal.
   std::string identity_;
   std::uint32_t schema_ = 0;
   std::vector<std::string> types_;
@@ -95,8 +149,11 @@ std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log) {
     --pool.lanes.front().threads;
     pool.lanes.push_back({1, {CallKind::inspect, CallKind::prune}});
   }
-  return open_pooled(std::make_unique<postgresql::ServerSource>(std::move(options), std::move(log)),
-                     pool);
+  pool.history = options.history ? options.history : std::make_shared<History>();
+  pool.lineage = options.lineage;
+  return open_pooled(
+      std::make_unique<postgresql::ServerSource>(std::move(options), std::move(log), pool.history),
+      pool);
 }
 
 }  // namespace shardbus::store

@@ -21,16 +21,15 @@ char* put_field(char* at, const SqlValue& field) {
 
 }  // namespace
 
-RowArray::RowArray(const RowTypes& types, std::string_view name) {
-  const auto found = types.find(name);
-  if (found == types.end()) {
-    fail(Errc::store_corrupt,
-         "the database lacks the type shardbus." + std::string(name) + "; restore a backup");
-  }
-  type_ = &found->second;
+RowArray::RowArray(const RowTypes& types, std::string_view name) : name_(name) {
+  if (const auto found = types.find(name); found != types.end()) type_ = &found->second;
 }
 
 void RowArray::add(SqlValues fields) {
+  if (type_ == nullptr) {
+    fail(Errc::store_corrupt,
+         "the database lacks the type shardbus." + std::string(name_) + "; restore a backup");
+  }
   std::size_t size = 4 + 8 * type_->field_oids.size();
   for (const SqlValue& field : fields) {
     size += field.kind == SqlValue::Kind::number ? 8 : field.bytes.size();

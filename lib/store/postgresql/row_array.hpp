@@ -16,6 +16,7 @@ using RowTypes = std::map<std::string, RowType, std::less<>>;
 
 class RowArray {
  public:
+  // `name` is a literal. An older schema may lack the type, as long as no row is added.
   RowArray(const RowTypes& types, std::string_view name);
 
   // Fields that are left out at the end are NULL.
@@ -25,6 +26,7 @@ class RowArray {
   [[nodiscard]] SqlValue value() const { return empty() ? SqlValue() : SqlValue(bytes_); }
 
  private:
+  std::string_view name_;
   const RowType* type_ = nullptr;
   std::string bytes_;
   std::uint32_t rows_ = 0;

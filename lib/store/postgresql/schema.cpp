@@ -47,15 +47,17 @@ void create_schema(Connection& connection, const DriverOptions& options) {
   }
 }
 
+}  // namespace
+
 void upgrade_schema(Connection& connection) {
-  try {
-    connection.script(upgrade_sql());
-  } catch (const ResultError&) {
-    if (connection.error_state() != "42P07" || schema_version(connection) == 1) throw;
+  for (std::uint32_t version = schema_version(connection); version < 3; ++version) {
+    try {
+      connection.script(version == 1 ? upgrade_sql() : version_3_sql());
+    } catch (const ResultError&) {
+      if (connection.error_state() != "42P07" || schema_version(connection) == version) throw;
+    }
   }
 }
-
-}  // namespace
 
 std::string prepare_database(Connection& connection, const DriverOptions& options,
                              const LogSink& log) {
@@ -66,7 +68,7 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
       log(LogLevel::warn, "store.not_durable", "store=" + options.location + " fsync=off");
     }
     std::string identity = read_identity(connection, options);
-    if (!options.read_only && schema_version(connection) == 1) upgrade_schema(connection);
+    if (!options.read_only) upgrade_schema(connection);
     return identity;
   } catch (const ResultError& error) {
     if (connection.error_state() != "42501") throw;  // insufficient privilege

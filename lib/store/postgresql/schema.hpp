@@ -6,10 +6,11 @@
 
 namespace shardbus::store::postgresql {
 
-// The text of this folder's SQL files: version 1, and the step from there to version 2. The build
+// The text of this folder's SQL files: version 1, and the steps to versions 2 and 3. The build
 // generates the definitions.
 const char* schema_sql();
 const char* upgrade_sql();
+const char* version_3_sql();
 
 // For the first connection of a store. Returns the database's identity.
 std::string prepare_database(Connection& connection, const DriverOptions& options,
@@ -17,6 +18,8 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
 // Closes the connection and throws unless this is still that database, and still usable.
 void verify_database(Connection& connection, const DriverOptions& options,
                      const std::string& identity);
+// Does nothing if it is current.
+void upgrade_schema(Connection& connection);
 std::uint32_t schema_version(Connection& connection);
 // Whether a restore of the cluster has begun and not finished.
 bool is_restoring(Connection& connection, const DriverOptions& options);

@@ -1,5 +1,5 @@
 // RowDatabase on a PostgreSQL server.
-#include "store/postgresql/dialer.hpp"
+#include "store/postgresql/hosts.hpp"
 #include "store/postgresql/row_copy.hpp"
 #include "store/postgresql/schema.hpp"
 
@@ -24,11 +24,22 @@ constexpr const char* kPauseSql = R"(
 constexpr const char* kOfIdsSql =
     " AND id = ANY (ARRAY(SELECT id FROM unnest($2::shardbus.named[])))";
 
+// An append may have left the row behind its events; see version_3/commit.sql.
+constexpr const char* kCurrentEntitiesSql = R"((
+SELECT type, id, coalesce(appended.revision, e.revision) AS revision,
+       coalesce(appended.epoch, e.epoch) AS epoch, state_revision, version, checksum, state
+FROM shardbus.entities e LEFT JOIN LATERAL (
+  SELECT revision, epoch FROM shardbus.events
+  WHERE (type, id) = (e.type, e.id) AND revision > e.revision
+  ORDER BY revision DESC LIMIT 1) appended ON true) entities)";
+
 // After the plain columns come the value's size, and an offset with its piece.
 std::string select_pieces_sql(const Selection& selection, bool of_ids) {
   const RowShape& shape = shape_of(selection.table);
   const std::string columns = plain_columns(selection.table);
-  const std::string from = " FROM shardbus." + shape.table + " WHERE type = $1::bigint" +
+  const std::string table =
+      selection.table == Table::entities ? kCurrentEntitiesSql : "shardbus." + shape.table;
+  const std::string from = " FROM " + table + " WHERE type = $1::bigint" +
                            (of_ids ? kOfIdsSql : "") + " ORDER BY " + shape.key;
   if (shape.value.empty()) return "SELECT " + columns + ", NULL::int" + from;
   if (!selection.values) return "SELECT " + columns + ", length(" + shape.value + ")" + from;
@@ -92,7 +103,7 @@ class ServerRows final : public RowDatabase {
         "SET LOCAL client_min_messages = warning; SET LOCAL lock_timeout = " +
         std::to_string(options_.timeout.count()) +
         "; SELECT set_config('synchronous_commit', 'on', true) "
-        "WHERE current_setting('synchronous_commit') = 'off'";
+        "WHERE current_setting('synchronous_commit') IN ('off', 'local')";
     return begin("READ COMMITTED", settings);
   }
 
@@ -206,8 +217,8 @@ class ServerRows final : public RowDatabase {
   }
 
   DriverOptions options_;
-  Dialer dialer_{options_};
-  Connection db_{dialer_.dial(dialer_.time_for_all_hosts()), options_, -1};
+  std::unique_ptr<Connection> connection_ = Hosts(options_).connect_to_newest();
+  Connection& db_ = *connection_;
   std::string identity_ = prepare_database(db_, options_, {});
   std::uint32_t schema_ = schema_version(db_);
   RowTypes row_types_ = read_row_types(db_);

@@ -10,22 +10,29 @@ namespace {
 
 constexpr const char* kDeadLettersSql = R"(
   SELECT sequence, created_ms, number, code, time_ms, payload, to_type, to_id, method, headers,
-    error, name, id
-  FROM (SELECT *, sum(length(payload)) OVER (ORDER BY number) - length(payload) AS before
-        FROM shardbus.dead_letters JOIN shardbus.types USING (type)
-        WHERE cluster = $1 AND number > $2 ORDER BY number LIMIT least($3::bigint, 10000)) page
+    error, (SELECT name FROM shardbus.types WHERE type = page.type), id
+FROM (SELECT *, sum(length(payload)) OVER (ORDER BY number) - length(payload) AS before
+        FROM shardbus.dead_letters d
+      WHERE (SELECT cluster = $1 FROM shardbus.types WHERE type = d.type) AND number > $2
+      ORDER BY number LIMIT least($3::bigint, 10000)) page
   WHERE before < $4 ORDER BY number)";
 
 class ServerSession final : public Session {
  public:
-  ServerSession(std::unique_ptr<Connection> connection, RowTypes row_types,
-                const DriverOptions& options, std::string identity)
-      : db_(std::move(connection)),
+  ServerSession(Hosts::Found server, RowTypes row_types, const DriverOptions& options,
+                std::string identity, History& history)
+      : db_(std::move(server.connection)),
+        run_(server.run),
+        timeline_(server.timeline),
+        history_(history),
         row_types_(std::move(row_types)),
         options_(options),
         identity_(std::move(identity)) {}
 
-  bool connected() override { return db_->connected(); }
+  bool connected() override {
+    return (options_.read_only || history_.is_current(run_)) && db_->connected();
+  }
+  bool redirected() override { return db_->error_state() == "SB003"; }
   Connection* server() override { return db_.get(); }
 
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
@@ -47,7 +54,7 @@ class ServerSession final : public Session {
     RowArray refused(row_types_, "fence");
     for (std::size_t i = 0; i < requests.size(); ++i) {
       const std::uint64_t epoch = wire::load_big_endian(&epochs[i * 8], 8);
-      leases.results.push_back({epoch != 0, epoch, owner, requests[i].layout});
+      leases.results.push_back({epoch != 0, epoch, owner, requests[i].layout, {}, timeline_});
       if (epoch == 0) refused.add({i, type(requests[i].type), requests[i].shard});
     }
     if (refused.empty()) return leases;
@@ -82,20 +89,21 @@ class ServerSession final : public Session {
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override {
     RowArray rows(row_types_, "fence");
     std::size_t part = 0;
-    for (const Fence& one : fences) rows.add({part++, type(one.type), one.shard, one.epoch});
+    for (const Fence& one : fences) rows.add({part++, type(one.type), one.shard, epoch_of(one)});
+    const std::uint64_t number = history_.next_renewal();
     const Rows result =
-        db_->call("CALL shardbus.renew($1, $2, $3, NULL, NULL)", {duration.count(), rows.value()});
+        db_->call("CALL shardbus.renew($1, $2, $3, $4, $5, $6, $7, NULL, NULL)",
+                  {duration.count(), rows.value(), fences.empty() ? 0 : fences[0].owner,
+                   options_.cluster, history_.renewer(), number});
+    acknowledge(history_.renewer(), number);
     return {read_outcomes(result.view(1), fences.size()), result.i64(0)};
   }
 
   std::vector<Outcome> commit(const Commit& commit) override {
-    if (commit.shards.size() == 1 &&
-        try_commit_one(*db_, options_, type(commit.shards[0].fence.type), commit)) {
-      return {Outcome::committed};
-    }
-    CommitRequest request(row_types_);
-    for (const ShardCommit& shard : commit.shards) request.add(type(shard.fence.type), shard);
-    return request.send(*db_, options_, commit);
+    std::vector<Outcome> outcomes = send(commit, commit.fenced_revisions);
+    if (has_changes(commit) && std::ranges::count(outcomes, Outcome::committed) > 0)
+      acknowledge(commit.writer, commit.number);
+    return outcomes;
   }
 
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
@@ -193,6 +201,34 @@ class ServerSession final : public Session {
   }
 
  private:
+  // No lease has the epoch -1. The server still answers a repeat that has survived the failover.
+  [[nodiscard]] std::int64_t epoch_of(const Fence& fence) const {
+    return fence.timeline == 0 || fence.timeline == timeline_
+               ? static_cast<std::int64_t>(fence.epoch)
+               : -1;
+  }
+
+  std::vector<Outcome> send(const Commit& commit, bool fenced_revisions) {
+    if (commit.shards.size() == 1 && epoch_of(commit.shards[0].fence) > 0 &&
+        try_commit_one(*db_, options_, type(commit.shards[0].fence.type), commit)) {
+      return {Outcome::committed};
+    }
+    CommitRequest request(row_types_, fenced_revisions);
+    for (const ShardCommit& shard : commit.shards)
+      request.add(type(shard.fence.type), epoch_of(shard.fence), shard);
+    try {
+      return request.send(*db_, options_, commit);
+    } catch (const ResultError&) {
+      if (!fenced_revisions || db_->error_state() != "23505") throw;
+    }
+    return send(commit, false);  // An event exists already. This finds its shard.
+  }
+
+  void acknowledge(std::uint64_t writer, std::uint64_t number) {
+    if (history_.acknowledge(run_, writer, number, unix_now_ms())) return;
+    fail(Errc::unknown_outcome, options_.location + ": the server was replaced during the call");
+  }
+
   // The type's number, or 0 if it is not stored.
   std::int64_t type(const std::string& name) {
     if (const auto known = types_.find(name); known != types_.end()) return known->second;
@@ -226,6 +262,8 @@ class ServerSession final : public Session {
   }
 
   std::unique_ptr<Connection> db_;
+  std::uint64_t run_, timeline_;
+  History& history_;
   RowTypes row_types_;
   const DriverOptions& options_;
   std::string identity_;
@@ -234,10 +272,11 @@ class ServerSession final : public Session {
 
 }  // namespace
 
-std::shared_ptr<Session> make_session(std::unique_ptr<Connection> connection, RowTypes row_types,
-                                      const DriverOptions& options, const std::string& identity) {
-  return std::make_shared<ServerSession>(std::move(connection), std::move(row_types), options,
-                                         identity);
+std::shared_ptr<Session> make_session(Hosts::Found server, RowTypes row_types,
+                                      const DriverOptions& options, const std::string& identity,
+                                      History& history) {
+  return std::make_shared<ServerSession>(std::move(server), std::move(row_types), options, identity,
+                                         history);
 }
 
 }  // namespace shardbus::store::postgresql

@@ -88,8 +88,9 @@ Outcome Tables::repartition(const Partition& next, const std::vector<std::uint32
 }
 
 Outcome Tables::check(const Fence& fence) {
-  const auto held = db_.number("SELECT held FROM leases WHERE type = ? AND shard = ? AND epoch = ?",
-                               {type(fence.type).number, fence.shard, fence.epoch});
+  const auto held = db_.number(
+      "SELECT held FROM leases WHERE type = ? AND shard = ? AND epoch = ? AND ? IN (0, owner)",
+      {type(fence.type).number, fence.shard, fence.epoch, fence.owner});
   return held != 0 ? Outcome::committed : Outcome::stale;
 }
 
@@ -163,8 +164,9 @@ void Tables::write_entity(const Fence& fence, const EntityWrite& write, std::int
   }
   for (const Operation& operation : write.operations) {
     db_.run("REPLACE INTO operations VALUES (?, ?, ?, ?, ?, ?, ?)",
-            {of, write.id, operation.id, now_ms_ + options_.operation_retention.count(),
-             operation.fingerprint, operation.code, operation.reply});
+            {of, write.id, operation.id,
+             now_ms_ + retention_of(operation, options_.operation_retention), operation.fingerprint,
+             operation.code, operation.reply});
   }
 }
 

@@ -1,0 +1,73 @@
+#include "store/history.hpp"
+
+#include <gtest/gtest.h>
+
+namespace shardbus::store::test {
+namespace {
+
+// Run 1 on timeline 2 has acknowledged renewal 1, and then commit 5.
+class Histories : public testing::Test {
+ public:
+  using enum History::Verdict;
+  static constexpr std::uint64_t kRenewer = 9, kWriter = 7;
+
+  void SetUp() override {
+    ASSERT_EQ(history.admit({1, 2}), intact);
+    renew();
+    ASSERT_TRUE(history.acknowledge(1, kWriter, 5, 100));
+  }
+  void renew() { ASSERT_TRUE(history.acknowledge(1, kRenewer, history.next_renewal(), 100)); }
+  History::Verdict meet(std::uint64_t timeline, std::uint64_t renewal, std::uint64_t commit) {
+    return history.admit({++runs, timeline, {{kRenewer, renewal}, {kWriter, commit}}});
+  }
+
+  History history{kRenewer};
+  std::uint64_t runs = 1;
+};
+
+TEST_F(Histories, TheSameTimelineNeedsEverything) {
+  EXPECT_EQ(meet(2, 1, 4), commits_missing);
+  renew();
+  EXPECT_EQ(meet(2, 1, 5), commits_missing);
+  EXPECT_EQ(meet(2, 2, 5), intact);
+}
+
+TEST_F(Histories, ALossIsReportedOnceAndTheFormerPrimaryIsRefused) {
+  EXPECT_EQ(meet(3, 1, 4), rolled_back);
+  EXPECT_FALSE(history.acknowledge(1, kWriter, 6, 100));
+  EXPECT_EQ(meet(2, 1, 6), former_primary);
+  EXPECT_EQ(meet(3, 1, 4), intact);
+  EXPECT_EQ(history.rollbacks(), 1);
+}
+
+TEST_F(Histories, ALostRenewalRaisesNoAlarm) {
+  renew();
+  EXPECT_EQ(meet(3, 1, 5), failed_over);
+}
+
+TEST_F(Histories, ANewNodeLearnsOfAMissingCommit) {
+  const History::Server snapshot{7, 2, {{kRenewer, 1}, {kWriter, 4}}};
+  History fresh(10);
+  EXPECT_EQ(fresh.admit(snapshot), intact);
+  EXPECT_EQ(history.admit(snapshot), commits_missing);
+  fresh.require(history.timeline(100), 100);
+  EXPECT_EQ(fresh.admit(snapshot), commits_missing);
+  EXPECT_EQ(fresh.admit({8, 2, {{kWriter, 5}}}), intact);
+}
+
+TEST_F(Histories, PrunedWritersAreNotMissed) {
+  renew();
+  EXPECT_EQ(meet(2, 2, 0), intact);
+  EXPECT_EQ(history.admit({++runs, 2, {}, 100}), commits_missing);
+  EXPECT_EQ(history.admit({++runs, 2, {}, 101}), intact);
+}
+
+TEST_F(Histories, TheTimelineOfAnotherNodeEndsTheRun) {
+  history.require({0, 3}, 100);
+  EXPECT_FALSE(history.is_current(1));
+  EXPECT_EQ(meet(2, 1, 5), former_primary);
+  EXPECT_EQ(meet(3, 1, 5), failed_over);
+}
+
+}  // namespace
+}  // namespace shardbus::store::test
