@@ -63,8 +63,13 @@ RetriedAsk::RetriedAsk(const AskRetryPolicy& policy, const Outgoing& message, mi
       timeout_(timeout),
       backoff_(policy.backoff) {
   // Invalid headers and timeouts stay as they are, so that the messenger refuses them.
-  if (message_.headers.empty() || wire::is_header_map(message_.headers))
-    message_.headers = wire::with_operation(message_.headers, new_operation_id());
+  std::string& headers = message_.headers;
+  if (headers.empty() ||
+      (wire::is_header_map(headers) && !wire::parse_headers(headers).operation)) {
+    const milliseconds keep = std::clamp<milliseconds>(timeout, milliseconds(1), kLongestAsk);
+    headers = wire::with_keep(wire::with_operation(headers, new_operation_id()),
+                              static_cast<std::uint64_t>(keep.count()));
+  }
   if (timeout <= kLongestAsk) begin(Step::attempt, now);
 }
 

@@ -100,6 +100,8 @@ void add_store(MetricsPage& page, const Json& store, const Json& meters) {
   page.gauge("store_available", "Whether the store works.", flag(store.at("available")));
   page.gauge("store_connections", "Open connections to the store.", store.at("connections"));
   page.gauge("store_queued", "Calls that wait for a connection.", store.at("queued"));
+  page.counter("store_rolled_back", "Times that a database lost acknowledged commits of this node.",
+               store.at("rolled_back"));
   page.histogram("commit_seconds", "Time of a store commit, with its retries.",
                  meters.at("bounds_us"), meters.at("commit"));
 }

@@ -87,6 +87,28 @@ void read_persistence(Cursor& in, PlacementSettings& out) {
   });
 }
 
+void read_contact(Cursor& in, StoreContact& out) {
+  read_array(in, 3, [&] {
+    const std::uint64_t state = in.uint();
+    out.state = static_cast<StoreContact::State>(state <= 2 ? state : 0);
+    out.notice_ms = in.narrow<std::uint32_t>();
+    read_list(in, StoreContact::kTimelinesMax, out.timelines, [&](auto& timeline) {
+      read_array(in, 4, [&] { timeline = {in.uint(), in.uint(), in.uint(), in.uint()}; });
+    });
+  });
+}
+
+void write_contact(Writer& out, const StoreContact& contact) {
+  out.array(3);
+  out.uint(static_cast<std::uint64_t>(contact.state));
+  out.uint(contact.notice_ms);
+  out.array(contact.timelines.size());
+  for (const StoreContact::Timeline& timeline : contact.timelines) {
+    out.array(timeline.size());
+    for (const std::uint64_t field : timeline) out.uint(field);
+  }
+}
+
 void read_hosted_type(Cursor& in, HostedType& out) {
   const std::uint32_t count = in.array();
   if (count < 2) return in.fail();
@@ -100,7 +122,8 @@ void read_hosted_type(Cursor& in, HostedType& out) {
   if (count > 7) read_rebalance(in, out.placement.rebalance);
   if (count > 8) read_persistence(in, out.placement);
   if (count > 9) read_workforce(in, out.workers);
-  if (count > 10) in.skip(count - 10);
+  if (count > 10) read_contact(in, out.contact);
+  if (count > 11) in.skip(count - 11);
 }
 
 }  // namespace
@@ -263,14 +286,16 @@ void read_traits(Cursor& in, NodeTraits& out) {
 void write_types(Writer& out, const std::vector<HostedType>& types) {
   out.array(types.size());
   for (const HostedType& type : types) {
-    const bool staffed = type.workers != Workforce{};
+    const bool in_contact = type.contact != StoreContact{};
+    const bool staffed = in_contact || type.workers != Workforce{};
     const bool settings = staffed || type.placement != PlacementSettings{};
     const RebalancePolicy& policy = type.placement.rebalance;
     const bool durable =
         staffed || type.placement.persistence != Persistence::none || !type.placement.store.empty();
     const bool extended =
         durable || !type.placement.partitioner.empty() || policy != RebalancePolicy{};
-    out.array((extended ? (durable ? 9U : 8U) : (settings ? 6U : 2U)) + (staffed ? 1U : 0U));
+    out.array((extended ? (durable ? 9U : 8U) : (settings ? 6U : 2U)) + (staffed ? 1U : 0U) +
+              (in_contact ? 1U : 0U));
     out.str(type.name);
     out.uint(type.shard_count);
     if (!settings) continue;
@@ -286,6 +311,7 @@ void write_types(Writer& out, const std::vector<HostedType>& types) {
     out.uint(static_cast<std::uint64_t>(type.placement.persistence));
     out.str(type.placement.store);
     if (staffed) write_workforce(out, type.workers);
+    if (in_contact) write_contact(out, type.contact);
   }
 }
 

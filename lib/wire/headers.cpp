@@ -49,6 +49,11 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.traceparent = value.bytes(kHeadersBytesMax);
     } else if (key == "tracestate") {
       out.tracestate = value.bytes(kHeadersBytesMax);
+    } else if (key == "$keep") {
+      out.keep_ms = value.narrow<std::uint32_t>();
+      if (!value.ok()) out.keep_ms = 0;
+    } else if (key == "$timeline" && value.array() >= 2) {
+      out.timeline = {value.uint(), value.uint()};
     } else if (key == "$undeclared") {
       out.undeclared = true;
     } else if (key == "$tries" && value.array() >= 3) {
@@ -147,6 +152,23 @@ std::string with_tries(std::string_view headers, const Tries& tries) {
   to.uint(tries.failures);
   to.uint(tries.deaths);
   to.uint(static_cast<std::uint64_t>(tries.due_ms));
+  return out;
+}
+
+std::string with_keep(std::string_view headers, std::uint64_t keep_ms) {
+  std::string out = with_header_key(headers, "$keep");
+  Writer(out).uint(keep_ms);
+  if (out.size() > kHeadersBytesMax) out = headers;
+  return out;
+}
+
+std::string with_timeline(std::string_view headers, std::uint64_t database, std::uint64_t number) {
+  std::string out = with_header_key(headers, "$timeline");
+  Writer to(out);
+  to.array(2);
+  to.uint(database);
+  to.uint(number);
+  if (out.size() > kHeadersBytesMax) out = headers;
   return out;
 }
 

@@ -36,6 +36,8 @@ struct Headers {
   std::string_view tracestate;
   bool undeclared = false;     // its sender knows no worker with the method, and of no deployment
   std::optional<Tries> tries;  // none from an outbox that does not count
+  std::uint32_t keep_ms = 0;   // no repeat is sent after so long; 0: unknown
+  std::pair<std::uint64_t, std::uint64_t> timeline;  // of its outbox; see store::Timeline
 };
 
 // A handler that waits for the message, directly or through the later links.
@@ -70,6 +72,9 @@ std::string with_repeat(std::string_view headers);
 std::string with_outbox(std::string_view headers, std::string_view after);
 // Replaces any earlier ones.
 std::string with_tries(std::string_view headers, const Tries& tries);
+// These two add nothing if that would exceed the size limit.
+std::string with_keep(std::string_view headers, std::uint64_t keep_ms);
+std::string with_timeline(std::string_view headers, std::uint64_t database, std::uint64_t number);
 std::string with_reminder(std::string_view headers, std::string_view name);
 std::string with_text_header(std::string_view headers, std::string_view key, std::string_view text);
 

@@ -36,6 +36,29 @@ void Bank::add_worker() {
       std::make_unique<DurableWorker>(world_.next_worker(), branch_, config.types, config.breaks));
 }
 
+void Bank::plan_failovers(Duration until) {
+  branch_.books.expect_rollbacks();
+  Random& random = branch_.random;
+  for (Duration at{};;) {
+    at += milliseconds(random.between(100, 3000));
+    const Duration lag = milliseconds(random.below(8U << random.below(9)));
+    if (at + lag >= until) return;
+    world_.after(at, [this, lag] {
+      world_.after(lag, [this, data = world_.database().data().detach_standby(),
+                         books = branch_.books.detach_standby()] {
+        data();
+        books();
+        old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
+        for (auto& [key, attempt] : open_) {
+          attempt.floor = 0;
+          attempt.may_read_lost = true;
+        }
+      });
+    });
+    at += lag;
+  }
+}
+
 void Bank::call_later() {
   const auto pace = static_cast<std::uint64_t>(world_.config().workload.pace.count());
   world_.after(Duration(branch_.random.below(pace)), [this] {
@@ -116,7 +139,10 @@ void Bank::send(Origin from, Attempt attempt) {
   }
   if (++attempt.tries == 2) branch_.ledger.count("operations_retried");
   attempt.via = &via;
-  attempt.floor = branch_.books.revision(request.account);
+  attempt.may_read_lost =
+      world_.now() < old_leases_end_ &&
+      branch_.type_of(request.account).options.durability.reads == Reads::leased;
+  attempt.floor = attempt.may_read_lost ? 0 : branch_.books.revision(request.account);
   // Short timeouts strike between the handler and its commit.
   milliseconds timeout(attempt.tries > 2 ? 3000 : 2 << (2 * branch_.random.below(7)));
   attempt.patient = attempt.patient || !request.retried;
@@ -191,6 +217,9 @@ void Bank::ended(std::uint64_t key, const ReplyView& reply) {
     const Reads reads = branch_.type_of(request.account).options.durability.reads;
     branch_.ledger.count(reads == Reads::leased ? "leased_reads" : "checked_reads");
     branch_.books.read_answered(attempt.request);
+    if (branch_.books.posting(*posting).lost && !attempt.may_read_lost)
+      branch_.ledger.fail("p" + std::to_string(*posting) +
+                          " was lost in a failover, but is still read");
     return branch_.books.was_read(request.account, attempt.floor, *posting);
   }
   branch_.books.acknowledged(attempt.request, *posting);
@@ -263,7 +292,8 @@ std::string Bank::undrained_store() const {
       return *type.scheduled.begin() + " still has a stored outbox message or reminder";
     }
     // An owner reads the ids once, so it misses those that the other side of a split adds later.
-    if (world_.config().false_refusals) continue;
+    // A failover may likewise bring back an id that was forgotten.
+    if (world_.config().false_refusals || branch_.books.rolled_back()) continue;
     for (const auto& [shard, ids] : type.remembered) {
       for (const std::string& id : ids) {
         if (branch_.activations[Books::account_of(id)] == 0) return id + " is not restarted";

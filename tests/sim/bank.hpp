@@ -18,6 +18,8 @@ class Bank {
 
   // It hosts the types that are attached.
   void add_worker();
+  // Every few seconds, a standby falls behind and is then promoted.
+  void plan_failovers(Duration until);
   // No new requests; retries go on.
   void quiet() { branch_.quiet = true; }
   // What has not drained yet; empty if nothing.
@@ -34,6 +36,7 @@ class Bank {
     std::string last_error{};
     bool patient = false;  // without a fault, it has to be answered
     Time cancelled_at = kNever;
+    bool may_read_lost = false;
   };
   struct Origin {
     CancellingCaller& caller;
@@ -60,6 +63,7 @@ class Bank {
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;
   std::uint64_t attempts_ = 0;
+  Time old_leases_end_{};  // after the last failover
 };
 
 }  // namespace shardbus::sim

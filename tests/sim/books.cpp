@@ -31,6 +31,7 @@ void Books::check_denial(const BankRequest& request) {
 
 void Books::acknowledged(std::size_t request, std::size_t posting) {
   escaped("a reply", posting);
+  if (postings_[posting].lost) return;
   if (posting == 0 || posting != requests_[request].posting) {
     fail(posting, "is the reply to request " + std::to_string(request));
   }
@@ -65,7 +66,7 @@ void Books::was_rejected(std::size_t number, std::uint64_t floor, const ReplyVie
   was_read(request.account, request.has_operation() ? 0 : floor, rejections_[run - 1].seen);
   if (!request.has_operation()) return;
   const std::size_t earlier = std::exchange(request.rejection, run);
-  if (earlier == 0) return;
+  if (earlier == 0 || rolled_back_) return;
   ledger_.count("rejections_repeated");
   if (earlier != run) ledger_.fail(what + " was repeated, and got another rejection");
 }
@@ -101,7 +102,7 @@ std::size_t Books::post(Posting posting) {
 }
 
 void Books::escaped(const char* what, std::size_t posting) {
-  if (postings_[posting].committed) return;
+  if (postings_[posting].committed || postings_[posting].lost) return;
   fail(posting, std::string("released ") + what + " before its commit");
 }
 
@@ -131,6 +132,24 @@ void Books::landed(const store::EntityWrite& write) {
   }
 }
 
+std::function<void()> Books::detach_standby() {
+  return [this, kept = accounts_] {
+    for (std::size_t account = 0; account < kept.size(); ++account) {
+      for (std::size_t at = accounts_[account].head; at != kept[account].head;
+           at = postings_[at].parent) {
+        Posting& posting = postings_[at];
+        posting.committed = false;
+        posting.lost = true;
+        if (posting.kind == Posting::Kind::request) requests_[posting.cause].posting = 0;
+        ledger_.count("lost_postings");
+        note(at, "is lost");
+      }
+    }
+    accounts_ = kept;
+    rolled_back_ = true;
+  };
+}
+
 // A state may cover several postings.
 void Books::commit_to(std::size_t account, std::size_t head) {
   std::vector<std::size_t> path;
@@ -143,6 +162,7 @@ void Books::commit_to(std::size_t account, std::size_t head) {
   accounts_[account].head = head;
   for (; !path.empty(); path.pop_back()) {
     Posting& posting = postings_[path.back()];
+    if (posting.lost) fail(path.back(), "was lost in a failover, but is built upon");
     posting.committed = true;
     note(path.back(), "is committed");
     if (posting.kind == Posting::Kind::request) {
@@ -176,6 +196,8 @@ void Books::commit_credit(std::size_t number) {
   const Posting& credit = postings_[number];
   auto& owed = accounts_[credit.account].owed[postings_[credit.cause].account];
   const auto found = std::ranges::find(owed, std::pair(credit.cause, credit.part));
+  if (postings_[credit.cause].lost)
+    return fail(number, "credits a debit that was lost in a failover");
   if (found == owed.end()) return fail(number, "applies a credit twice");
   if (found != owed.begin()) return fail(number, "overtook a credit of " + text(owed[0].first));
   owed.pop_front();

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -60,6 +61,7 @@ struct Posting {
   std::uint64_t revision = 0;
   Time ran_at{};
   bool committed = false;
+  bool lost = false;       // it was committed, until a failover
   bool abandoned = false;  // its handler ended because of a cancellation
 };
 
@@ -99,6 +101,9 @@ class Books {
 
   // --- the database ---
   void landed(const store::EntityWrite& write);
+  // See MemoryDatabase::detach_standby.
+  std::function<void()> detach_standby();
+  [[nodiscard]] bool rolled_back() const { return rolled_back_; }
   // Checks what a recovery would find, and returns its balance.
   std::int64_t stored_balance(std::size_t account, const store::StoredEntity& stored);
 
@@ -107,6 +112,11 @@ class Books {
   [[nodiscard]] std::uint64_t revision(std::size_t account) const {
     return postings_[accounts_[account].head].revision;
   }
+  // For a read that may outlast a failover, or be answered under a lease from before one.
+  [[nodiscard]] std::uint64_t safe_floor(std::size_t account) const {
+    return may_roll_back_ ? 0 : revision(account);
+  }
+  void expect_rollbacks() { may_roll_back_ = true; }
   // A committed tell or reminder that has not had its effect; empty if there is none.
   [[nodiscard]] std::string unfinished() const;
 
@@ -138,6 +148,8 @@ class Books {
   Ledger& ledger_;
   const Events& clock_;
   bool punctual_;
+  bool rolled_back_ = false;
+  bool may_roll_back_ = false;
   std::vector<Committed> accounts_;
   std::deque<BankRequest> requests_;
   std::vector<Rejection> rejections_;  // numbered from 1

@@ -12,6 +12,9 @@ const std::vector<Break>& all_breaks() {
       {"epoch-unchecked", "the store accepts any epoch; implies --durable",
        &Breaks::epoch_unchecked},
       {"handled-twice", "an entity handles a message again now and then", &Breaks::handled_twice},
+      {"history-unchecked",
+       "the store accepts the leases of an earlier timeline; implies --rollbacks",
+       &Breaks::history_unchecked},
       {"lease-ignored", "owners of strict types run them as if they always had a majority",
        &Breaks::lease_ignored},
       {"limit-lowered", "buffers are held against a tenth of their limits", &Breaks::limit_lowered},
@@ -35,6 +38,8 @@ const std::vector<Break>& all_breaks() {
        &Breaks::stale_output},
       {"state-lost", "an entity now and then saves nothing before it moves", &Breaks::state_lost},
       {"tell-lost", "a tell that was accepted now and then goes nowhere", &Breaks::tell_lost},
+      {"timeline-unnamed", "outbox messages name no timeline; implies --rollbacks",
+       &Breaks::timeline_unnamed},
       {"timer-lost", "a timer is occasionally not set", &Breaks::timer_lost},
       {"wake-lost", "nobody wakes a data plane at its deadline", &Breaks::wake_lost},
   };

@@ -13,6 +13,7 @@ struct Breaks {
   bool command_forged = false;
   bool epoch_unchecked = false;
   bool handled_twice = false;
+  bool history_unchecked = false;
   bool lease_ignored = false;
   bool limit_lowered = false;
   bool lower_term_repeated = false;
@@ -26,6 +27,7 @@ struct Breaks {
   bool stale_output = false;
   bool state_lost = false;
   bool tell_lost = false;
+  bool timeline_unnamed = false;
   bool timer_lost = false;
   bool wake_lost = false;
 };

@@ -17,7 +17,11 @@ class Database::Audited final : public store::MemoryDatabase {
       const store::LeaseRequest& request = requests[i];
       const bool granted = leases.results[i].granted;
       Grant& grant = grants_[{request.type, request.shard}];
-      if (granted) grant = {grant.epoch + 1, who.key};
+      store::Lease& lease = leases.results[i];
+      if (granted && lease.epoch <= grant.epoch)
+        owner_.ledger_.fail("an epoch of " + request.type + " was granted again");
+      if (granted) grant = {lease.epoch, who.key, timeline()};
+      if (owner_.config_.breaks.timeline_unnamed) lease.timeline = 0;
       owner_.ledger_.count(granted ? "leases_granted" : "leases_refused");
       trace(who.key, granted ? "acquires" : "waits for",
             {request.type, request.shard, grant.epoch});
@@ -26,7 +30,9 @@ class Database::Audited final : public store::MemoryDatabase {
   }
 
   std::vector<store::Outcome> commit(const store::Commit& commit) override {
-    writer_ = commit.writer;
+    const std::uint64_t owner = commit.shards.at(0).fence.owner;
+    writer_ = owner != 0 ? owner : commit.writer;
+    if (writer_ != commit.writer) owner_.ledger_.count("large_commits");
     auto outcomes = MemoryDatabase::commit(commit);
     for (std::size_t i = 0; i < std::min(outcomes.size(), commit.shards.size()); ++i) {
       const store::ShardCommit& shard = commit.shards[i];
@@ -43,9 +49,16 @@ class Database::Audited final : public store::MemoryDatabase {
   struct Grant {
     std::uint64_t epoch = 0;
     std::uint64_t holder = 0;
+    std::uint64_t timeline = 0;
   };
 
   [[nodiscard]] bool holds(const store::Fence& fence) const override {
+    if (owner_.config_.breaks.history_unchecked)
+      return MemoryDatabase::holds({fence.type, fence.shard, fence.epoch, fence.owner});
+    if (owner_.config_.breaks.timeline_unnamed) {
+      const Grant& grant = grants_.at({fence.type, fence.shard});
+      if (grant.timeline != timeline() || grant.epoch != fence.epoch) return false;
+    }
     if (!owner_.config_.breaks.epoch_unchecked) return MemoryDatabase::holds(fence);
     const std::uint64_t current = grants_.at({fence.type, fence.shard}).epoch;
     return MemoryDatabase::holds({fence.type, fence.shard, current});

@@ -20,29 +20,18 @@ TEST(DurableSeeds, Hold) {
   const RunReport report = run_seeds(durable_seeds(50), {});
   ASSERT_FALSE(report.broken_seed) << "--durable --seed " << *report.broken_seed << report.broken;
   // An invariant holds trivially if nothing exercises it.
-  for (const char* what : {"transfers",
-                           "batches",
-                           "credits",
-                           "dead_letters",
-                           "reminders",
-                           "checked_reads",
-                           "leased_reads",
-                           "operations_retried",
-                           "failed_handlers",
-                           "asks_between_accounts",
-                           "passivations",
-                           "states_loaded",
-                           "events_replayed",
-                           "leases_refused",
-                           "stale_commits",
-                           "late_commits",
-                           "unacknowledged_commits",
-                           "store_errors",
-                           "worker_turns",
-                           "worker_asks",
-                           "worker_tells",
-                           "worker_discards",
-                           "workers_lost"}) {
+  for (const char* what : {"transfers",       "batches",
+                           "credits",         "dead_letters",
+                           "reminders",       "checked_reads",
+                           "leased_reads",    "operations_retried",
+                           "failed_handlers", "asks_between_accounts",
+                           "passivations",    "states_loaded",
+                           "events_replayed", "leases_refused",
+                           "stale_commits",   "late_commits",
+                           "large_commits",   "unacknowledged_commits",
+                           "store_errors",    "worker_turns",
+                           "worker_asks",     "worker_tells",
+                           "worker_discards", "workers_lost"}) {
     EXPECT_TRUE(report.activity.contains(what)) << what;
   }
   for (const char* what :
@@ -72,6 +61,76 @@ TEST(DurableSeeds, CatchAReplyBeforeItsCommit) {
   EXPECT_THAT(run_seeds(options, {}).broken,
               testing::HasSubstr("released a reply before its commit"));
 }
+
+TEST(DurableSeeds, HoldWhenTheDatabaseRollsBack) {
+  RunOptions options = durable_seeds(15);
+  options.scenario.rollbacks = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+  EXPECT_TRUE(report.activity.contains("lost_postings"));
+}
+
+TEST(DurableSeeds, CatchARemovedHistoryCheck) {
+  EXPECT_THAT(run_seeds(durable_seeds(200, "history-unchecked"), {}).broken,
+              testing::ContainsRegex("lost in a failover|stale epoch"));
+}
+
+TEST(DurableSeeds, CatchAMessageWithoutItsTimeline) {
+  EXPECT_THAT(run_seeds(durable_seeds(400, "timeline-unnamed"), {}).broken,
+              testing::ContainsRegex("credits a debit that was lost|a credit is not applied"));
+}
+
+class LostDatabase : public testing::TestWithParam<StoreWeather::Outage> {
+ protected:
+  static WorldConfig config() {
+    WorldConfig config;
+    config.machines = 3;
+    config.durable = true;
+    config.types = {
+        {"cart", 255, {.persistence = Persistence::state, .store = Database::kIdentity}}};
+    config.data.traits.features = features_of({}, {});
+    config.workload.entities = 16;
+    config.workload.pace = milliseconds(200);
+    return config;
+  }
+
+  void SetUp() override {
+    bank_.emplace(world_);
+    for (int i = 0; i < 3; ++i) world_.start(i, i == 0);
+    run(5000);
+    ASSERT_EQ(leases(1), 85U);
+  }
+  void run(int ms) { ASSERT_TRUE(world_.run_for(milliseconds(ms))) << *world_.broken(); }
+  std::uint64_t leases(int machine) {
+    return world_.node(machine).data().inspect().status().counters.at("leases");
+  }
+
+  std::optional<Bank> bank_;
+  World world_{config()};
+};
+
+TEST_P(LostDatabase, OthersTakeTheShardsOfANodeThatIsCutOff) {
+  world_.database().set_weather(1, {GetParam()});
+  run(8000);
+  EXPECT_EQ(leases(0) + leases(2), 255U);
+  world_.database().set_weather(1, {});
+  run(20'000);
+  EXPECT_EQ(leases(1), 85U);
+}
+
+TEST_P(LostDatabase, NothingMovesIfNoNodeReachesIt) {
+  world_.database().set_weather(Database::kAllMachines, {GetParam()});
+  for (int step = 0; step < 150; ++step) {
+    if (step == 70) world_.database().set_weather(Database::kAllMachines, {});
+    run(200);
+    for (int i = 0; i < 3; ++i) ASSERT_EQ(owned_shards(world_.node(i).data()).size(), 85U) << step;
+  }
+  EXPECT_EQ(leases(1), 85U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Outages, LostDatabase,
+                         testing::Values(StoreWeather::Outage::refuses,
+                                         StoreWeather::Outage::silent));
 
 std::string broken_in_workers(std::string break_name) {
   RunOptions options = durable_seeds(200, std::move(break_name));

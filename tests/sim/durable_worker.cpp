@@ -178,7 +178,7 @@ void DurableWorker::audit(Activation& activation, Turn& turn) {
   turn.running.reset();
   if (!wait.peer || activation.ended) return finish(activation, turn);
   const std::size_t peer = *wait.peer;
-  const std::uint64_t floor = branch_.books.revision(peer);
+  const std::uint64_t floor = branch_.books.safe_floor(peer);
   const std::string payload(pack(wait.before));
   const auto audited = [this, &activation, &turn, peer, floor](const ReplyView& reply) {
     if (reply.error == Errc::cancelled && !turn.aborted)

@@ -62,7 +62,7 @@ class LocalAccount final : public Entity {
       if (wait.sleep) co_await context.sleep(*wait.sleep);
     }
     if (wait.peer) {
-      const std::uint64_t floor = branch_.books.revision(*wait.peer);
+      const std::uint64_t floor = branch_.books.safe_floor(*wait.peer);
       auto ask =
           effects.entity(*wait.peer).ask_async<std::size_t>("audit", wait.before, kAuditTimeout);
       const Result<std::size_t> seen = co_await ask;

@@ -30,7 +30,7 @@ struct Node {
   std::unique_ptr<runtime::Driver> driver;
   std::unique_ptr<Process> process;   // empty: none runs
   std::vector<HostedType> hosts;      // that it announces, unless workers host them
-  std::vector<HostedType> attached;   // that its workers host
+  std::vector<HostedType> offered;    // by its data plane
   Time hosts_since{};                 // the last change of it while it ran
   std::map<NodeKey, Time> connected;  // and since when it hears their gossip
   bool paused = false;

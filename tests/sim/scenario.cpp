@@ -75,6 +75,7 @@ class Scenario {
       world_.after(milliseconds(0, 1500), [this, i] { world_.start(i, false); });
     }
     faults.schedule(plan_, options_.without);
+    if (options_.rollbacks) bank_->plan_failovers(safety_phase());
     const bool held = world_.run_for(safety_phase());
     faults.end();
     if (held) recover();
@@ -88,15 +89,17 @@ class Scenario {
     config.long_queues = options_.splits;
     config.breaks = breaks_named(options_.break_name);
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
-    config.durable = options_.durable || options_.workers || config.breaks.epoch_unchecked ||
-                     config.breaks.reply_before_commit;
+    options_.rollbacks =
+        options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
+    config.durable = options_.durable || options_.rollbacks || options_.workers ||
+                     config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
     const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));
     types_ = {HostedType{"cart", shards}, HostedType{"user", 1 + shards / 3}};
     // Drawn apart, so that it changes nothing else of a seed.
     types_.front().placement.strict = Random(options_.seed ^ kStrictSalt).chance(0.4);
-    config.lossless = random_.chance(0.25);
+    config.lossless = random_.chance(0.25) && !options_.rollbacks;
     mix_ = draw_mix(random_, config.lossless);
     if (options_.splits && !config.lossless && !mix_.has(Fault::crash))
       mix_.kinds.push_back(Fault::crash);
@@ -152,6 +155,8 @@ class Scenario {
     data.traits.features = features_of({}, {});
     if (random.chance(0.5)) data.remember.mode = RememberMode::strict;
     if (random.chance(0.5)) data.remember.on_failure = RememberFailure::fail_closed;
+    // States and events have 3 to 9 bytes, so shards keep changing their lane.
+    if (options_.seed % 2 == 0) data.large_value_bytes = 6;
     if (config.lossless) return;
     // Mostly short, so that pauses and outages outlast them.
     data.store.lease_time = 500ms * (1 << random.below(4));

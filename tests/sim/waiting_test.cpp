@@ -53,7 +53,7 @@ TEST(Waiting, TheNodeOfTheOnlyWorkerLeaves) {
     world.add_worker(type, true);
     ASSERT_TRUE(world.run_for(500ms)) << world.broken().value_or("");
     // World::leave would wait for a quiet moment.
-    Node& host = world.node(world.node(0).attached.empty() ? 1 : 0);
+    Node& host = world.node(world.node(0).offered.empty() ? 1 : 0);
     host.process->messenger->calling = false;
     host.driver->leave(world.here(host));
     expect_everything_handled(world);

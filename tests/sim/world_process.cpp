@@ -26,7 +26,11 @@ const Duration kUnjudgedMax = failure::Config{}.pause_limit / 2;
 std::vector<HostedType> announced(const Node& node) {
   std::vector<HostedType> types = node.hosts;
   std::erase_if(types, [](const HostedType& type) { return type.attached; });
-  types.insert(types.end(), node.attached.begin(), node.attached.end());
+  for (const HostedType& type : node.offered) {
+    if (type.attached) types.push_back(type);
+    const auto same = std::ranges::find(types, type.name, &HostedType::name);
+    if (same != types.end()) same->contact = type.contact;
+  }
   return types;
 }
 
@@ -47,7 +51,7 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.downing = config_.downing;
   control.min_members = config_.min_members;
   control.traits = config_.data.traits;
-  node.attached.clear();
+  node.offered.clear();
   control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
@@ -127,7 +131,7 @@ void World::renew(Node& node, const NodeInfo& self) {
   checker_.gone(now(), node);
   const std::unique_ptr<Process> old = std::move(node.process);
   const NodeKey key = node.info.key;
-  node.attached.clear();  // the sessions of its workers end
+  node.offered.clear();  // the sessions of its workers end
   begin_life(node, self);
   trace(node, "goes on as a new incarnation");
   node.process->pass(here(node), [&] {
@@ -322,8 +326,8 @@ void World::hand_over(Node& node) {
   }
   if (auto hosted = std::exchange(notes.hosted, std::nullopt)) {
     // In-process types are announced as the `hosts` fault says.
-    std::erase_if(*hosted, [](const HostedType& type) { return !type.attached; });
-    node.attached = std::move(*hosted);
+
+    node.offered = std::move(*hosted);
     if (announced(node) != node.driver->hosts()) announce(node);
   }
 }

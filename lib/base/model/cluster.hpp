@@ -13,6 +13,7 @@
 
 #include "base/ids.hpp"
 #include "base/model/busy.hpp"
+#include "base/model/store_contact.hpp"
 #include "base/model/workforce.hpp"
 #include "shardbus/durability.hpp"
 #include "shardbus/placement.hpp"
@@ -103,6 +104,7 @@ struct HostedType {
   // Only in a node's summary of the cluster, where `workers` has the profiles of the other members:
   // the number of hosts on each of those that could have any.
   std::vector<std::uint32_t> hosts_elsewhere = {};
+  StoreContact contact = {};  // in a summary, only the timelines of the other members
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 

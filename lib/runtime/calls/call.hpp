@@ -39,6 +39,7 @@ struct Call {
   std::optional<OwnedReply> reply;
   std::string operation;  // empty: none
   std::uint64_t fingerprint = 0;
+  std::uint32_t keep_ms = 0;           // see wire::Headers
   std::weak_ptr<CallHistory> history;  // with an operation
   std::optional<Attempt> attempt;
 };
@@ -55,6 +56,9 @@ class CallHistory : public std::enable_shared_from_this<CallHistory> {
   virtual ~CallHistory() = default;
   virtual std::optional<Earlier> find(std::uint64_t shard, std::string_view entity,
                                       std::string_view operation) = 0;
+  // Whether the sender and this history are on different timelines of one database. One of them
+  // then remembers commits that may be lost, so the message must neither run nor count as a repeat.
+  [[nodiscard]] virtual bool diverges(const wire::Headers& /*headers*/) const { return false; }
   // Why a new operation must not run.
   virtual std::optional<OwnedReply> objection(const wire::Headers& /*headers*/) { return {}; }
   virtual void open(const CallPtr& call) = 0;

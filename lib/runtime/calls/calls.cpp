@@ -9,7 +9,8 @@ namespace shardbus::runtime {
 
 bool Calls::is_settled(const Request& request) {
   const wire::Headers headers = wire::parse_headers(request.message.headers);
-  return request.history->find(request.shard, request.message.id, *headers.operation) ||
+  return request.history->diverges(headers) ||
+         request.history->find(request.shard, request.message.id, *headers.operation) ||
          request.history->objection(headers);
 }
 
@@ -17,6 +18,11 @@ CallPtr Calls::begin(const Request& request) {
   CallPtr call = std::allocate_shared<Call>(CachedAllocator<Call>());
   if (CallHistory* const history = request.history) {
     const wire::Headers headers = wire::parse_headers(request.message.headers);
+    if (history->diverges(headers)) {
+      asks_.answer(request.caller.address,
+                   {Errc::store_unavailable, "the database has failed over", {}});
+      return nullptr;
+    }
     if (auto first = history->find(request.shard, request.message.id, *headers.operation)) {
       repeat(request, *headers.operation, std::move(*first));
       return nullptr;
@@ -35,6 +41,7 @@ CallPtr Calls::begin(const Request& request) {
           Attempts::backoff(*request.redelivery, request.message.method, headers.tries->failures)};
     }
     call->operation = *headers.operation;
+    call->keep_ms = request.from_outbox ? 0 : headers.keep_ms;
     call->fingerprint = fingerprint_of(request.message, context_.fingerprints);
     call->history = history->weak_from_this();
   }

@@ -154,6 +154,7 @@ void Catalog::announce() {
     if (!type.hosted()) continue;
     hosted.push_back({type.name, type.shard_count, type.placement, !type.local});
     if (!type.local) hosted.back().workers = type.workers;
+    if (type.placement.persistence != Persistence::none) hosted.back().contact = type.contact;
   }
   std::ranges::sort(hosted, {}, &HostedType::name);
   context_.listener->on_hosted_types(std::move(hosted));
@@ -261,6 +262,7 @@ std::string Catalog::differs(const HostedType& asked, const std::string& who) co
 
 std::vector<Catalog::Conflict> Catalog::set_known_types(std::vector<HostedType> types) {
   known_types_ = std::move(types);
+  ++news_;
   note_releases();
   std::vector<Conflict> conflicts;
   for (const HostedType& known : known_types_) {

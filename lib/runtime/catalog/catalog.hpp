@@ -56,6 +56,7 @@ struct TypeInfo {
   bool indirect = false;                           // it has a partitioner or cuts
   bool splitting = false;                          // this node is changing its map
   Workforce workers;                               // of this node
+  StoreContact contact;                            // likewise
   shardbus::placement::ReleaseBook releases;
 
  private:
@@ -79,6 +80,9 @@ class Catalog {
   bool resize(TypeInfo& type, std::uint32_t shard_count);
   [[nodiscard]] const TypeInfo* find(std::string_view name) const;
   [[nodiscard]] TypeInfo& at(std::uint32_t index) { return types_[index]; }
+  [[nodiscard]] std::size_t size() const { return types_.size(); }
+  // Counts the calls of `set_known_types`.
+  [[nodiscard]] std::uint64_t news() const { return news_; }
 
   // Errors: config_mismatch, invalid_argument (hosted already). A type that this node may not run
   // does not become `local`; its messages are only routed.
@@ -126,6 +130,7 @@ class Catalog {
   DataContext& context_;
   std::deque<TypeInfo> types_;
   std::uint32_t shards_ = 0;
+  std::uint64_t news_ = 0;
   // A node that starts on stored data cannot know the releases that ran just before.
   std::optional<Time> unsure_until_;
   std::vector<HostedType> known_types_;

@@ -54,6 +54,7 @@ void KnownTypes::learn() {
 
 void KnownTypes::summarise_others(HostedType& type) const {
   type.workers = {};
+  type.contact = {};
   for (const Member& member : roster_.set().members) {
     const Digest* const heard = directory_.digest_of(member.node.key);
     if (member.node.key == context_.self || heard == nullptr || heard->leaving ||
@@ -65,6 +66,7 @@ void KnownTypes::summarise_others(HostedType& type) const {
     type.hosts_elsewhere.push_back(hosted != nullptr && count == 0 ? UINT32_MAX : count);
     if (hosted == nullptr) continue;
     for (const Profile& profile : hosted->workers.profiles) type.workers.add(profile);
+    for (const auto& timeline : hosted->contact.timelines) type.contact.add(timeline);
   }
 }
 

@@ -32,16 +32,26 @@ void OwnTypes::offer(std::vector<HostedType> hosts) {
 }
 
 void OwnTypes::review() {
-  if (!withheld_.empty() || on_probation_) announce();
+  if (!withheld_.empty() || on_probation_ || !outages_.empty()) announce();
 }
 
 // The host decides, because a coordinator of version 0.1.0 would place any type that it hears of.
-// An announced type stays announced: withdrawing it would discard its entities.
+// An announced type stays announced while it can run: withdrawing it discards its entities.
 void OwnTypes::announce() {
   std::vector<HostedType> hosts;
   std::string withheld;
   const bool was_on_probation = std::exchange(on_probation_, false);
+  const bool was_cut_off = !std::exchange(cut_off_, {}).empty();
+  std::erase_if(outages_, [this](const auto& outage) {
+    const HostedType* const type = find_hosted(offered_, outage.first);
+    return type == nullptr || type->contact.state != StoreContact::State::silent;
+  });
   for (const HostedType& type : offered_) {
+    if (yields_for_store(type)) {
+      cut_off_ = "this node cannot use the database of type " + type.name +
+                 ", and leaves its shards to nodes that can";
+      continue;
+    }
     const HostedType* const before = find_hosted(hosts_, type.name);
     const bool known = before != nullptr && before->shard_count == type.shard_count &&
                        before->placement == type.placement;
@@ -59,6 +69,7 @@ void OwnTypes::announce() {
   if (was_on_probation && !on_probation_) {
     outbox_.event(Severity::info, "membership.probation_ended", "this node takes shards again");
   }
+  if (!was_cut_off && !cut_off_.empty()) outbox_.event(Severity::error, "store.cut_off", cut_off_);
   withheld_ = std::move(withheld);
   context_.stale.types = context_.stale.types || hosts != hosts_;
   hosts_ = std::move(hosts);
@@ -73,11 +84,31 @@ bool OwnTypes::left_to_others(const HostedType& type) const {
     if (member.node.key == context_.self || contains(liveness_.dead(), member.node.key))
       return false;
     const Digest* heard = directory_.digest_of(member.node.key);
-    if (heard == nullptr) return true;  // until its first digest says more
-    return !heard->leaving && find_hosted(heard->hosts, type.name) != nullptr &&
-           has_role(heard->traits, type.placement.role) &&
-           std::ranges::count(replica_.table().orders.draining, member.node.name) == 0;
+    // Without a digest it counts, until its first one says more.
+    return heard == nullptr || hosted_by(member, type) != nullptr;
   });
+}
+
+const HostedType* OwnTypes::hosted_by(const Member& member, const HostedType& type) const {
+  const Digest* heard = directory_.digest_of(member.node.key);
+  const bool able = heard != nullptr && !heard->leaving &&
+                    has_role(heard->traits, type.placement.role) &&
+                    std::ranges::count(replica_.table().orders.draining, member.node.name) == 0;
+  return able ? find_hosted(heard->hosts, type.name) : nullptr;
+}
+
+bool OwnTypes::yields_for_store(const HostedType& type) {
+  if (type.contact.state != StoreContact::State::silent) return false;
+  placement::StoreOutage::Hosts others;
+  for (const Member& member : roster_.set().members) {
+    const NodeKey key = member.node.key;
+    if (key == context_.self || contains(liveness_.dead(), key) ||
+        liveness_.detector().reach(key) != failure::Reach::reachable)
+      continue;
+    const HostedType* const hosted = hosted_by(member, type);
+    if (hosted != nullptr && hosted->placement == type.placement) others[key] = &hosted->contact;
+  }
+  return outages_[type.name].yields(context_.now, others);
 }
 
 std::string OwnTypes::why_withheld(const HostedType& type) const {

@@ -9,10 +9,12 @@ void Committer::step() {
 }
 
 void Committer::gather() {
-  store::Commit commit{context_.self().value, ++numbers_};
+  // A store recognises only a writer's last commit, so each lane is a writer.
+  store::Commit commit{
+      context_.self().value ^ static_cast<std::uint64_t>(lane_), ++numbers_, {}, true};
   // Turns that were in progress may have gone far beyond the limit.
   const std::vector<DurableShard*> shards =
-      parts_.table.take_batched(database_, context_.config.buffered_bytes);
+      parts_.table.take_batched(database_, lane_, context_.config.buffered_bytes);
   commit.shards.reserve(shards.size());
   for (DurableShard* const shard : shards) {
     std::unique_ptr<Batch> batch = take(*shard);
@@ -25,14 +27,32 @@ void Committer::gather() {
   began_ = context_.now;
   sent_ = context_.exact_time();
   in_doubt_ = false;
+  if (small_ != nullptr) small_busy_ = small_->busy_time();
+}
+
+// Both lanes share the database's log and processors. So the large one rests in proportion to the
+// small commits that it has competed with.
+void Committer::finish() {
+  constexpr Duration kRestMax = std::chrono::seconds(1);
+  busy_ = busy_time();
+  batches_.clear();
+  commit_.reset();
+  if (small_ != nullptr)
+    rest_until_ = context_.now + std::min(2 * (small_->busy_time() - small_busy_), kRestMax);
 }
 
 // A shard has one batch in flight, even while it changes its database.
 std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
   if (shard.database != database_ || (shard.open == nullptr && shard.bounced == nullptr)) return {};
+  if (shard.lane() != lane_) return {};
   if (shard.following || shard.sent != nullptr) {
     shard.passed_over = true;
     return shard.following ? nullptr : std::move(shard.bounced);
+  }
+  // A former primary shows renewals that no standby has, so its own check is not enough.
+  if (shard.confirmed_until <= context_.now && !shard.releasing) {
+    shard.passed_over = true;
+    return {};
   }
   for (const auto& record : shard.open->records) record.lock()->write = Record::kNoWrite;
   shard.open->release = shard.releasing;
@@ -66,11 +86,10 @@ void Committer::on_failure(const Status& error) {
   for (const std::unique_ptr<Batch>& batch : batches_) {
     discard(*batch, in_doubt_ && !batch->records.empty() ? Errc::unknown_outcome : code, why);
   }
-  batches_.clear();
-  commit_.reset();
+  finish();
   if (damaged) return;
   // These have waited as long, and their callers should hear the reason before their own timeouts.
-  for (DurableShard* const shard : parts_.table.take_batched(database_)) {
+  for (DurableShard* const shard : parts_.table.take_batched(database_, lane_)) {
     if (shard->database == database_ && (shard->open != nullptr || shard->bounced != nullptr))
       parts_.leases.lose(*shard, code, why);
   }
@@ -93,11 +112,10 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
     }
     context_.count(Count::stale_commits);
     discard(batch, Errc::stale_owner,
-            outcomes[i] == store::Outcome::stale ? "the lease expired or was taken over"
+            outcomes[i] == store::Outcome::stale ? Leases::kEnded
                                                  : "another writer changed an entity of the shard");
   }
-  batches_.clear();
-  commit_.reset();
+  finish();
 }
 
 // The lease may have been lost since; the replies are true all the same.

@@ -1,5 +1,5 @@
-// Group commit to one database: one commit is in flight, and the next takes everything that
-// accumulated meanwhile.
+// Group commit in one lane of one database: one commit is in flight, and the next takes everything
+// that accumulated meanwhile.
 #pragma once
 
 #include <memory>
@@ -19,12 +19,19 @@ class Committer {
     Leases& leases;
     Outbox& outbox;
   };
-  Committer(DataContext& context, Parts parts, std::uint32_t database)
-      : context_(context), parts_(parts), database_(database) {}
+  // With `small`, the committer of that lane, this one has the large lane.
+  Committer(DataContext& context, Parts parts, std::uint32_t database,
+            const Committer* small = nullptr)
+      : context_(context),
+        parts_(parts),
+        database_(database),
+        small_(small),
+        lane_(small == nullptr ? CommitLane::small : CommitLane::large) {}
 
   void step();
   [[nodiscard]] Time next_deadline() const {
-    return commit_ == nullptr && parts_.table.has_batches(database_) ? context_.now : retry_at_;
+    if (commit_ != nullptr || !parts_.table.has_batches(database_, lane_)) return retry_at_;
+    return rest_until_ <= context_.now || parts_.table.full(database_) ? context_.now : rest_until_;
   }
   [[nodiscard]] bool idle() const { return commit_ == nullptr; }
   // The node stops: answers everything that is held.
@@ -34,6 +41,11 @@ class Committer {
   void gather();
   std::unique_ptr<Batch> take(DurableShard& shard);
   void send();
+  void finish();
+  // For how long it has had a commit in flight, in all.
+  [[nodiscard]] Duration busy_time() const {
+    return idle() ? busy_ : busy_ + (context_.now - began_);
+  }
   void on_failure(const Status& error);
   void on_outcomes(const std::vector<store::Outcome>& outcomes);
   void release(Batch& batch, const store::ShardCommit& committed);
@@ -43,6 +55,11 @@ class Committer {
   DataContext& context_;
   Parts parts_;
   std::uint32_t database_;
+  const Committer* small_;
+  CommitLane lane_;
+  Duration busy_{};
+  Duration small_busy_{};  // when the commit began
+  Time rest_until_{};
   std::shared_ptr<store::Commit> commit_;
   std::vector<std::unique_ptr<Batch>> batches_;  // of its shards
   std::uint64_t numbers_ = 0;

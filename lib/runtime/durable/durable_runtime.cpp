@@ -6,16 +6,17 @@
 
 namespace shardbus::runtime {
 
-DurableRuntime::DurableRuntime(EntityRuntime& entities, const Catalog& catalog, Links& links,
+DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links,
                                Outbox::Ask ask)
     : context_(entities.context),
       entities_(entities),
       link_(context_, entities_.table.completions()),
-      table_(context_, entities_.outputs),
+      table_(context_, entities_.outputs, link_.store().describe().several_writers),
       outbox_(context_, catalog, link_, table_, std::move(ask),
               [this](Record& record, const std::string& name) { reminders_.remove(record, name); }),
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, links, link_, table_),
+      watch_(context_, catalog, link_, leases_),
       loader_(read_parts()),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
                            outbox_, reminders_, loader_}) {
@@ -26,7 +27,8 @@ void DurableRuntime::add_databases() {
   const Committer::Parts parts{entities_.table, link_, table_, leases_, outbox_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);
-    committers_.emplace_back(context_, parts, next);
+    const Committer& small = committers_.emplace_back(context_, parts, next);
+    committers_.emplace_back(context_, parts, next, &small);
   }
 }
 
@@ -45,6 +47,7 @@ void DurableRuntime::send() {
   if (closing_) {
     release_when_idle();
   } else {
+    watch_.step();
     for (DueScan& scan : scans_) scan.step();
   }
   leases_.step();
@@ -59,7 +62,8 @@ Time DurableRuntime::next_deadline() const {
   Time next = std::min(leases_.next_deadline(), loader_.next_deadline());
   for (const Committer& committer : committers_) next = std::min(next, committer.next_deadline());
   if (!closing_) {
-    next = std::min({next, reminders_.next_deadline(), outbox_.next_deadline()});
+    next = std::min(
+        {next, reminders_.next_deadline(), outbox_.next_deadline(), watch_.next_deadline()});
     for (const DueScan& scan : scans_) next = std::min(next, scan.next_deadline());
   }
   return std::max(next, context_.now);
@@ -97,8 +101,10 @@ void DurableRuntime::set_owned(EntityShard& shard, bool owned) {
 bool DurableRuntime::vacate(EntityShard& shard) {
   if (shard.durable == nullptr) return true;
   leases_.release(*shard.durable);
+  const std::uint32_t database = shard.durable->database;
   return shard.durable->epoch == 0 &&
-         (!shard.durable->acquiring || !link_.failure(shard.durable->database).empty());
+         (!shard.durable->acquiring || !link_.failure(database).empty() ||
+          link_.silent_at(database) <= context_.now);
 }
 
 void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holder,

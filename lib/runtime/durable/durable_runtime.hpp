@@ -7,13 +7,14 @@
 
 #include "runtime/durable/committer.hpp"
 #include "runtime/durable/due_scan.hpp"
+#include "runtime/durable/store_watch.hpp"
 #include "runtime/durable/turn_recorder.hpp"
 
 namespace shardbus::runtime {
 
 class DurableRuntime final : public DurablePort {
  public:
-  DurableRuntime(EntityRuntime& entities, const Catalog& catalog, Links& links, Outbox::Ask ask);
+  DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links, Outbox::Ask ask);
   ~DurableRuntime() override { link_.completions()->close(); }
   DurableRuntime(const DurableRuntime&) = delete;
   DurableRuntime& operator=(const DurableRuntime&) = delete;
@@ -64,9 +65,10 @@ class DurableRuntime final : public DurablePort {
   Outbox outbox_;
   Reminders reminders_;
   Leases leases_;
+  StoreWatch watch_;
   Loader loader_;
   std::deque<DueScan> scans_;         // by database
-  std::deque<Committer> committers_;  // likewise
+  std::deque<Committer> committers_;  // by database and lane
   TurnRecorder recorder_;
   bool closing_ = false;
   bool closed_ = false;

@@ -64,11 +64,12 @@ Batch& DurableTable::batch(DurableShard& shard) {
   return *shard.open;
 }
 
-std::vector<DurableShard*> DurableTable::take_batched(std::uint32_t database, std::size_t bytes) {
-  std::vector<DurableShard*>& batched = commits_[database].batched;
+std::vector<DurableShard*> DurableTable::take_batched(std::uint32_t database, CommitLane lane,
+                                                      std::size_t bytes) {
+  std::vector<DurableShard*>& batched = commits_[database].batched[static_cast<std::size_t>(lane)];
   auto end = batched.begin();
   for (std::size_t taken = 0; end != batched.end() && taken < bytes; ++end) {
-    if ((*end)->open != nullptr) taken += (*end)->open->usage.own().bytes;
+    if ((*end)->open != nullptr && (*end)->lane() == lane) taken += (*end)->open->usage.own().bytes;
   }
   std::vector<DurableShard*> first(batched.begin(), end);
   batched.erase(batched.begin(), end);

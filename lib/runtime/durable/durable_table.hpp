@@ -4,6 +4,7 @@
 
 #include <tsl/robin_map.h>
 
+#include <array>
 #include <limits>
 #include <map>
 #include <memory>
@@ -86,6 +87,10 @@ struct Record : std::enable_shared_from_this<Record> {
   std::unique_ptr<PatchLog> patches;
 };
 
+// Each database has a commit in flight for both, so that a large state or event delays only its
+// own shard.
+enum class CommitLane : std::uint8_t { small, large };
+
 // One shard's part of a commit.
 struct Batch {
   template <class T>
@@ -99,6 +104,7 @@ struct Batch {
   core::Barrier barrier = 0;               // of the output that waits for it; 0 once that has ended
   UsageShare usage;
   bool release = false;  // it ends the lease
+  CommitLane lane = CommitLane::small;
 };
 
 struct DurableShard {
@@ -112,12 +118,18 @@ struct DurableShard {
 
   DurableShard(EntityShard& of, std::uint64_t secret) : entities(of), records(0, Hash{secret}) {}
   [[nodiscard]] const std::string& type() const { return entities.kind.info->name; }
-  [[nodiscard]] store::Fence fence() const { return {type(), number, epoch}; }
+  [[nodiscard]] store::Fence fence() const {
+    return {type(), number, epoch, owner, timeline.number};
+  }
+  [[nodiscard]] CommitLane lane() const { return open == nullptr ? CommitLane::small : open->lane; }
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
 
   EntityShard& entities;
   std::uint32_t number = 0;    // in the store; a split or merge changes it between leases
   std::uint64_t epoch = 0;     // 0: no lease
+  std::uint64_t owner = 0;     // this node, once it has had a lease
+  store::Timeline timeline;    // of the lease
+  Time confirmed_until{};      // the lease has surely not expired before this
   Time valid_until{};          // for reads from memory
   std::uint32_t database = 0;  // of its lease, or of the last attempt to get one
   bool following = false;      // that database refused the lease; the shard may have moved
@@ -140,7 +152,10 @@ struct DurableShard {
 
 class DurableTable {
  public:
-  DurableTable(DataContext& context, Outputs& outputs) : context_(context), outputs_(outputs) {}
+  DurableTable(DataContext& context, Outputs& outputs, bool has_lanes)
+      : context_(context),
+        outputs_(outputs),
+        large_bytes_(has_lanes ? context.config.large_value_bytes : SIZE_MAX) {}
 
   DurableShard& shard(EntityShard& entities) {
     if (entities.durable == nullptr)
@@ -160,6 +175,12 @@ class DurableTable {
   // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
   Batch& batch(DurableShard& shard);
   store::EntityWrite& write(Record& record, std::size_t bytes);
+  // The shard's open batch has a state or an event of this size.
+  void note_value(DurableShard& shard, std::size_t bytes) {
+    if (bytes >= large_bytes_ &&
+        std::exchange(shard.open->lane, CommitLane::large) != CommitLane::large)
+      queue(shard);
+  }
   // The call joins the next commit, with its operation id.
   void hold(Record& record, CallPtr call);
   // Tells Outputs how the batch has ended.
@@ -167,12 +188,15 @@ class DurableTable {
     if (batch.barrier != 0)
       outputs_.end(batch.shard.entities.output, std::exchange(batch.barrier, 0), code, why);
   }
-  [[nodiscard]] bool has_batches(std::uint32_t database) const {
-    return !commits_[database].batched.empty();
+  [[nodiscard]] bool has_batches(std::uint32_t database, CommitLane lane) const {
+    return !commits_[database].batched[static_cast<std::size_t>(lane)].empty();
   }
   // Oldest first, until they have `bytes`. May include shards whose batch has ended since.
-  std::vector<DurableShard*> take_batched(std::uint32_t database, std::size_t bytes = SIZE_MAX);
-  void queue(DurableShard& shard) { commits_[shard.database].batched.push_back(&shard); }
+  std::vector<DurableShard*> take_batched(std::uint32_t database, CommitLane lane,
+                                          std::size_t bytes = SIZE_MAX);
+  void queue(DurableShard& shard) {
+    commits_[shard.database].batched[static_cast<std::size_t>(shard.lane())].push_back(&shard);
+  }
 
   // Those that shards have been assigned to are numbered below this.
   [[nodiscard]] std::uint32_t databases() const {
@@ -193,11 +217,12 @@ class DurableTable {
  private:
   struct NextCommit {
     Usage uncommitted;
-    std::vector<DurableShard*> batched;
+    std::array<std::vector<DurableShard*>, 2> batched;  // by lane
   };
 
   DataContext& context_;
   Outputs& outputs_;
+  const std::size_t large_bytes_;
   Usage outbox_, hashes_;
   std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;

@@ -8,8 +8,6 @@ namespace shardbus::runtime {
 
 namespace {
 
-constexpr const char* kLeaseEnded = "the lease expired or was taken over";
-
 std::string layout_of(const DurableShard& shard) {
   return shard.entities.kind.info->layout();
 }
@@ -32,7 +30,7 @@ Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTa
       link_(link),
       table_(table),
       shared_(link.store().describe().shared),
-      interval_(context_.config.store.lease_time / 4) {
+      interval_(link.renewal_interval()) {
   if (link.databases() != nullptr) link.databases()->announce(context_.self().value);
 }
 
@@ -46,6 +44,7 @@ void Leases::release(DurableShard& shard) {
   if (!shard.serves()) return;
   shard.releasing = true;
   table_.batch(shard);
+  if (std::exchange(shard.passed_over, false)) table_.queue(shard);
 }
 
 void Leases::on_released(DurableShard& shard) {
@@ -65,7 +64,15 @@ void Leases::on_released(DurableShard& shard) {
   if (shard.entities.backend != nullptr) entities_.reschedule(shard.entities);
 }
 
-void Leases::lose(DurableShard& shard, Errc code, const std::string& why) {
+bool Leases::has_failed_over(const DurableShard& shard) const {
+  return link_.database(shard.database)->timeline().number > shard.timeline.number;
+}
+
+void Leases::lose(DurableShard& shard, Errc code, std::string why) {
+  if (code == Errc::stale_owner && has_failed_over(shard)) {
+    why = "the database has failed over";
+    calling_[shard.database].next_renewal = context_.now;  // which ends the other leases
+  }
   context_.count(Count::leases_lost);
   if (lost_++ == 0)
     first_lost_ =
@@ -97,13 +104,36 @@ void Leases::step() {
   if (next_acquire_ <= context_.now) acquire();
   for (std::uint32_t database = 0; database < calling_.size(); ++database) {
     if (calling_[database].renewal() <= context_.now) renew(database);
+    if (next_lapse(database) <= context_.now) lose_unconfirmed(database);
   }
 }
 
 Time Leases::next_deadline() const {
   Time next = to_follow_.empty() ? next_acquire_ : context_.now;
-  for (const Calling& calling : calling_) next = std::min(next, calling.renewal());
+  for (std::uint32_t database = 0; database < calling_.size(); ++database)
+    next = std::min({next, calling_[database].renewal(), next_lapse(database)});
   return next;
+}
+
+Time Leases::next_lapse(std::uint32_t database) const {
+  return holds_any(database) ? std::max(link_.silent_at(database), calling_[database].next_lapse)
+                             : kNever;
+}
+
+void Leases::lose_unconfirmed(std::uint32_t database) {
+  const std::string& failure = link_.failure(database);
+  const std::string why =
+      "the store has not confirmed the lease" + (failure.empty() ? "" : ": " + failure);
+  Time next = kNever;
+  for (DurableShard& shard : table_.shards()) {
+    if (shard.epoch == 0 || shard.database != database) continue;
+    if (shard.confirmed_until <= context_.now) {
+      lose(shard, Errc::store_unavailable, why);
+    } else {
+      next = std::min(next, shard.confirmed_until);
+    }
+  }
+  calling_[database].next_lapse = next;
 }
 
 void Leases::assign(DurableShard& shard, std::uint32_t database) {
@@ -114,7 +144,8 @@ void Leases::assign(DurableShard& shard, std::uint32_t database) {
 }
 
 void Leases::on_stale(DurableShard& shard) {
-  if (link_.databases() == nullptr) return lose(shard, Errc::stale_owner, kLeaseEnded);
+  if (link_.databases() == nullptr || has_failed_over(shard))
+    return lose(shard, Errc::stale_owner, kEnded);
   if (!std::exchange(shard.following, true)) to_follow_[shard.database].push_back(&shard);
 }
 
@@ -141,9 +172,9 @@ void Leases::follow(std::uint32_t database, const Shards& shards) {
 
 void Leases::on_followed(DurableShard& shard, store::Relocation to) {
   shard.following = false;
-  if (to.epoch == 0) {
+  if (to.epoch == 0 || has_failed_over(shard)) {
     if (shard.bounced != nullptr) context_.count(Count::stale_commits);
-    return lose(shard, Errc::stale_owner, kLeaseEnded);
+    return lose(shard, Errc::stale_owner, kEnded);
   }
   // Idle shards have probably moved too, and should stop depending on the source.
   calling_[shard.database].next_renewal = context_.now;
@@ -152,6 +183,8 @@ void Leases::on_followed(DurableShard& shard, store::Relocation to) {
   ++calling_[shard.database].held;
   calling_[shard.database].next_renewal = context_.now;
   shard.epoch = to.epoch;
+  shard.timeline = link_.database(to.database)->timeline();
+  calling_[to.database].next_lapse = {};
   table_.queue(shard);
   ++grants_;
   entities_.table.unpause(shard.entities);
@@ -236,6 +269,9 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
   ++held_;
   ++calling.held;
   shard.epoch = lease.epoch;
+  shard.owner = context_.self().value;
+  shard.timeline = {link_.database(shard.database)->timeline().database, lease.timeline};
+  calling.next_lapse = {};
   shard.holder = {};
   shard.refusal.clear();
   extend(shard, sent);
@@ -282,9 +318,10 @@ void Leases::report_stored_map(DurableShard& shard, const store::Partition& stor
 }
 
 // A tenth of the lease allows for clocks that run at different rates.
-void Leases::extend(DurableShard& shard, Time sent) const {
-  const Time until = shard.pinned ? sent + context_.config.store.lease_time * 9 / 10 : Time{};
-  shard.valid_until = shared_ ? until : kNever;
+void Leases::extend(DurableShard& shard, Time sent) {
+  shard.confirmed_until = shared_ ? sent + context_.config.store.lease_time * 9 / 10 : kNever;
+  shard.valid_until = shard.pinned || !shared_ ? shard.confirmed_until : Time{};
+  if (std::exchange(shard.passed_over, false)) table_.queue(shard);
 }
 
 void Leases::publish_fences() {
@@ -316,15 +353,14 @@ void Leases::renew(std::uint32_t database) {
       }
       return;
     }
-    link_.observe_clock(database, sent, result->now_ms);
+
     for (std::size_t i = 0; i < asked.size(); ++i) {
       DurableShard& shard = *asked[i].first;
       if (shard.epoch != asked[i].second || shard.database != database || shard.releasing) continue;
       result->results.at(i) == store::Outcome::committed ? extend(shard, sent) : on_stale(shard);
     }
   };
-  link_.database(database)->renew(context_.config.store.lease_time, fences_.at(database),
-                                  link_.then(database, done));
+  link_.renew(database, fences_.at(database), done);
 }
 
 void Leases::keep_alive(Time now) {

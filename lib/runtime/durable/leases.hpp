@@ -13,6 +13,8 @@ namespace shardbus::runtime {
 
 class Leases {
  public:
+  static constexpr const char* kEnded = "the lease expired or was taken over";
+
   Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table);
 
   void want(DurableShard& shard);
@@ -21,7 +23,7 @@ class Leases {
   void on_released(DurableShard& shard);
   // Refuses the output that has not been sent to the store, and discards the active entities. The
   // next lease has a higher epoch, so no open commit can land after they have recovered.
-  void lose(DurableShard& shard, Errc code, const std::string& why);
+  void lose(DurableShard& shard, Errc code, std::string why);
   // The shard's database refused its lease. It is lost unless it has moved to another.
   void on_stale(DurableShard& shard);
 
@@ -31,6 +33,9 @@ class Leases {
   void keep_alive(Time now);
 
   [[nodiscard]] std::size_t held() const { return held_; }
+  [[nodiscard]] bool holds_any(std::uint32_t database) const {
+    return database < calling_.size() && calling_[database].held > 0;
+  }
   // Counts the calls that were granted any.
   [[nodiscard]] std::uint64_t grants() const { return grants_; }
 
@@ -44,6 +49,7 @@ class Leases {
     bool more_wanted = false;  // than it is acquiring
     bool renewing = false;
     Time next_renewal{};
+    Time next_lapse{};  // no lease's confirmation ends before this
   };
   using Shards = std::vector<DurableShard*>;
 
@@ -59,7 +65,10 @@ class Leases {
   void report_stored_map(DurableShard& shard, const store::Partition& stored);
   [[nodiscard]] bool may_displace(const store::Owner& holder) const;
   void renew(std::uint32_t database);
-  void extend(DurableShard& shard, Time sent) const;
+  void extend(DurableShard& shard, Time sent);
+  [[nodiscard]] Time next_lapse(std::uint32_t database) const;
+  void lose_unconfirmed(std::uint32_t database);
+  [[nodiscard]] bool has_failed_over(const DurableShard& shard) const;
   void publish_fences();
 
   DataContext& context_;

@@ -150,6 +150,8 @@ void Outbox::send_round(const Lane& lane) {
     if (alone && !previous.empty()) break;
     std::string headers = wire::with_outbox(message.headers, previous);
     if (!stored.tries) headers = wire::with_tries(headers, {});
+    if (const store::Timeline& from = lane->sender.shard.timeline; from.number != 0)
+      headers = wire::with_timeline(headers, from.database, from.number);
     // An older message may be from a release that this node has not seen since it started.
     const bool fresh = !stored.reminder && message.sequence > lane->sender.mail->restored_sequence;
     if (fresh && catalog_.is_undeclared(message.type, message.method))

@@ -35,9 +35,22 @@ void StoreLink::on_failure(std::uint32_t database, const Status& error) {
   outage->second.error = error.text().empty() ? error.message() : error.text();
 }
 
+void StoreLink::renew(std::uint32_t database, std::vector<store::Fence> fences,
+                      std::function<void(Result<Store::Timed<store::Outcome>>)> done) {
+  unconfirmed_.try_emplace(database, context_.config.clock());
+  auto answered = [this, database, sent = context_.now,
+                   done = std::move(done)](Result<Store::Timed<store::Outcome>> result) {
+    if (result) observe_clock(database, sent, result->now_ms);
+    done(std::move(result));
+  };
+  this->database(database)->renew(context_.config.store.lease_time, std::move(fences),
+                                  then(database, std::move(answered)));
+}
+
 // The offset moves only as far as it must, so a slow call does not disturb a good estimate. It
 // follows one database, or it would jump between their clocks.
 void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms) {
+  unconfirmed_.erase(database);
   if (database > clock_source_) return;
   clock_source_ = database;
   const Duration lowest = milliseconds(now_ms) - context_.config.clock().time_since_epoch();

@@ -1,6 +1,7 @@
 // The store as the parts of one data plane see it: its health, its clock, and the way back.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -39,6 +40,20 @@ class StoreLink {
   [[nodiscard]] const std::string& failure(std::uint32_t database) const;
   [[nodiscard]] Time failing_since(std::uint32_t database) const;
 
+  // Like Store::renew for the lease time. It also keeps `silent_at`.
+  void renew(std::uint32_t database, std::vector<store::Fence> fences,
+             std::function<void(Result<Store::Timed<store::Outcome>>)> done);
+  // From then on, the database has left this node's renewals unconfirmed for too long.
+  [[nodiscard]] Time silent_at(std::uint32_t database) const {
+    const auto found = unconfirmed_.find(database);
+    return found == unconfirmed_.end() ? kNever : found->second + patience();
+  }
+  [[nodiscard]] Duration renewal_interval() const { return context_.config.store.lease_time / 4; }
+  [[nodiscard]] Duration patience() const {
+    return std::max<Duration>(renewal_interval(), milliseconds(750));
+  }
+
+  // An acquisition or renewal was confirmed.
   // A database's clock showed `now_ms` at some point since `sent`.
   void observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms);
   [[nodiscard]] std::int64_t store_time(Time time) const {
@@ -61,6 +76,7 @@ class StoreLink {
   std::shared_ptr<Completions> completions_;
   DatabaseSet* const databases_;
   std::map<std::uint32_t, Outage> outages_;
+  std::map<std::uint32_t, Time> unconfirmed_;  // since when
   std::uint32_t clock_source_ = UINT32_MAX;
   Duration offset_ = Duration::min();
 };

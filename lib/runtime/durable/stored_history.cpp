@@ -13,6 +13,12 @@ std::optional<CallHistory::Earlier> StoredHistory::find(std::uint64_t /*shard*/,
       entry.call.get(), entry.stored.fingerprint, {entry.stored.code, entry.stored.reply}};
 }
 
+bool StoredHistory::diverges(const wire::Headers& headers) const {
+  const auto [database, number] = headers.timeline;
+  const store::Timeline& own = record_.shard.timeline;
+  return number != 0 && database == own.database && number != own.number;
+}
+
 std::optional<OwnedReply> StoredHistory::objection(const wire::Headers& headers) {
   if (headers.reminder && !is_current_tick(headers))
     return OwnedReply{Errc::expired, "the reminder was cancelled"};
@@ -38,7 +44,10 @@ void StoredHistory::write(Call& call) {
   OwnedReply reply = fits ? *call.reply : OwnedReply{Errc::reply_evicted, kReplyNotStored};
   call.reply_stored = call.reply.has_value();
   store::EntityWrite& write = table_.write(record_, sizeof(store::Operation) + reply.data.size());
-  write.operations.push_back({call.operation, call.fingerprint, reply.code, std::move(reply.data)});
+  // A connection that delays a repeat for this long has been given up by both sides.
+  constexpr std::int64_t kTransitMs = 60'000;
+  write.operations.push_back({call.operation, call.fingerprint, reply.code, std::move(reply.data),
+                              call.keep_ms == 0 ? 0 : call.keep_ms + kTransitMs});
 }
 
 bool StoredHistory::finish(const CallPtr& call, const ReplyView& /*reply*/) {

@@ -18,9 +18,11 @@ class StoredHistory final : public CallHistory {
   [[nodiscard]] OperationIndex& index() { return index_; }
   // Adds the call's id and reply to the next commit.
   void write(Call& call);
+  [[nodiscard]] bool is_current_tick(const wire::Headers& headers) const;
 
   std::optional<Earlier> find(std::uint64_t shard, std::string_view entity,
                               std::string_view operation) override;
+  [[nodiscard]] bool diverges(const wire::Headers& headers) const override;
   std::optional<OwnedReply> objection(const wire::Headers& headers) override;
   void open(const CallPtr& call) override {
     index_.set(call->operation, {OperationIndex::State::open, call});
@@ -30,8 +32,6 @@ class StoredHistory final : public CallHistory {
   void forget(const Call& call) override { index_.erase(call.operation); }
 
  private:
-  [[nodiscard]] bool is_current_tick(const wire::Headers& headers) const;
-
   DurableTable& table_;
   Record& record_;
   OperationIndex index_;

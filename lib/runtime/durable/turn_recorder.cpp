@@ -164,6 +164,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   UsageShare& usage = record.shard.open->usage;
   for (std::string& event : changes.events) {
     usage.add(0, sizeof(store::Event) + event.size());
+    parts_.table.note_value(record.shard, event.size());
     write.events.push_back({++write.revision, changes.version, std::move(event)});
   }
   if (changes.erase) changes.state = nullptr;
@@ -173,7 +174,9 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   record.stored.revision = write.revision;
   if (!changes.state) return;
   if (write.state && write.state->data) usage.remove(0, write.state->data->size());
-  if (*changes.state) usage.add(0, (*changes.state)->size());
+  const std::size_t bytes = *changes.state ? (*changes.state)->size() : 0;
+  usage.add(0, bytes);
+  parts_.table.note_value(record.shard, bytes);
   write.state = record.stored.state = {write.revision, changes.version, std::move(*changes.state)};
   const bool trims =
       behaviour.persistence == Persistence::events && behaviour.durability.keep_events >= 0;
@@ -187,6 +190,16 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   write.remove_events_to = obsolete;
   std::erase_if(write.events,
                 [&](const auto& event) { return event.revision <= write.remove_events_to; });
+}
+
+// A reminder's message leaves the outbox in the commit that applies it. No repeat can run after
+// that, so its id need not be kept.
+void TurnRecorder::finish_tick(Record& record, const Letter& letter, Call& call) {
+  const wire::Headers headers = wire::parse_headers(letter.message().headers);
+  if (!headers.reminder || call.operation.empty()) return;
+  if (record.history->is_current_tick(headers))
+    parts_.outbox.withdraw_tick(record, *headers.reminder);
+  call.keep_ms = 1;
 }
 
 void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
@@ -207,6 +220,7 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     const bool unread = call->is_tell || call->from_outbox;
     if (unread && (!call->reply || call->reply->code == Errc::ok))
       parts_.calls.set_reply(*call, {});
+    if (call->from_outbox && call->reply->code == Errc::ok) finish_tick(record, letter, *call);
     parts_.table.hold(record, std::move(call));
   }
   for (Changes::Reply& other : changes.replies)

@@ -33,6 +33,7 @@ class TurnRecorder {
   void roll_back(Record& record, Turn& turn, TurnResult& result, const OwnedReply& error);
   void apply(Record& record, Turn& turn, Changes& changes);
   void write_entity(Record& record, Changes& changes);
+  void finish_tick(Record& record, const Letter& letter, Call& call);
   void hold_replies(Record& record, Turn& turn, Changes& changes);
 
   DataContext& context_;

@@ -24,8 +24,9 @@ class StoreRecordWriter {
  public:
   [[nodiscard]] std::string result() const { return std::string(out_.result()); }
 
-  void write(const store::Description& about, const store::Health& health) {
-    out_.map(9);
+  void write(const store::Description& about, const store::Health& health,
+             const store::Timeline& timeline) {
+    out_.map(11);
     out_.entry("kind", about.kind);
     out_.entry("location", about.location);
     out_.entry("identity", about.identity);
@@ -35,6 +36,8 @@ class StoreRecordWriter {
     out_.entry("last_error", health.last_error);
     out_.entry("connections", health.connections);
     out_.entry("queued", health.queued);
+    out_.entry("timeline", timeline.number);
+    out_.entry("rolled_back", health.rolled_back);
   }
 
   void write(const store::TypeSummary& type) {
@@ -177,7 +180,7 @@ void query_store(Store& store, std::string_view method, std::string_view payload
   const std::uint64_t after = std::min<std::uint64_t>(query->after, INT64_MAX);
   const std::uint64_t to = std::min<std::uint64_t>(query->to, INT64_MAX);
   if (method == "store_status") {
-    done(pack_records(store.describe(), store.health()));
+    done(pack_records(store.describe(), store.health(), store.timeline()));
   } else if (method == "store_types") {
     store.summarize(then_pack<std::vector<store::TypeSummary>>(std::move(done)));
   } else if (method == "store_state") {

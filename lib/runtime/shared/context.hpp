@@ -77,6 +77,7 @@ struct DataConfig {
   std::function<std::uint64_t(const AuditRecord&)> audit = [](const AuditRecord&) { return 0U; };
   // Those of the listeners, for `status`.
   std::function<void(std::map<std::string, std::uint64_t>&)> add_counters = [](auto&) {};
+  std::size_t large_value_bytes = std::size_t{256} << 10;  // see CommitLane
 };
 
 // What the node measures besides its counters.
