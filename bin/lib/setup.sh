@@ -71,6 +71,7 @@ tidy    python3-venv        python:ensurepip
 tidy    ca-certificates     optional
 full    clang               program:clang++
 full    golang-go           program:go
+full    pgbouncer           program:pgbouncer
 full    debootstrap         program:debootstrap
 full    systemd-container   program:systemd-nspawn
 full    iproute2            program:ip

@@ -40,6 +40,17 @@ class Bank:
             self.accepted.append((number, payer, payee, amount))
         return accepted
 
+    def mark(self):
+        """Gives a number between those of all earlier transfers and all later ones."""
+        return next(self._numbers)
+
+    def forget_lost(self, database):
+        """Leaves transfers without a stored debit out of the audit, and gives their numbers."""
+        debited = {event.value[0] for event in database.events("account") if event.value[2] < 0}
+        lost = {number for number, *_ in self.accepted} - debited
+        self.accepted = [one for one in self.accepted if one[0] in debited]
+        return lost
+
     def audit(self, cluster):
         database = cluster.database
         # Before any read, which would activate the senders.

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "chaos"))
-pytest.register_assert_rewrite("bank", "stored")
+pytest.register_assert_rewrite("bank", "replicated", "stored")
 
 from nodes import DurableCluster  # noqa: E402  (needs the folder above)
 from postgres import Postgres  # noqa: E402

@@ -3,9 +3,11 @@
 import itertools
 import pathlib
 import sys
+import urllib.error
 
 import shardbus
 from daemons import PATIENCE, SLOWER, SOURCE, environment
+from http_cluster import fetch
 from links import LinkProcess
 from members import Member, Members
 
@@ -13,6 +15,8 @@ DATABASE = "database"  # its name in Links
 PROXY_HOST = "127.0.0.2"
 LEASE = 1 * SLOWER  # seconds
 SHORT_LEASE = ("--lease-time", f"{LEASE}s")
+# Longer than any test, so a takeover that waits for expiry fails it.
+LONG_LEASE = ("--lease-time", "10m")
 SLOW_LEAVE = ("--leave-timeout", "50s")  # on a busy machine, the default is not enough
 SHORT_TIMEOUT = ("--store-timeout", f"{500 * SLOWER}ms")
 
@@ -62,6 +66,30 @@ class DurableMember(Member):
         asks = [self.client.entity(type_name, name).ask_future("get", None, PATIENCE, retry=retry)
                 for name in names]
         return {name: ask.result() for name, ask in zip(names, asks)}
+
+    def add(self, name, times=1):
+        """Adds 1 to a counter that many times, retrying like `read`. Gives the last total."""
+        retry = shardbus.RetryPolicy(backoff_max=0.1)
+        return [self.ask("counter", name, "add", {"amount": 1}, retry=retry)
+                for _ in range(times)][-1]
+
+    def refusal(self, name, method):
+        """Gives the error of an ask that a counter must not answer."""
+        ask = self.client.entity("counter", name).ask_future(
+            method, {"amount": 1} if method == "add" else None, 2 * SLOWER)
+        assert ask.exception(), f"{self.name} answered {method} with {ask.result()}"
+        return ask.exception()
+
+    def logged(self, event):
+        return sum(event in line.split()[:3] for line in self.lines())
+
+    def http(self, path):
+        """Gives the status and the body. The node needs --http-listen."""
+        try:
+            return 200, fetch(self.daemon.fields["http"].rstrip("/") + path).decode()
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code, error.read().decode()
 
     def owned(self, type_name, count=1):
         """Gives ids of entities that this node owns."""

@@ -6,11 +6,9 @@ import pytest
 import shardbus
 from daemons import PATIENCE, Daemon, ctl_json
 from nemesis import wait_for_removal
-from nodes import DATABASE, LEASE, SHORT_LEASE
+from nodes import DATABASE, LEASE, LONG_LEASE, SHORT_LEASE
 from waiting import wait_until
 
-# Longer than any test, so a takeover that waits for expiry fails it.
-LONG_LEASE = ("--lease-time", "10m")
 LONG_TIMEOUT = ("--store-timeout", "1m")
 ONE = {"amount": 1}
 

@@ -54,10 +54,20 @@ class Database:
     def lease(self, type_name, name):
         """Of the shard of a built-in entity."""
         [[owner, epoch, expiry, valid]] = self._select(
-            "encode(owner_name, 'escape'), epoch, expires_ms, "
-            "expires_ms > extract(epoch FROM now()) * 1000", "shardbus.leases", type_name,
+            "encode(owner_name, 'escape'), epoch, shardbus.expiry(expires_ms), "
+            "shardbus.expiry(expires_ms) > extract(epoch FROM now()) * 1000",
+            "shardbus.leases", type_name,
             f"AND shard = {shardbus.shard_of(name.encode(), BUILTIN_SHARDS)}")
         return Lease(owner, int(epoch), int(expiry), valid == "t")
+
+    def highest_epoch(self):
+        return int(self._sql("SELECT max(epoch) FROM shardbus.leases")[0][0])
+
+    def connections(self):
+        """Counts the server's processes for clients of this database."""
+        return int(self.server.sql(
+            "SELECT count(*) FROM pg_stat_activity "
+            f"WHERE datname = '{self._name}' AND backend_type = 'client backend'")[0][0])
 
     def expire_leases(self, owner):
         """Stands for the passing of the lease time."""

@@ -3,7 +3,8 @@
 
 usage: postgres.py COMMAND [ARGUMENT ...]
 
-Runs the command with the server's URL in SHARDBUS_TEST_POSTGRES.
+Runs the command with the server's URL in SHARDBUS_TEST_POSTGRES. SHARDBUS_TEST_POSTGRES_BIN names
+a folder with the programs of another PostgreSQL than the system's.
 """
 
 import contextlib
@@ -19,7 +20,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -30,12 +31,19 @@ START_SECONDS = 120
 
 def program(name: str) -> str:
     """Finds a program of the server. Debian keeps them outside PATH."""
+    if chosen := os.environ.get("SHARDBUS_TEST_POSTGRES_BIN"):
+        return str(Path(chosen, name))
     installed = Path("/usr/lib/postgresql").glob("*/bin/initdb")
     newest = max(installed, key=lambda path: float(path.parts[-3]), default=None)
     initdb = newest or shutil.which("initdb")
     if not initdb:
         raise RuntimeError("initdb was not found; install PostgreSQL (Debian package: postgresql)")
     return str(Path(initdb).resolve().with_name(name))
+
+
+def server_can_enter(folder: Path) -> bool:
+    """Under root the server runs as `nobody`, to whom a home folder is usually closed."""
+    return os.geteuid() != 0 or all(path.stat().st_mode & 1 for path in (folder, *folder.parents))
 
 
 def _environment() -> dict[str, str]:
@@ -97,21 +105,21 @@ def _clean_up_after_owner(folder: Path) -> None:
 class Postgres:
     """Use it in a `with` statement. `settings` are server settings, read at each start."""
 
-    def __init__(self, settings: dict[str, str] | None = None) -> None:
+    def __init__(self, settings: dict[str, str] | None = None, port: int = 0) -> None:
         self.settings = dict(settings or {})
         self.password = secrets.token_hex(12)
-        self.port = 0
+        self.port = port
         self._server: subprocess.Popen[bytes] | None = None
         self._paused: list[int] = []
         self._numbers = itertools.count(1)
-        self._account: dict[str, Any] = {}
+        self.account: dict[str, Any] = {}
 
     def __enter__(self) -> "Postgres":
         parent = Path(tempfile.gettempdir())
         if os.geteuid() == 0:  # PostgreSQL refuses to run as root.
             user = pwd.getpwnam("nobody")
-            self._account = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
-            if not all(path.stat().st_mode & 1 for path in (parent, *parent.parents)):
+            self.account = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
+            if not server_can_enter(parent):
                 parent = Path("/tmp")
         self.folder = Path(tempfile.mkdtemp(prefix="shardbus-postgres-", dir=parent))
         self._cleaner = subprocess.Popen(
@@ -123,7 +131,7 @@ class Postgres:
         )
         try:
             self._create()
-            self.port = free_port()
+            self.port = self.port or free_port()
             self.start()
         except BaseException:
             self.__exit__()
@@ -152,6 +160,18 @@ class Postgres:
         if done.returncode != 0:
             raise RuntimeError(done.stderr.strip())
         return [row or [""] for row in csv.reader(io.StringIO(done.stdout))]
+
+    @contextlib.contextmanager
+    def transaction(self, text: str, url: str | None = None) -> Iterator[None]:
+        """Runs the statements, and holds their locks and snapshot until the block ends."""
+        command = [program("psql"), "-XqtwA", "-vON_ERROR_STOP=1", url or self.url]
+        with subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=_environment()
+        ) as session:
+            print(f"BEGIN; {text}; SELECT 'is open';", file=session.stdin, flush=True)
+            if "is open\n" not in session.stdout:
+                raise RuntimeError(f"the transaction failed: {text}")
+            yield
 
     def log(self) -> str:
         return (self.folder / "log").read_text(errors="replace")
@@ -203,9 +223,9 @@ class Postgres:
 
     def _create(self) -> None:
         (self.folder / "password").write_text(self.password)
-        if self._account:
+        if self.account:
             for path in (self.folder, self.folder / "password"):
-                os.chown(path, self._account["user"], self._account["group"])
+                os.chown(path, self.account["user"], self.account["group"])
         options = "-U postgres -A scram-sha-256 --pwfile=password -E UTF8 --no-locale --no-sync"
         initdb = self._run("initdb", *options.split())
         self._reap()
@@ -222,7 +242,7 @@ class Postgres:
                 cwd=self.folder,
                 env=_environment(),
                 start_new_session=True,
-                **self._account,
+                **self.account,
             )
         print(self._server.pid, file=self._cleaner.stdin, flush=True)
         return self._server
