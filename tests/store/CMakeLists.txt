@@ -9,6 +9,9 @@ shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* COST 150
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
                            SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")
 shardbus_command_test(store sizes FULL COMMAND store_drivers --gtest_filter=*FullSize*)
+# It installs PostgreSQL from conda-forge.
+shardbus_python_test(store newest_postgresql SCRIPT newest_postgresql_test.py FULL
+                     NEEDS store_drivers COST 150)
 
 add_executable(store_commit_rate commit_rate.cpp)
 shardbus_test_settings(store_commit_rate)
