@@ -61,3 +61,5 @@ endif()
 
 # The peers themselves are measured by hand: peers/run.
 shardbus_python_test(bench peers SCRIPT peers/figures_test.py)
+shardbus_python_test(bench database SCRIPT database/scripts_test.py FULL
+                     NEEDS shardbusd shardbusctl)

@@ -7,6 +7,7 @@ acknowledged. Afterwards all brokers are killed, and a new one must find each wr
 
 import concurrent.futures
 import contextlib
+import subprocess
 import sys
 import threading
 import time
@@ -14,6 +15,7 @@ import time
 import pytest
 import released
 from ports import free_address
+from postgres import program as postgres_program
 from v0_1.harness import PATIENCE, SHARDBUSD, background, start_broker, wait_until
 from v0_2.support import HERE
 
@@ -118,11 +120,19 @@ def wait_for_empty_outboxes(broker):
 
 
 # The oldest broker coordinates, so the order decides when and how often that role moves.
-@pytest.mark.parametrize("order", ["abc", "cba"])
-def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order):
+@pytest.mark.parametrize(("order", "schema"), [("abc", 2), ("cba", 1)])
+def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order, schema):
+    url = new_database()
+    if schema == 1:  # 0.2.0 migrates it to 2, and the first new broker to 3
+        steps = ["tables", "common", "leases", "commit", "commit_one", "reads", "remembered",
+                 "cleanup", "plans"]
+        folder = released.source(RELEASE) / "lib/store/postgresql"
+        files = [f"--file={folder / step}.sql" for step in steps]
+        subprocess.run([postgres_program("psql"), "-Xq1", "-vON_ERROR_STOP=1", *files, url],
+                       check=True)
     addresses = {name: free_address() for name in NAMES}
     seeds = ",".join(addresses.values())
-    flags = ("--store", new_database(), "--builtin-persistence", "state", "--seeds", seeds,
+    flags = ("--store", url, "--builtin-persistence", "state", "--seeds", seeds,
              "--leave-timeout", f"{PATIENCE}s")
     with contextlib.ExitStack() as stack:
         def start(name, program):

@@ -1,5 +1,7 @@
 """Nodes notice when their database is another server than before, or has lost commits."""
 
+import concurrent.futures
+
 import pytest
 import shardbus
 from bank import Bank
@@ -10,7 +12,7 @@ from http_cluster import HTTP
 from load import is_transient
 from nodes import LEASE, LONG_LEASE, SHORT_TIMEOUT
 from replicated import Replicated, check_alarms, timeline
-from several import sql
+from several import Several, sql
 from waiting import wait_until
 
 full = pytest.mark.full
@@ -210,7 +212,9 @@ def test_a_restored_snapshot_is_refused_until_it_is_accepted(start, database):
     database.restore(snapshot)
     check_refuses(node)
     database.check_outdated_are_unchanged()
-    done = ctl("store", "accept", "--store", database.url_with())
+    if "," in database.url_with():
+        assert "several hosts" in ctl("store", "accept", "--store", database.url_with()).stderr
+    done = ctl("store", "accept", "--store", database.url_of(snapshot))
     assert done.returncode == 0, done.stderr
     assert total(node) == 5
     assert node.add("c") == 6
@@ -262,3 +266,48 @@ def test_a_primary_without_its_synchronous_standby_stops_answering_reads(start, 
     for _ in range(5):
         read = finish(stranded.client.entity("counter", "c").ask_future("get", timeout=LEASE))
         assert read.exception(), f"the former primary's node read {read.result()}"
+
+
+@full
+def test_a_restarted_node_learns_that_the_snapshot_is_refused(start, database):
+    cluster = start(2, "--lease-time", "2s")
+    cluster[1].add("c", 5)
+    snapshot = database.snapshot()
+    cluster[1].add(cluster[1].owned("counter")[0])
+    database.restore(snapshot)
+    cluster[1].daemon.wait_for_log("store.refused")
+    check_refuses(cluster[2].restart(kill=True))
+
+
+@full
+def test_a_repeated_write_of_remembered_ids_waits_for_the_standby(start, database):
+    start(1)[1].kill()
+    call = "CALL shardbus.remember(1000, ARRAY[(1, 1, 'x', 1)::shardbus.remember_change])"
+    sql(database, call)
+    database.add_standby(synchronous=True)
+    database.stop_replication()
+    cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        repeat = pool.submit(sql, database, call)
+        assert wait_until(lambda: sql(database, cancel) or repeat.done(), "the repeat") == [["t"]]
+
+
+@full
+def test_a_new_url_of_an_added_database_keeps_its_history(start, database, tmp_path, monkeypatch):
+    with Replicated() as second:
+        passwords = tmp_path / "pgpass"
+        passwords.touch(0o600)
+        passwords.write_text(f"*:*:*:*:{second.server.password}\n")
+        monkeypatch.setenv("PGPASSFILE", str(passwords))
+        second.add_standby()
+        node = start(1, *HTTP)[1]
+        node.add("c", 5)
+        several = Several(database, second)
+        several.add()
+        several.store("move", "counter", "--to", "second")
+        second.stop_replication()
+        assert node.add("c", 5) == 10
+        second.fail_over()
+        several.add()
+        assert node.add("c") == 6
+        check_alarms(node, 1)

@@ -64,7 +64,8 @@ def test_a_command_ends_a_lease_of_the_year_9999(start, database, table):
         "get", timeout=PATIENCE, retry=shardbus.RetryPolicy(backoff_max=0.1))
     wait_until(lambda: rival.counter("lease_retries") > 0, "the lease is denied")
     clear_leases(database)  # those of the stranger's cluster
-    assert database.lease("counter", "c").expiry == YEAR_9999_MS and not read.done()
+    latest = sql(database, "SELECT max(shardbus.expiry(expires_ms)) FROM shardbus.leases")
+    assert latest == [[str(YEAR_9999_MS)]] and not read.done()
     clear_leases(database, "--cluster", "shop")
     assert read.result() == 1
 
