@@ -219,6 +219,13 @@ groups:
 
   - name: shardbus-store
     rules:
+      - alert: ShardbusStoreRolledBack
+        expr: increase(shardbus_store_rolled_back_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The database has lost acknowledged writes of {{ $labels.node }}"
+          runbook: bin/docs/runbook.md#shardbusstorerolledback
+
       - alert: ShardbusStoreUnavailable
         expr: shardbus_store_available == 0
         for: 1m

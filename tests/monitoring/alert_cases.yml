@@ -204,6 +204,12 @@ moves that never end:
   fires:
     ShardbusHandoffsStuck: {}
 
+a failover that loses commits:
+  series:
+    shardbus_store_rolled_back_total: 0x5 1x15
+  fires:
+    ShardbusStoreRolledBack: {node: a}
+
 a failing store:
   series:
     shardbus_store_available: 0
