@@ -1,8 +1,8 @@
 """An order takes the payment and then buys the seats, or gives the money back.
 
 Each step is a stored message that is committed with the state before it, so the order goes on
-after any crash. A step that was interrupted or has failed runs again with the same `message_id`,
-which is therefore the idempotency key of its call to the payment service.
+after any crash. A step that was interrupted or has failed runs again, and gives the payment service
+the same idempotency key.
 """
 
 import logging
@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum
 from typing import TypeVar
+from urllib.parse import quote
 
 import shardbus
 
@@ -79,11 +80,15 @@ class Order:
     async def charge(self) -> None:
         try:
             self.state.charge = await self.ctx.blocking(
-                payments.charge, self.ctx.message_id, self.ctx.id, self.state.card,
+                payments.charge, self._key("charge"), self.ctx.id, self.state.card,
                 self.state.total)
         except payments.Declined:
             self.state.status = Status.DECLINED
             self._release_seats()
+        except payments.Conflict:
+            # The database has lost an order of this cart, which was then filled differently.
+            log.error("order %s: an earlier payment had another amount", self.ctx.id)
+            self.state.status = Status.NEEDS_REVIEW
         else:
             self.state.status = Status.BUYING
             for show, line in self.state.lines.items():
@@ -104,7 +109,7 @@ class Order:
 
     @shardbus.redelivery(UNTIL_ANSWERED)
     async def refund(self) -> None:
-        await self.ctx.blocking(payments.refund, self.ctx.message_id, self.state.charge)
+        await self.ctx.blocking(payments.refund, self._key("refund"), self.state.charge)
         self.state.status = Status.REFUNDED
 
     @shardbus.on_dead_letter
@@ -117,6 +122,10 @@ class Order:
     @shardbus.read_only
     def get(self) -> OrderState:
         return self.state
+
+    def _key(self, step: str) -> str:
+        # Not `message_id`: if a failover loses the commit that sent a step, it gets a new one.
+        return f"order/{quote(self.ctx.id, safe='')}/{step}"
 
     def _release_seats(self) -> None:
         for show in self.state.lines:

@@ -1,7 +1,8 @@
 """A stand-in for a payment provider, which fails on purpose. It knows nothing of shardbus.
 
 POST /charges {"reference", "card", "amount"} and POST /refunds {"charge"} answer {"id"}. A request
-that repeats an Idempotency-Key gets the first answer. The card "declined" gets status 402.
+that repeats an Idempotency-Key gets the first answer, or status 409 if its amount differs. The card
+"declined" gets status 402.
 """
 
 from __future__ import annotations
@@ -103,6 +104,8 @@ class Handler(BaseHTTPRequestHandler):
             time.sleep(1.5 * settings.PAYMENT_TIMEOUT)
         if entry is None:
             return self._answer(HTTPStatus.NOT_FOUND)
+        if request.get("amount", entry.amount) != entry.amount:
+            return self._answer(HTTPStatus.CONFLICT)
         declined = entry.kind == "decline"
         return self._answer(HTTPStatus.PAYMENT_REQUIRED if declined else HTTPStatus.OK, id=entry.id)
 

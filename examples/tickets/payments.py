@@ -13,6 +13,10 @@ class Declined(Exception):
     """The card was not charged."""
 
 
+class Conflict(Exception):
+    """The key was already used for another amount. This request had no effect."""
+
+
 class NoAnswer(Exception):
     """The request may or may not have taken effect. Repeat it with the same key."""
 
@@ -39,4 +43,6 @@ def _post(path: str, key: str, request: dict[str, object]) -> int:
         raise NoAnswer(error) from error
     if response.status == HTTPStatus.PAYMENT_REQUIRED:
         raise Declined
+    if response.status == HTTPStatus.CONFLICT:
+        raise Conflict
     raise NoAnswer(f"HTTP status {response.status}")

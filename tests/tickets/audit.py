@@ -43,14 +43,15 @@ def check_seats(office, shows, orders):
     assert sold() == owners
 
 
-def check_ledger(ledger, orders):
+def check_ledger(ledger, orders, unsettled=()):
+    """The `unsettled` carts may have one charge that none of the orders accounts for."""
     entries = collections.defaultdict(list)
     for entry in ledger.entries():
         entries[entry.reference].append(entry)
     charged_twice = {cart: found for cart, found in entries.items()
                      if sum(entry.kind == "charge" for entry in found) > 1}
     assert not charged_twice
-    assert entries.keys() <= orders.keys()
+    assert entries.keys() <= {*orders, *unsettled}
     for cart, order in orders.items():
         price = sum(PRICES[seat] for line in order.lines.values() for seat in line.seats)
         expected = [(kind, 100 * price) for kind in LEDGER_OF[order.status]]
