@@ -9,9 +9,10 @@
 namespace shardbus {
 
 // Declares the server's data to be the truth for all clusters in the database. Nodes discard what
-// they hold in memory, and refuse every server that lacks this declaration.
+// they hold in memory, and refuse every server that lacks this declaration. Gives the time
+// since a node last wrote to it; 0 if unknown.
 // Errors: also invalid_argument if the URL names several hosts.
-SHARDBUS_EXPORT Status accept_store_history(const StoreOptions& options);
+SHARDBUS_EXPORT Result<milliseconds> accept_store_history(const StoreOptions& options);
 
 // Makes every lease of the cluster end within `options.lease_time`, unless it is renewed, and
 // gives the number that were longer. Errors: also config_mismatch if the cluster has no data.

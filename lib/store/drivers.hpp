@@ -24,7 +24,7 @@ struct DriverOptions {
 std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);
 std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log);
 void check_postgresql_url(const std::string& url);
-void accept_postgresql_history(const DriverOptions& options);
+milliseconds accept_postgresql_history(const DriverOptions& options);
 std::uint64_t clear_postgresql_leases(const DriverOptions& options, milliseconds within);
 
 inline std::int64_t unix_now_ms() {

@@ -131,13 +131,14 @@ Result<store::Directory> read_directory(const std::string& url, const std::strin
   }
 }
 
-Status accept_store_history(const StoreOptions& options) {
+Result<milliseconds> accept_store_history(const StoreOptions& options) {
   try {
     [[maybe_unused]] const store::DriverOptions server = store::server_options(options, {});
+    milliseconds age{};
 #ifdef SHARDBUS_WITH_POSTGRESQL
-    store::accept_postgresql_history(server);
+    age = store::accept_postgresql_history(server);
 #endif
-    return {};
+    return age;
   } catch (const ResultError& error) {
     return error.status();
   }

@@ -84,13 +84,7 @@ std::string lost_messages_warning(const std::string& name) {
 
 void show_backup(const Globals& globals, const BackupArguments& given,
                  const shardbus::Result<BackupInfo>& info) {
-  if (!info) {
-    // Not `fail(status)`, which takes version_mismatch for a node that cannot be reached.
-    const shardbus::Errc code = info.error().code();
-    Exit exit = code == shardbus::Errc::invalid_argument ? Exit::usage : Exit::failed;
-    if (code == shardbus::Errc::unknown_outcome) exit = Exit::unknown_outcome;
-    throw Failure{exit, info.error().message(), info.error()};
-  }
+  if (!info) fail_on_store(info.error());
   Json result = {{"file", id_json(given.file)},       {"format", info->format},
                  {"cluster", id_json(info->cluster)}, {"time_ms", info->time_ms},
                  {"databases", Json::array()},        {"bytes", info->bytes},
@@ -160,6 +154,12 @@ void restore_lost(const Globals& globals, const BackupArguments& given) {
 }
 
 }  // namespace
+
+void fail_on_store(const shardbus::Status& error) {
+  Exit exit = error.code() == shardbus::Errc::invalid_argument ? Exit::usage : Exit::failed;
+  if (error.code() == shardbus::Errc::unknown_outcome) exit = Exit::unknown_outcome;
+  throw Failure{exit, error.message(), error};
+}
 
 void add_backup_commands(CLI::App& store, const Globals& globals) {
   auto out = std::make_shared<BackupArguments>();

@@ -6,6 +6,9 @@
 
 namespace shardbusctl {
 
+// Unlike `fail`, it does not take the database for a node.
+[[noreturn]] void fail_on_store(const shardbus::Status& error);
+
 void add_backup_commands(CLI::App& store, const Globals& globals);
 
 }  // namespace shardbusctl

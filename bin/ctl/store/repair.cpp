@@ -5,6 +5,7 @@
 #include <shardbus/store_repair.hpp>
 
 #include "ctl/operate.hpp"
+#include "ctl/store/backup.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -28,10 +29,12 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
                                  "Go on with a server that nodes refuse because it lacks commits.");
   accept.add_option("--store", given->store.url, "That one server.")->required()->type_name("URL");
   accept.callback([&globals, given] {
-    const shardbus::Status accepted = shardbus::accept_store_history(given->options(globals));
-    if (!accepted.ok()) fail(accepted);
-    print(globals, {{"accepted", true}}, [](const Json&) {
-      return std::string("accepted; entities continue from the data of this server\n");
+    const auto age = shardbus::accept_store_history(given->options(globals));
+    if (!age) fail_on_store(age.error());
+    print(globals, {{"accepted", true}, {"age_ms", age->count()}}, [&](const Json&) {
+      return "accepted; a node last wrote to this server " + std::to_string(age->count() / 1000) +
+             " s ago\nIf another server has newer data, accept that one now, or the nodes will "
+             "leave it.\n";
     });
   });
 
@@ -42,7 +45,7 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
   add_duration(clear, "--lease-time", given->store.lease_time, "The lease time of the nodes");
   clear.callback([&globals, given] {
     const auto cleared = shardbus::clear_store_leases(given->options(globals), given->cluster);
-    if (!cleared) fail(cleared.error());
+    if (!cleared) fail_on_store(cleared.error());
     print(globals, {{"cleared", *cleared}}, [&](const Json&) {
       return "shortened " + std::to_string(*cleared) + " leases to the lease time\n";
     });

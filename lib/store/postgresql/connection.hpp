@@ -69,6 +69,9 @@ class Connection {
   // Allows each wait to take this much longer than the timeout.
   void set_grace(milliseconds grace) { grace_ = grace; }
   [[nodiscard]] bool connected();
+  [[nodiscard]] std::string host() const {
+    return std::string(PQhost(handle_.get())) + ":" + PQport(handle_.get());
+  }
   void close() { handle_.reset(); }
   // The SQLSTATE of the last statement; empty unless the server refused it.
   [[nodiscard]] const std::string& error_state() const { return state_; }

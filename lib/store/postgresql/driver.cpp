@@ -67,27 +67,29 @@ class ServerSource final : public SessionSource {
   void admit(Hosts::Found& server) {
     using Verdict = History::Verdict;
     Hosts::identify(server);
-    if (server.run == 0) refuse("is from before the upgrade of its schema");
+    if (server.run == 0) refuse(server, "is from before the upgrade of its schema");
     server.connection->require_run(server.run);
     if (history_->is_current(server.run)) return;
     Verdict verdict = examine(server);
     // The run can change on a healthy server, and a commit be acknowledged just after the reading.
     if (verdict == Verdict::commits_missing) verdict = examine(server);
     if (verdict == Verdict::former_primary)
-      refuse("is a former primary, on the earlier timeline " + std::to_string(server.timeline));
-    if (verdict == Verdict::commits_missing) refuse("lacks commits that it has acknowledged");
+      refuse(server, "is a former primary, or has older data");
+    if (verdict == Verdict::commits_missing)
+      refuse(server, "lacks commits that it has acknowledged");
     if (verdict == Verdict::intact || !log_) return;
-    const std::string text =
-        "store=" + options_.location + " timeline=" + std::to_string(server.timeline);
+    const std::string text = "store=" + options_.location + " host=" + server.connection->host() +
+                             " timeline=" + std::to_string(server.timeline);
     if (verdict == Verdict::failed_over) return log_(LogLevel::warn, "store.failed_over", text);
     log_(LogLevel::error, "store.rolled_back",
          text + " reason=acknowledged commits are lost; entities continue from what is stored");
   }
 
-  [[noreturn]] void refuse(const std::string& reason) {
-    const std::string text = "the server at " + options_.location + " " + reason +
-                             "; bring back the current primary, or run `shardbusctl store accept` "
-                             "to go on with this data";
+  [[noreturn]] void refuse(const Hosts::Found& server, const std::string& reason) {
+    const std::string text = options_.location + ": the server at " + server.connection->host() +
+                             " " + reason +
+                             "; bring back the current primary. Only if that is gone for good, run "
+                             "`shardbusctl store accept` on this server";
     if (!refusing_.exchange(true) && log_) log_(LogLevel::error, "store.refused", "reason=" + text);
     fail(Errc::store_unavailable, text);
   }

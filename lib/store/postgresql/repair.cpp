@@ -16,13 +16,18 @@ std::unique_ptr<postgresql::Connection> connect_for_repair(postgresql::Hosts& ho
 
 }  // namespace
 
-void accept_postgresql_history(const DriverOptions& options) {
+milliseconds accept_postgresql_history(const DriverOptions& options) {
   postgresql::Hosts hosts(options);
   if (hosts.size() > 1) {
     fail(Errc::invalid_argument,
          options.location + " names several hosts; give only the one whose data you accept");
   }
-  connect_for_repair(hosts, options)->call("CALL shardbus.accept_history($1)", {});
+  const auto db = connect_for_repair(hosts, options);
+  postgresql::Rows age =
+      db->query("SELECT greatest(0, shardbus.now_ms() - max(time_ms)) FROM shardbus.writers");
+  age.next();
+  db->call("CALL shardbus.accept_history($1)", {});
+  return milliseconds(age.i64(0));
 }
 
 std::uint64_t clear_postgresql_leases(const DriverOptions& options, milliseconds within) {
