@@ -1,5 +1,6 @@
 #include <random>
 
+#include "shardbus/store_backup.hpp"
 #include "shardbus/store_repair.hpp"
 #include "store/databases/routed.hpp"
 #include "store/drivers.hpp"
@@ -157,5 +158,15 @@ Result<std::uint64_t> clear_store_leases(const StoreOptions& options, const std:
     return error.status();
   }
 }
+
+#ifndef SHARDBUS_WITH_POSTGRESQL
+Result<BackupInfo> restore_database(const std::string& /*path*/, const StoreOptions& /*options*/,
+                                    const LostDatabase& /*lost*/, const std::string& /*cluster*/,
+                                    const BackupProgress& /*progress*/) {
+  return Status(Errc::invalid_argument,
+                "several databases need the PostgreSQL driver; rebuild shardbus with "
+                "-D SHARDBUS_WITH_POSTGRESQL=ON");
+}
+#endif
 
 }  // namespace shardbus

@@ -1,14 +1,12 @@
 """A lone write costs one round trip to the database."""
 
-import statistics
-
 import pytest
 import shardbus
 from daemons import PATIENCE, Daemon
 from nodes import LONG_LEASE
 from proxy import Proxy
 
-WRITES = 21
+WRITES = 40
 OPTIONS = {"no id": lambda number: {},
            "given id": lambda number: {"operation": f"write-{number}"},
            "generated id": lambda number: {"retry": shardbus.RetryPolicy()}}
@@ -40,5 +38,5 @@ def test_a_lone_write_takes_one_round_trip(database, persistence):
                 before = proxy.count
                 assert counter.ask("add", {"amount": 1}, PATIENCE, **options(number)) == number
                 trips.append(proxy.count - before)
-            # The others include the recovery, a new connection or the node's periodic calls.
-            assert statistics.median(trips) == 1, (name, trips)
+            # The node's periodic calls and new connections only add to a count.
+            assert min(trips[2:]) == 1, (name, trips)

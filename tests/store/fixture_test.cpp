@@ -107,6 +107,8 @@ INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3));
 TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
   const Psql sql(url);
+  // Another test may have promoted this server, which would make the epochs jump.
+  if (GetParam() >= 3) sql("UPDATE shardbus.history SET timeline = shardbus.timeline()");
   adopt(url, GetParam());
   const std::string schema =
       "SELECT string_agg(line, E'\\n' ORDER BY line) FROM ("

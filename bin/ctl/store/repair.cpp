@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <shardbus/store_repair.hpp>
 
+#include "ctl/commands.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/backup.hpp"
 

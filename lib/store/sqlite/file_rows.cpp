@@ -163,7 +163,8 @@ class FileRows final : public RowDatabase {
     const std::string& key = shape_of(table).numbers.front();
     const std::string from = " FROM " + shape_of(table).table + " WHERE type = ?";
     const char* sql = keep("DELETE" + from + " AND " + key + " = ? AND id = ?");
-    for (Rows rows = db_.query(keep("SELECT " + key + ", id" + from), {of}); rows.next();) {
+    const char* scan = keep("SELECT " + key + ", id" + from);
+    for (Rows rows = db_.query(scan, {of}); rows.next();) {
       if (unwanted.contains(rows.view(1))) db_.run(sql, {of, rows.i64(0), rows.bytes(1)});
     }
   }
