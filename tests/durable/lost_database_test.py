@@ -121,8 +121,13 @@ def test_a_replacement_at_another_url_stays_in_use_when_the_old_one_returns(node
     several.store("move", "counter", "--to", "third", "--shards", "0-127")
     rows = contents(old)
     old.server.sql(f"ALTER DATABASE {name_of(old)} ALLOW_CONNECTIONS false")
-    several.store("restore", archive, "--database", "third", "--into", without_password(new))
-    old.server.sql(f"ALTER DATABASE {name_of(old)} ALLOW_CONNECTIONS true")
+    restore = ("restore", archive, "--database", "third", "--into", without_password(new))
+    assert "cannot tell" in several.try_store(*restore).stderr
+    # Unlike ALTER DATABASE, this hides it from new connections while the node keeps its own.
+    rename = "UPDATE pg_database SET datname = '{}', datallowconn = true WHERE datname = '{}'"
+    old.server.sql(rename.format("hidden", name_of(old)))
+    several.store(*restore)
+    old.server.sql(rename.format(name_of(old), "hidden"))
     node.daemon.wait_for_log("store.closed")
     check_counters(node, LOW)
     assert contents(old) == rows
