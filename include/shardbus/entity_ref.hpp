@@ -13,6 +13,7 @@
 #include "shardbus/rejected.hpp"
 #include "shardbus/retry.hpp"
 #include "shardbus/task.hpp"
+#include "shardbus/watch.hpp"
 
 namespace shardbus {
 
@@ -151,6 +152,12 @@ class EntityRef {
   detail::FromTemporary<detail::AskAwaiter<R>> ask_async(
       std::string_view method, M&& message, milliseconds timeout = kDefaultAskTimeout) const {
     return {via_, type_, id_, std::string(method), std::string(pack(message)), timeout};
+  }
+
+  // Follows the result of a read-only method: `for (const auto& map : show.watch<Map>("map"))`.
+  template <class R, class M = msgpack::type::nil_t>
+  [[nodiscard]] Watch<R> watch(std::string_view method, const M& message = {}) const {
+    return Watch<R>(RawWatch(via_, {type_, id_, method, pack(message)}));
   }
 
   // The same address, for one operation: the entity handles the first message with this id, and a

@@ -26,6 +26,9 @@ struct ReadCacheOptions {
   std::size_t max_waiters = 65'536;
   // Least timeout of a shared ask, up to a day, so that it outlasts an impatient first caller.
   milliseconds shared_timeout = kDefaultAskTimeout;
+  // Each entry is kept up to date by a watch instead of expiring, so `ttl` does not apply. The
+  // methods must be read-only. An entry is dropped when its watch fails or loses its connection.
+  bool watch = false;
 };
 
 struct ReadCacheStats {
@@ -37,7 +40,7 @@ struct ReadCacheStats {
 };
 
 // Replies are keyed by type, id, method and payload, so use one cache per cluster. It is filled on
-// a miss, never refreshed ahead, and keeps no errors.
+// a miss, refreshed only by the option `watch`, and keeps no errors.
 //
 // Ownership: copies share one cache, which lives as long as a reference or an ask uses it.
 // Threads: any.
