@@ -16,6 +16,7 @@
 #include "ctl/render.hpp"
 #include "ctl/status.hpp"
 #include "ctl/traffic.hpp"
+#include "ctl/watch.hpp"
 #include "ctl/workers/command.hpp"
 
 namespace shardbusctl {
@@ -368,6 +369,7 @@ void add_commands(CLI::App& app, const Globals& globals) {
   add_where(app, globals);
   add_tell(app, globals);
   add_ask(app, globals);
+  add_watch(app, globals);
   add_activate(app, globals);
   add_passivate(app, globals);
   add_inspect(app, globals);

@@ -215,11 +215,14 @@ shardbus::EntityType echo_type() {
 
 shardbus::EntityType counter_type() {
   return shardbus::entity_type<Counter>("counter", {}, shardbus::on<Add>("add"),
-                                        shardbus::on<Get>("get"), shardbus::on<Reset>("reset"));
+                                        shardbus::on<Get>("get").read_only(),
+                                        shardbus::on<Reset>("reset"));
 }
 
 shardbus::EntityType kv_type() {
-  return raw_type<KeyValue>("kv");
+  shardbus::EntityType type = raw_type<KeyValue>("kv");
+  type.methods.push_back({"get", shardbus::MethodAccess::read_only});
+  return type;
 }
 
 shardbus::EntityType durable_counter_type() {

@@ -9,4 +9,4 @@ shardbus_module(api_values SOURCES values/decimal.cpp values/event_kinds.cpp val
 shardbus_module(api_hotkeys SOURCES offline_placement.cpp
   hotkeys/caching_messenger.cpp hotkeys/copies.cpp hotkeys/copy_calls.cpp hotkeys/read_cache.cpp
   hotkeys/relay.cpp hotkeys/reply_store.cpp hotkeys/shared_reads.cpp hotkeys/split_key.cpp
-  hotkeys/spread.cpp hotkeys/spread_plan.cpp hotkeys/spread_view.cpp)
+  hotkeys/spread.cpp hotkeys/spread_plan.cpp hotkeys/spread_view.cpp watch.cpp watch_poller.cpp)

@@ -3,6 +3,7 @@
 #include "api/operation.hpp"
 #include "api/reply_source.hpp"
 #include "shardbus/entity_ref.hpp"
+#include "wire/watch_codec.hpp"
 
 namespace shardbus::detail {
 
@@ -15,6 +16,8 @@ class CancellingMessenger final : public Messenger, public ReplySource {
 
   Status tell(const Outgoing& message) override { return inner_->tell(message); }
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
+    if (message.type == wire::kWatch && message.stop != nullptr)
+      return ask_for_watch(message, timeout, std::move(done));
     inner_->ask(stoppable(message), timeout, std::move(done));
   }
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
@@ -26,6 +29,21 @@ class CancellingMessenger final : public Messenger, public ReplySource {
   [[nodiscard]] std::string reply_source() const override { return reply_source_of(*inner_); }
 
  private:
+  // A watch has a token of its own, for `close`. Either ends it.
+  void ask_for_watch(Outgoing message, milliseconds timeout, ReplyCallback done) {
+    std::stop_source either;
+    const std::stop_token token = either.get_token();
+    auto stop = [either]() mutable { either.request_stop(); };
+    using Link = std::stop_callback<decltype(stop)>;
+    auto links =
+        std::pair(std::make_unique<Link>(stop_, stop), std::make_unique<Link>(*message.stop, stop));
+    message.stop = &token;
+    inner_->ask(message, timeout,
+                [links = std::move(links), done = std::move(done)](const ReplyView& reply) mutable {
+                  done(reply);
+                });
+  }
+
   // The token that was given last wins.
   [[nodiscard]] Outgoing stoppable(Outgoing message) const {
     if (message.stop == nullptr) message.stop = &stop_;

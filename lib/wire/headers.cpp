@@ -37,6 +37,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.from = bytes;
     } else if (key == "$repeat") {
       out.repeat = true;
+    } else if (key == "$read") {
+      out.read = true;
     } else if (key == "$outbox") {
       out.outbox = true;
     } else if (key == "$after") {

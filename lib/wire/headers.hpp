@@ -38,6 +38,7 @@ struct Headers {
   std::optional<Tries> tries;  // none from an outbox that does not count
   std::uint32_t keep_ms = 0;   // no repeat is sent after so long; 0: unknown
   std::pair<std::uint64_t, std::uint64_t> timeline;  // of its outbox; see store::Timeline
+  bool read = false;                                 // it may run only if its method is read-only
 };
 
 // A handler that waits for the message, directly or through the later links.

@@ -136,15 +136,24 @@ void SharedReads::finish(const FlightPtr& flight, const ReplyView& reply) {
   std::unique_lock lock(mutex_);
   if (std::exchange(flight->ended, true)) return;
   const Time now = transport::now();
+  std::shared_ptr<WatchPoller> poller;
   const auto listed = joinable_.find(flight->key);
   if (listed != joinable_.end() && listed->second == flight) {
     joinable_.erase(listed);
-    if (reply.ok() && options_.ttl.count() > 0)
+    if (reply.ok() && options_.watch) {
+      poller = std::make_shared<WatchPoller>(flight->via, flight->message.to(flight->message.id),
+                                             WatchPoller::OnOutage::fail);
+      store_.put(flight->key, reply.payload, kNever,
+                 {poller.get(), [poller](void*) { poller->stop(); }});
+    } else if (reply.ok() && options_.ttl.count() > 0) {
       store_.put(flight->key, reply.payload, now + options_.ttl);
+    }
   }
   waiting_bytes_ -= 2 * flight->key.size();
   std::vector<Waiter> waiters = take_waiters(*flight, kNever);
+  const auto dropped = store_.take_dropped();
   lock.unlock();
+  if (poller) follow(flight->key, poller);
   // The most patient first: it sets the deadline of the next flight.
   for (auto waiter = waiters.rbegin(); !reply.ok() && waiter != waiters.rend(); ++waiter) {
     const bool patient = is_out_of_time(reply.error) && waiter->deadline > flight->deadline;
@@ -154,6 +163,20 @@ void SharedReads::finish(const FlightPtr& flight, const ReplyView& reply) {
       join(flight->key, flight->message.to(flight->message.id), std::move(*waiter));
   }
   answer_all(waiters, reply);
+}
+
+// The watch begins after the stored reply was read, so none of its values is older.
+void SharedReads::follow(const std::string& key, const std::shared_ptr<WatchPoller>& poller) {
+  poller->next([weak = weak_from_this(), key, poller](const ReplyView& got) {
+    const std::shared_ptr<SharedReads> self = weak.lock();
+    if (!self) return;
+    std::unique_lock lock(self->mutex_);
+    const bool kept = self->store_.refresh(key, poller.get(),
+                                           got.ok() ? std::optional(got.payload) : std::nullopt);
+    const auto dropped = self->store_.take_dropped();
+    lock.unlock();
+    if (kept) self->follow(key, poller);
+  });
 }
 
 // Only waiters that give up before the flight does need a timer, and they share it.
@@ -197,8 +220,10 @@ void SharedReads::invalidate(std::string_view type, std::string_view id) {
 
 void SharedReads::forget(std::string_view prefix) {
   std::vector<FlightPtr> detached;  // destroyed after the lock is released
+  std::vector<ReplyStore::Source> dropped;
   const std::lock_guard lock(mutex_);
   store_.erase_prefix(prefix);
+  dropped = store_.take_dropped();
   auto at = joinable_.lower_bound(prefix);
   for (; at != joinable_.end() && at->first.starts_with(prefix); at = joinable_.erase(at)) {
     detached.push_back(std::move(at->second));

@@ -9,6 +9,7 @@
 
 #include "api/hotkeys/relay.hpp"
 #include "api/hotkeys/reply_store.hpp"
+#include "api/watch_poller.hpp"
 #include "shardbus/read_cache.hpp"
 
 namespace shardbus::detail {
@@ -48,6 +49,7 @@ class SharedReads : public std::enable_shared_from_this<SharedReads> {
 
   void join(const std::string& key, const Outgoing& message, Waiter waiter);
   void finish(const FlightPtr& flight, const ReplyView& reply);
+  void follow(const std::string& key, const std::shared_ptr<WatchPoller>& poller);
   void watch_deadlines(const FlightPtr& flight);
   void expire(const FlightPtr& flight, Time timer);
   void forget(std::string_view prefix);

@@ -23,9 +23,10 @@ struct Call;
 
 // Who asked: a session of the front door, or a callback of this process.
 struct AskOrigin {
-  std::uint64_t session = 0;                 // front session number; 0: none
-  std::string opaque;                        // its correlation, raw
-  bool admin = false;                        // about the node itself: no traffic of entities
+  std::uint64_t session = 0;  // front session number; 0: none
+  std::string opaque;         // its correlation, raw
+  bool admin = false;         // about the node itself: no traffic of entities
+  bool watches = false;       // its callback waits for a change, which a stop need not do
   core::ReplyWindow::Class reply_class = 0;  // of a session's ask
   ReplyCallback callback;
   Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
@@ -40,6 +41,7 @@ struct AskOrigin {
     callback = std::move(done);
     session = 0;
     call = nullptr;
+    watches = false;
   }
 };
 

@@ -58,7 +58,8 @@ class AskTable {
   // Whether somebody in this process waits for a reply.
   [[nodiscard]] bool asks_itself() const {
     return asks_.any([this](const Asks::Ask& ask) {
-      return ask.origin.callback && (ask.origin.call == nullptr || ask.target == context_.self());
+      return ask.origin.callback && !ask.origin.watches &&
+             (ask.origin.call == nullptr || ask.target == context_.self());
     });
   }
   [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }

@@ -63,6 +63,9 @@ DataStatus DataInspector::status() {
   gauges.add("held_messages", parts_.held.size(), config.buffered_messages, most.messages);
   gauges.add("held_bytes", parts_.held.bytes(), config.buffered_bytes, most.bytes);
   gauges.add("parked_bytes", parts_.context.parked_bytes, config.buffered_bytes, most.bytes);
+  gauges.add("watchers", parts_.watchers.waiters(), FeedTable::kWaitersMax);
+  gauges.add("watcher_bytes", parts_.watchers.bytes(), FeedTable::kBytesMax);
+  gauges.add("watched_bytes", parts_.watched.bytes(), FeedTable::kBytesMax);
   add_entity_counters(status);
   if (parts_.storage) parts_.storage->add_counters(status.counters);
   status.counters["pending_asks"] = parts_.asks.slots().size();

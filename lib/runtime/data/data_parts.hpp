@@ -6,6 +6,7 @@
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/storage.hpp"
+#include "runtime/watch/watched_entities.hpp"
 
 namespace shardbus::runtime {
 
@@ -30,7 +31,9 @@ struct DataParts {
   PartitionOwner partition_owner{context, routing, entities, partition_routes, node};
   Topology topology{context, catalog,         routing,
                     router,  partition_owner, [this](NodeKey peer) { peers.close(peer); }};
-  FrontDoor front{context, catalog, routing, router, remote};
+  WatchedEntities watched{context, routing, router};
+  WatchHub watchers{context, routing, router};
+  FrontDoor front{context, catalog, routing, router, remote, watchers};
   PeerDoor peers{context, routing, router, topology};
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};

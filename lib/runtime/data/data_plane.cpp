@@ -34,6 +34,9 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   parts_.links.set_events(parts_.topology);
   parts_.entities.table.set_backends(parts_.local, parts_.remote);
   parts_.regions.set_sender(parts_.router);
+  parts_.entities.admission.set_watches(parts_.watched);
+  parts_.router.set_watches(
+      [this](std::uint64_t slot, const wire::Message& ask) { parts_.watchers.on_ask(slot, ask); });
   if (!parts_.context.config.store.custom && !parts_.context.config.remember.custom) return;
   parts_.storage = std::make_unique<Storage>(*this);
 }
@@ -71,7 +74,7 @@ void DataPlane::end() {
   parts_.peers.review();
   parts_.links.flush();
   parts_.sessions.flush();
-  more_ = budget == 0;
+  more_ = budget == 0 || parts_.watched.has_work() || parts_.watchers.has_work();
 }
 
 void DataPlane::run(std::size_t& budget) {
@@ -81,6 +84,11 @@ void DataPlane::run(std::size_t& budget) {
     parts_.front.withdrawals().flush();
     parts_.asks.run_deferred(budget);
     parts_.entities.scheduler.run(budget);
+    if (parts_.watched.has_work() || parts_.watchers.has_work()) [[unlikely]] {
+      parts_.watched.step();
+      parts_.watchers.step();
+      if (budget > 0) --budget;
+    }
     for (const CallCycles::Tell& probe : std::exchange(parts_.entities.cycles.outbox(), {})) {
       // A probe takes no room in a mailbox, and may be what lets a full one go on.
       const Raised accepted(parts_.context.accepted);
@@ -103,6 +111,8 @@ void DataPlane::tick() {
     next_claim_ = parts_.context.now + std::max(kSingletonCheck, shards * kClaimPause);
   }
   parts_.remote.tick();
+  parts_.watched.tick();
+  parts_.watchers.tick();
   parts_.asks.tick();
   parts_.topology.part_from_departed();
   parts_.router.tick();
@@ -118,7 +128,8 @@ Time DataPlane::next_deadline() {
        parts_.entities.table.next_sweep(), parts_.entities.moves.next_deadline(),
        parts_.regions.next_deadline(), parts_.entities.activations.next_idle(),
        parts_.remote.next_deadline(), parts_.links.next_deadline(), parts_.front.next_deadline(),
-       parts_.peers.next_deadline(), repartitions() ? parts_.context.now : kNever,
+       parts_.peers.next_deadline(), parts_.watched.next_deadline(),
+       parts_.watchers.next_deadline(), repartitions() ? parts_.context.now : kNever,
        has_singletons_ ? parts_.context.now + kSingletonCheck : kNever});
   const Time stored =
       parts_.storage ? std::min(parts_.storage->next_deadline(), std::max(next_claim_, next_tick_))
@@ -215,6 +226,8 @@ void DataPlane::abandon(Errc code, std::string_view text) {
   parts_.partition_owner.abandon();
   if (parts_.storage) parts_.storage->abandon(text);
   parts_.front.dispatch().abandon();
+  parts_.watched.close();
+  parts_.watchers.close();
   parts_.held.drop_held_tells(code);
   parts_.asks.abandon(code, text);
 }

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "runtime/routing/audit_trail.hpp"
+#include "wire/cursor.hpp"
 #include "wire/headers.hpp"
+#include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -24,6 +26,32 @@ bool has_node_headers(const wire::Message& message) {
 bool is_operators(const FrontSession& session, const wire::Message& message) {
   return (message.type == access::kNodeType || message.method == kPassivateMethod) &&
          (session.rights == nullptr || session.rights->monitor);
+}
+
+// Every `type` in the payload counts, so it does not matter which of two the query would use.
+std::string query_denial(const access::Rights& rights, std::string_view payload) {
+  wire::Cursor in(payload);
+  bool named = false;
+  for (std::uint32_t pairs = in.map(); pairs > 0 && in.ok(); --pairs) {
+    const std::string_view key = wire::Cursor(in.raw()).bytes(wire::kTextBytesMax);
+    const std::string_view type = wire::Cursor(in.raw()).text(wire::kTypeBytesMax);
+    if (key != "type") continue;
+    if (!rights.may_query(type))
+      return "may not query " + std::string(type) + "; add it to `query` in the access file";
+    named = true;
+  }
+  return (named && in.ok()) || rights.admin ? "" : "may not query without naming a type";
+}
+
+// Empty if the rights allow the message. A watch and a query name their subject in the payload.
+std::string denial(const access::Rights& rights, const wire::Message& message) {
+  if (message.type == access::kNodeType &&
+      (message.method == "query" || message.method == "stored_ids"))
+    return query_denial(rights, message.payload);
+  wire::WatchRequest call{message.type, message.method, {}};
+  if (message.type == wire::kWatch)
+    call = wire::parse_watch_request(message.payload).value_or(call);
+  return rights.may_send(call.type, call.method) ? "" : access::why_denied(call.type, call.method);
 }
 
 }  // namespace
@@ -110,8 +138,8 @@ std::string FrontAccess::refuse_host(const access::Rights& rights, const std::st
 
 bool FrontAccess::check(FrontSession& session, const wire::Message& message) {
   if (const access::Rights* const rights = session.rights.get()) {
-    if (!rights->may_send(message.type, message.method)) {
-      deny(session, message, access::why_denied(message.type, message.method));
+    if (const std::string why = denial(*rights, message); !why.empty()) {
+      deny(session, message, why);
       return false;
     }
     if (!rights->admin && has_node_headers(message)) {

@@ -169,6 +169,8 @@ void FrontDispatch::dispatch_ask(FrontSession& session, wire::Message& message,
   const Time deadline = context_.now + std::min(left, kLongestAsk);
   message.time_left_ms =
       static_cast<std::uint32_t>(left.count());  // the default too, for the owner
+  if (message.type == wire::kWatch) [[unlikely]]
+    return watchers_.on_ask(session, message);
   const ClientAsk ask{session.number, message.correlation.opaque, class_of(message)};
   ++session.in_flight;
   session.replies.on_ask(ask.reply_class);

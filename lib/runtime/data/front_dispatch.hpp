@@ -11,20 +11,22 @@
 #include "runtime/backends/remote_backend.hpp"
 #include "runtime/routing/pressure_gauge.hpp"
 #include "runtime/routing/router.hpp"
+#include "runtime/watch/watch_hub.hpp"
 
 namespace shardbus::runtime {
 
 class FrontDispatch {
  public:
   FrontDispatch(DataContext& context, const RoutingParts& parts, Router& router,
-                RemoteBackend& remote)
+                RemoteBackend& remote, WatchHub& watchers)
       : context_(context),
         links_(parts.links),
         sessions_(parts.sessions),
         asks_(parts.asks),
         gauge_(parts.gauge),
         router_(router),
-        remote_(remote) {}
+        remote_(remote),
+        watchers_(watchers) {}
 
   // A tell or an ask within the session's credit.
   void on_message(FrontSession& session, wire::Envelope& envelope);
@@ -70,6 +72,7 @@ class FrontDispatch {
   PressureGauge& gauge_;
   Router& router_;
   RemoteBackend& remote_;
+  WatchHub& watchers_;
   wire::Moved moved_;            // what to tell the sender of the message that is being dispatched
   std::size_t gated_bytes_ = 0;  // of messages that wait for a commit
   std::set<std::uint64_t> waiting_, pressed_;  // numbers of sessions, which may have ended

@@ -483,6 +483,7 @@ void FrontDoor::send_now(std::uint32_t connection, bool delimited, const std::st
 void FrontDoor::say_goodbye() {
   leaving_ = true;
   sessions_.begin_goodbye();
+  watchers_.wake_sessions();
   last_message_ = context_.now;
   for (auto& [number, session] : sessions_.all()) {
     if (session->implicit) continue;
@@ -544,6 +545,7 @@ void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
   }
   for (const auto& [number, why] : ended) dismiss(number, why, Errc::not_authorised);
   access_.forget_removed_clients();
+  watchers_.wake_sessions();
 }
 
 bool FrontDoor::parted() const {

@@ -22,7 +22,7 @@ namespace shardbus::runtime {
 class FrontDoor {
  public:
   FrontDoor(DataContext& context, Catalog& catalog, const RoutingParts& parts, Router& router,
-            RemoteBackend& remote)
+            RemoteBackend& remote, WatchHub& watchers)
       : context_(context),
         catalog_(catalog),
         links_(parts.links),
@@ -32,8 +32,9 @@ class FrontDoor {
         gauge_(parts.gauge),
         router_(router),
         remote_(remote),
+        watchers_(watchers),
         access_(context, parts.sessions),
-        dispatch_(context, parts, router, remote) {}
+        dispatch_(context, parts, router, remote, watchers) {}
 
   // --- events of the transport ---
   void on_frame(std::uint32_t connection, bool delimited, std::string_view frame);
@@ -96,9 +97,10 @@ class FrontDoor {
   PressureGauge& gauge_;
   Router& router_;
   RemoteBackend& remote_;
+  WatchHub& watchers_;
   FrontAccess access_;
   FrontDispatch dispatch_;
-  Withdrawals withdrawals_{context_, sessions_, asks_, router_};
+  Withdrawals withdrawals_{context_, sessions_, asks_, router_, watchers_};
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
   bool leaving_ = false;

@@ -8,6 +8,7 @@ namespace shardbus::runtime {
 bool Withdrawals::note(FrontSession& session, const wire::Envelope& withdraw) {
   wire::Withdraw ask;
   if (wire::decode(withdraw, ask) != Errc::ok) return false;
+  if (ask.type == wire::kWatch) watchers_.withdraw(session, ask.correlation.opaque, ask.id);
   session.uncommitted.erase(std::string(ask.correlation.opaque));
   of_sessions_[session.number].emplace(ask.correlation.opaque, Target{ask.type, ask.id});
   if (++noted_ == wire::kCancelledSlotsMax) flush_all();
@@ -53,7 +54,7 @@ void Withdrawals::flush_all() {
     end(slot, wanted.at(origin.session).at(origin.opaque));
   }
   // An older owner would hand the message to the entity.
-  if (context_.fingerprints == FingerprintBy::bytes) sent_.clear();
+  if (context_.has_older_member()) sent_.clear();
   const Raised accepted(context_.accepted);  // it may be what empties a full mailbox
   for (auto& [target, slots] : std::exchange(sent_, {})) {
     std::string payload;

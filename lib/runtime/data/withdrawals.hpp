@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/routing/router.hpp"
+#include "runtime/watch/watch_hub.hpp"
 #include "wire/calls_codec.hpp"
 
 namespace shardbus::runtime {
@@ -10,8 +11,9 @@ namespace shardbus::runtime {
 // mailbox is searched once.
 class Withdrawals {
  public:
-  Withdrawals(DataContext& context, Sessions& sessions, AskTable& asks, Router& router)
-      : context_(context), sessions_(sessions), asks_(asks), router_(router) {}
+  Withdrawals(DataContext& context, Sessions& sessions, AskTable& asks, Router& router,
+              WatchHub& watchers)
+      : context_(context), sessions_(sessions), asks_(asks), router_(router), watchers_(watchers) {}
 
   // False: it is malformed.
   bool note(FrontSession& session, const wire::Envelope& withdraw);
@@ -33,6 +35,7 @@ class Withdrawals {
   Sessions& sessions_;
   AskTable& asks_;
   Router& router_;
+  WatchHub& watchers_;
   std::size_t noted_ = 0;
   std::map<std::uint64_t, ByCorrelation> of_sessions_;
   std::map<Target, std::vector<std::uint64_t>> sent_;  // slots

@@ -55,6 +55,7 @@ void Leases::on_released(DurableShard& shard) {
   shard.releasing = false;
   shard.sent = nullptr;
   shard.entities.output.queue.on_lease_ended();
+  if (shard.entities.watched != nullptr) shard.entities.watched->on_lost(shard.entities);
   if (shard.entities.active > 0)
     entities_.moves.interrupt(shard.entities, "the shard's lease ended");
   for (const auto& [id, late] : std::exchange(shard.late_replies, {}))

@@ -32,6 +32,11 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.overlaps = std::ranges::any_of(kind.behaviour.methods, [](const MethodOptions& method) {
     return method.access != MethodAccess::exclusive;
   });
+  kind.has_special_methods =
+      std::ranges::any_of(kind.behaviour.methods, [&](const MethodOptions& method) {
+        return method.access != MethodAccess::read_only || method.waits || method.batch > 0 ||
+               method.coalesce || method.cancellable || options.max_concurrency > 0;
+      });
   const bool segmented = options.eviction == Eviction::segmented_lru;
   kind.usage.protect_up_to(segmented ? std::size_t{options.max_active} * 4 / 5 : 0);
   std::erase(idling_, &kind);
@@ -68,6 +73,11 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   if (shard.mode == EntityShard::Mode::arriving) return;
   const bool stays = reason && *reason != StopReason::moved;
   const bool failed = reason == StopReason::failed;
+  if (shard.watched != nullptr) {
+    const bool lost_state = shard.kind.durable == nullptr && (failed || !reason);
+    shard.watched->on_event(shard, cell.id(),
+                            lost_state ? WatchPort::Event::wrote : WatchPort::Event::stopped);
+  }
   note(shard, cell,
        stays && !failed ? RememberPort::Step::passivated : RememberPort::Step::interrupted);
   const bool rolled_back = failed && shard.kind.durable != nullptr && !cell.life.has_failed();

@@ -4,6 +4,7 @@
 #include "runtime/entity/cancellation.hpp"
 #include "wire/calls_codec.hpp"
 #include "wire/outgoing.hpp"
+#include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -23,7 +24,7 @@ constexpr std::string_view kBacklogFull =
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
   if (!shard.direct || shard.strict || !wire::are_plain(message.headers) ||
-      !shard.kind.behaviour.methods.empty() || message.method.starts_with('$')) {
+      shard.kind.has_special_methods || message.method.starts_with('$')) {
     return deliver_any(shard, sender, message, deadline);
   }
   Cell* const cell = shard.cells.find(message.id);
@@ -157,6 +158,10 @@ bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message
 bool Admission::classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
   if (message.method == wire::kCancelMethod && message.kind == wire::Kind::tell) {
     cancel_asks(table_, shard, message, context_.now);
+    return false;
+  }
+  if (message.method == wire::kWatch) {
+    watches_->on_ask(shard, message);
     return false;
   }
   traits = traits_of(shard.kind, message);

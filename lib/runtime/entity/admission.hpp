@@ -22,6 +22,8 @@ class Admission {
         traffic_(traffic),
         tracer_(tracer) {}
 
+  void set_watches(WatchPort& watches) { watches_ = &watches; }
+
   void deliver(EntityShard& shard, std::uint64_t sender, const wire::Message& message,
                Time deadline);
   // For a message that was accepted before its shard came here. It never runs during this call.
@@ -61,6 +63,7 @@ class Admission {
   CallCycles& cycles_;
   TrafficMeter& traffic_;
   Tracer& tracer_;
+  WatchPort* watches_ = nullptr;
 };
 
 }  // namespace shardbus::runtime

@@ -38,6 +38,7 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
     // A retry policy gives every ask an id, and a read may safely run again.
     traits.has_operation = headers.operation && !traits.coalesce;
     traits.outbox = headers.outbox;
+    traits.not_a_read = headers.read && traits.access != MethodAccess::read_only;
     traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 0;
     traits.prime_suspect = traits.suspect && headers.tries->deaths > 1;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
@@ -47,7 +48,7 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
                     std::ranges::count(wire::parse_chain(headers.chain), kind.info->name,
                                        &wire::ChainLink::type) > 0;
   }
-  traits.special = traits.waits || traits.coalesce || traits.cancellable ||
+  traits.special = traits.waits || traits.not_a_read || traits.coalesce || traits.cancellable ||
                    kind.options().max_concurrency > 0 || traits.has_operation || traits.traced ||
                    traits.kind != LetterTraits::Kind::message;
   return traits;

@@ -22,6 +22,7 @@
 #include "runtime/entity/meters.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
+#include "runtime/entity/watch_port.hpp"
 
 namespace shardbus::runtime {
 
@@ -96,7 +97,8 @@ struct EntityKind {
   bool was_stored = false;      // either has ever been
   bool starts_in_turn = false;  // a plain inline call cannot activate an entity
   bool passivates = false;
-  bool overlaps = false;                             // has methods that are not exclusive
+  bool has_special_methods = false;  // with an option that a plain inline call would ignore
+  bool overlaps = false;             // has methods that are not exclusive
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
@@ -168,6 +170,7 @@ struct EntityShard {
   Backend* backend = nullptr;  // null while the shard is not on this node
   Backlog* backlog = nullptr;
   DurableShard* durable = nullptr;  // once it has needed a lease
+  WatchPort* watched = nullptr;     // while any of its entities may be
   EntityShard* next = nullptr;
   LinkedQueue<Work> ready;
   std::shared_ptr<EntityMessenger> gate;

@@ -27,6 +27,17 @@ bool is_repeat(Work& work, const Letter& letter) {
   return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
+[[gnu::cold, gnu::noinline]] void tell_watches(EntityShard& shard, const wire::Message& message) {
+  const bool reads = traits_of(shard.kind, message).access == MethodAccess::read_only;
+  shard.watched->on_event(shard, message.id,
+                          reads ? WatchPort::Event::read : WatchPort::Event::wrote);
+}
+
+[[gnu::cold]] std::string not_read_only(const EntityShard& shard, const Letter& letter) {
+  return "the method " + std::string(letter.message().method) + " of " + shard.kind.info->name +
+         " is not read-only, or does not exist; declare it read-only to watch it or to GET it";
+}
+
 }  // namespace
 
 [[gnu::noinline]] void Scheduler::call_timed(EntityShard& shard, Cell& cell, std::uint64_t sender,
@@ -41,6 +52,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
                             const wire::Message& message) {
   if (cell.phase() != core::Phase::active) activations_.begin(shard, cell, core::Phase::active);
   if (shard.kind.passivates) use(shard, cell);
+  if (shard.watched != nullptr) tell_watches(shard, message);
   HandlerEnvironment& environment = *shard.environment;
   environment.context.serve(cell.id(), sender);
   environment.message = &message;
@@ -268,7 +280,7 @@ bool Scheduler::begin(Work& work, Letter& letter) {
 // Whether `take` would end it, so that it is no reason to activate the entity.
 bool Scheduler::is_moot(Work& work, const Letter& letter) {
   const std::uint64_t tick = letter.progress.tick;
-  return letter.expired(context_.recent()) ||
+  return letter.expired(context_.recent()) || letter.traits.not_a_read ||
          (tick != 0 && !activations_.timers().is_fired(tick)) || is_repeat(work, letter);
 }
 
@@ -277,6 +289,10 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
   std::unique_ptr<Letter> taken = work.mailbox.take(letter);
   if (letter.expired(context_.recent())) {
     turns_.drop_expired(std::move(taken));
+    return false;
+  }
+  if (letter.traits.not_a_read) [[unlikely]] {
+    turns_.refuse(std::move(taken), Errc::invalid_argument, not_read_only(*work.shard, letter));
     return false;
   }
   const std::uint64_t tick = letter.progress.tick;

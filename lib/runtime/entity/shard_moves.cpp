@@ -160,6 +160,7 @@ void ShardMoves::serve_again(EntityShard& shard) {
 StoppedShard ShardMoves::vacate(EntityShard& shard) {
   const TypeInfo& type = *shard.kind.info;
   StoppedShard stopped{&type, shard.id};
+  if (shard.watched != nullptr) shard.watched->on_lost(shard);
   const ShardRecords records{parts_.activations.timers().take_shard(shard.key(), context_.recent()),
                              shard.kind.history->take(shard.id)};
   for (std::string& chunk : wire::encode_records(records)) {
@@ -334,6 +335,7 @@ void ShardMoves::lose_saved(EntityShard& shard) {
 
 void ShardMoves::drop(EntityShard& shard, bool fenced) {
   const Raised queue_only(context_.in_user_code);
+  if (shard.watched != nullptr) shard.watched->on_lost(shard);
   if (shard.local()) cancel_unstarted(shard);
   if (shard.kind.remember != nullptr) shard.kind.remember->set_owned(shard, false);
   if (!fenced) release_dormant(shard);

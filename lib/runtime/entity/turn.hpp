@@ -35,7 +35,8 @@ struct LetterTraits {
   bool traced = false;
   bool coalesce = false;
   bool cancellable = false;
-  bool nested = false;  // a handler of its own type waits for it, under max_concurrency
+  bool not_a_read = false;  // although its caller allows only that
+  bool nested = false;      // a handler of its own type waits for it, under max_concurrency
   std::uint16_t batch = 0;
 };
 

@@ -4,6 +4,18 @@
 #include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+WatchPort::Event watched_event(const Turn& turn, const TurnResult& result) {
+  using Event = WatchPort::Event;
+  if (turn.kind == Turn::Kind::deactivate)
+    return result.changes.alters_entity() ? Event::wrote_while_stopping : Event::stopped;
+  const bool writes = turn.kind == Turn::Kind::invoke &&
+                      (turn.access != MethodAccess::read_only || result.changes.alters_entity());
+  return writes ? Event::wrote : Event::read;
+}
+
+}  // namespace
 
 std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) {
   EntityShard& shard = *work.shard;
@@ -72,6 +84,8 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   result.effects.clear();
   if (!result.outcome) return;
   close(work, turn);
+  if (turn.shard->watched != nullptr && has_run(*result.outcome))
+    turn.shard->watched->on_event(*turn.shard, turn.cell->id(), watched_event(turn, result));
   if (turn.durable && has_run(*result.outcome)) parts_.table.durable()->commit(turn, result);
   if (turn.keeps && turn.kind == Turn::Kind::activate) {
     loaded(work, *result.outcome, result.error);

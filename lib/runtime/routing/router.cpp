@@ -7,6 +7,7 @@
 #include "core/delivery/refusals.hpp"
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/headers.hpp"
+#include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -60,6 +61,8 @@ void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline
   Errc outcome = Errc::ok;
   if (message.type.starts_with('$')) {
     outcome = route_admin(message, slot);
+  } else if (context_.has_older_member() && wire::parse_headers(message.headers).read) {
+    return asks_.refuse(context_.self(), slot, Errc::version_mismatch, kNeedsWatches);
   } else if (Type* type = shards_.find_type(message.type)) {
     const std::optional<ShardId> id = type->info->find_shard(message.id);
     if (!id) return asks_.refuse(context_.self(), slot, Errc::invalid_argument, core::kNoShard);
@@ -347,6 +350,11 @@ void Router::on_moved(const wire::Moved& moved) {
 
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
   if (message.type == kDelayType) return Errc::ok;
+  if (message.type == wire::kWatch) {
+    asks_.slots().at(slot).origin.watches = true;
+    watches_(slot, message);
+    return Errc::ok;
+  }
   if (message.type != access::kNodeType) return Errc::no_such_type;
   if (access::is_audited(message.method))
     audit_request(context_, sessions_, message, asks_.slots().at(slot).origin);

@@ -37,6 +37,10 @@ class Router final : public LocalSender {
         trails_(parts.asks),
         foreign_(context, parts.shards, parts.links) {}
 
+  // Takes this process's asks to `$watch`, with their slots.
+  using Watches = std::function<void(std::uint64_t, const wire::Message&)>;
+  void set_watches(Watches watches) { watches_ = std::move(watches); }
+
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
   Errc submit_tell(wire::Message& message, std::uint64_t client = 0);
@@ -97,6 +101,7 @@ class Router final : public LocalSender {
   Regions& regions_;
   AskTrails trails_;
   ForeignRoutes foreign_;
+  Watches watches_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

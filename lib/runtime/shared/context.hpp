@@ -31,6 +31,8 @@ inline const std::atomic<Time> kNoPulse{};
 inline const std::atomic<bool> kNoMemoryLimit{false};
 inline constexpr std::string_view kMemoryFull =
     "a node is at its memory limit; retry later, or raise max_memory_bytes";
+inline constexpr std::string_view kNeedsWatches =
+    "a member of the cluster is older than 0.3.0; upgrade all nodes to watch or to read by GET";
 
 struct DataConfig {
   NodeInfo self;
@@ -226,6 +228,8 @@ struct DataContext {
         strict_right(std::make_shared<StrictRight>(config.clock)),
         random(config.seed) {}
   [[nodiscard]] NodeKey self() const { return config.self.key; }
+  // One from before 0.3.0.
+  [[nodiscard]] bool has_older_member() const { return fingerprints == FingerprintBy::bytes; }
   [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
   // Unlike `now`, this advances during a slow inline handler.
   [[nodiscard]] Time recent() const { return std::max(now, pulse()); }
