@@ -8,6 +8,7 @@
 #include "shardbus/entity_ref.hpp"
 #include "shardbus/export.hpp"
 #include "shardbus/options.hpp"
+#include "shardbus/query.hpp"
 
 namespace shardbus {
 
@@ -29,6 +30,10 @@ class SHARDBUS_EXPORT Client {
 
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
+  // The stored views of a durable type. Nothing is sent before the first row is read.
+  [[nodiscard]] ViewRows query(std::string type, ViewQuery which = {}) const {
+    return {messenger(), std::move(type), std::move(which)};
+  }
   // Queries and events of the cluster; `timeout` applies to each request.
   [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
     return ClusterControl(messenger(), timeout);

@@ -26,6 +26,7 @@
 #include "shardbus/typed/event_kinds.hpp"
 #include "shardbus/typed/hooks.hpp"
 #include "shardbus/typed/state.hpp"
+#include "shardbus/typed/view.hpp"
 #include "shardbus/values/patcher.hpp"
 
 namespace shardbus {
@@ -60,6 +61,8 @@ class SHARDBUS_EXPORT Entity {
   virtual detail::SavedAs save_as_patch(std::string& /*out*/) {
     return detail::SavedAs::unsupported;
   }
+  // With TypeOptions::view: the entity's view as a packed map, or a packed nil if it has none.
+  virtual std::string packed_view() { return std::string(pack_nothing()); }
 };
 
 struct EntityType {
@@ -152,6 +155,10 @@ class TypedEntity : public Entity {
   void label_emitted_event(EmittedType type, std::string& event) override {
     if constexpr (HasStoredEvent<T>) probed_event_kinds<T>().label(type, event, type_->strict);
   }
+  std::string packed_view() override {
+    if constexpr (HasView<T>) return std::string(pack(object().view()));
+    return Entity::packed_view();
+  }
 
  protected:
   [[nodiscard]] const T& object() const { return entity_; }
@@ -231,6 +238,11 @@ template <class T, class... M>
 EntityType entity_type(std::string name, TypeOptions options, Method<M>... methods) {
   EntityType type{std::move(name), std::move(options), {}};
   detail::describe_storage<T>(type);
+  if (type.options.view && !detail::HasView<T>) {
+    type.refusal = {Errc::invalid_argument,
+                    "TypeOptions::view is set; add a public `view() const` that returns a struct "
+                    "with MSGPACK_DEFINE_MAP, or an optional one"};
+  }
   auto shared = std::make_shared<const detail::TypedBehaviour<T>>(detail::TypedBehaviour<T>{
       {detail::bind_method<T>(methods)...}, type.saves, type.options.strict_state});
   type.create = [shared](const Context& context) -> std::unique_ptr<Entity> {

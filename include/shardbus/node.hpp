@@ -10,6 +10,7 @@
 #include "shardbus/export.hpp"
 #include "shardbus/function.hpp"
 #include "shardbus/options.hpp"
+#include "shardbus/query.hpp"
 
 namespace shardbus {
 
@@ -51,6 +52,10 @@ class SHARDBUS_EXPORT Node {
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
   // The untyped calls.
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
+  // The stored views of a durable type. Nothing is sent before the first row is read.
+  [[nodiscard]] ViewRows query(std::string type, ViewQuery which = {}) const {
+    return {messenger(), std::move(type), std::move(which)};
+  }
   // Queries and events of the cluster; `timeout` applies to each request.
   [[nodiscard]] ClusterControl control(milliseconds timeout = kDefaultAskTimeout) const {
     return ClusterControl(messenger(), timeout);

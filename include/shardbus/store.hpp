@@ -88,6 +88,14 @@ class SHARDBUS_EXPORT Store {
   // Another node has seen this one, so servers on an earlier one, or without its commit, are
   // refused.
   virtual void require_timeline(const store::Timeline& /*seen*/) {}
+
+  // Sees every commit that was acknowledged before the call, and delays no commit or renewal.
+  // The default fails with invalid_argument.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
+  virtual void scan(store::Scan range, Done<store::ScanPage> done) {
+    (void)range;
+    done(Status(Errc::invalid_argument, "this store cannot list views or entities"));
+  }
 };
 
 enum class StoreAccess : std::uint8_t {

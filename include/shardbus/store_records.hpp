@@ -154,6 +154,7 @@ struct EntityWrite {
   std::vector<std::string> remove_reminders{};
   std::vector<Reminder> reminders{};  // distinct; each replaces one with its name
   std::vector<DeadLetter> dead_letters{};
+  std::optional<std::string> view{};  // a JSON object replaces the stored one; empty removes it
 };
 
 // All of it is applied, or none. Without writes, it only checks the fence.
@@ -198,6 +199,7 @@ struct StoredEntity {
   std::vector<OutboxMessage> outbox{};  // in order
   std::vector<Reminder> reminders{};
   std::vector<std::string> operations{};  // ids; kLoadedOperationsMax of them if there are more
+  std::string view{};                     // empty: none
 };
 
 struct OperationKey {
@@ -213,6 +215,23 @@ struct DueQuery {
   std::int64_t until_ms = 0;
   std::optional<std::string> after{};  // ids come in byte order
   std::uint32_t limit = 1000;
+};
+
+// Asks for the views of a type, or for the ids of its entities that have a state or events.
+struct Scan {
+  std::string type;
+  bool views = true;
+  std::string from{};          // the lowest id wanted; ids come in byte order
+  std::uint32_t limit = 1000;  // rows to examine in each database; at least 1
+};
+
+struct ScanPage {
+  struct Entry {
+    std::string id;
+    std::string view{};
+  };
+  std::vector<Entry> entries{};  // may be few or none although more follow
+  std::string next{};            // `from` for the next page; empty: this is the last
 };
 
 struct TypeSummary {
@@ -237,6 +256,7 @@ struct Description {
   std::vector<std::string> types{};     // that had stored entities when it was opened
   std::vector<Partition> partitions{};  // the newest of each type and layout when it was opened
   bool several_writers = false;  // a node may also commit as a writer other than its Owner::key
+  bool views = false;            // it keeps EntityWrite::view, and has Store::scan
 };
 
 struct Health {

@@ -54,6 +54,9 @@ struct TypeOptions {
   bool strict_state = false;
   // Further roles that a node needs. Joined by commas, all roles have at most 64 bytes.
   std::vector<std::string> roles{};
+  // Stores what the entity's `view() const` returns with every change, for queries. Needs
+  // persistence. See lib/docs/views.md.
+  bool view = false;
 };
 
 }  // namespace shardbus

@@ -171,6 +171,7 @@ struct Hello {
   bool patches = false;
   bool workers = false;  // the feature, WORKERS.md
   WorkerProcess process{};
+  bool views = false;  // the feature, VIEWS.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -198,6 +199,7 @@ struct Welcome {
   bool calls = false;
   bool patches = false;
   bool workers = false;
+  bool views = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -29,6 +29,7 @@ struct Behaviour {
   // What a worker has declared; see Profile.
   std::uint32_t version = 0;
   std::optional<std::vector<std::string>> handlers{};
+  bool view = false;
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };

@@ -16,6 +16,8 @@ inline constexpr std::size_t kChangeBytesMax = std::size_t{256} << 20;
 
 // Runs no handler, and stores the state.
 inline constexpr std::string_view kSaveMethod = "$save";
+// Likewise, and stores the view.
+inline constexpr std::string_view kViewMethod = "$view";
 
 struct OwnedReply {
   static OwnedReply of(const ReplyView& reply) {
@@ -80,6 +82,8 @@ struct Changes {
   std::vector<store::OutboxMessage> tells{};
   std::vector<Effect> reminders{};
   std::vector<Reply> replies{};
+  bool has_view = false;  // the host has one for the type; otherwise a change removes the view
+  std::optional<std::string> view{};  // packed, until the node has turned it into JSON
 };
 
 // What a backend reports of a turn. A handler that has only suspended has no outcome yet.

@@ -85,6 +85,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<PatchLog> patches;
+  std::unique_ptr<std::string> view;  // as JSON; null: none
 };
 
 // Each database has a commit in flight for both, so that a large state or event delays only its

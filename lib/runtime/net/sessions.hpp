@@ -57,6 +57,7 @@ struct FrontSession {
   bool transfer = false;
   bool calls = false;
   bool patches = false;
+  bool views = false;
   bool workers = false;
   Duration max_pause{};
   bool takes_reports = false;  // of pressure, and refuses its own tells then

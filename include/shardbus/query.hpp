@@ -1,0 +1,95 @@
+// Queries of the views of a durable type. See lib/docs/views.md.
+#pragma once
+
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "shardbus/codec.hpp"
+#include "shardbus/entity_ref.hpp"
+
+namespace shardbus {
+
+// Threads: this and the next three are plain values.
+struct ViewCondition {
+  ViewCondition() = default;
+  // For example {"seats.free", ">", 0}.
+  template <class T>
+  ViewCondition(std::string name, std::string comparison, const T& operand)
+      : field(std::move(name)), op(std::move(comparison)), value(pack(operand)) {}
+
+  std::string field;
+  std::string op;     // = != < <= > >=
+  std::string value;  // one packed scalar
+};
+
+struct ViewQuery {
+  std::vector<ViewCondition> where{};  // all must hold
+  std::string order_by{};              // a field; empty: the id
+  bool descending = false;
+  std::uint32_t page_size = 1000;             // 1..1000 rows
+  std::string after{};                        // ViewPage::next of the same query; empty: the start
+  milliseconds timeout = kDefaultAskTimeout;  // for each page
+};
+
+struct ViewRow {
+  std::string id;
+  std::string view;  // a packed map
+
+  // Errors: decode_failed.
+  template <class T>
+  [[nodiscard]] Result<T> as() const {
+    return unpack<T>(view);
+  }
+};
+
+struct ViewPage {
+  std::vector<ViewRow> rows;  // may be few or none although more follow
+  std::string next;           // empty: this is the last page
+};
+
+// The result of a query, which is fetched page by page. A range `for` yields each
+// `Result<ViewRow>`, and ends after the first error.
+//
+// Ownership: it may outlive its node or client. Threads: one at a time; calls block.
+// Errors: those of an ask, invalid_argument (also if the type has no view), no_such_type,
+// not_authorised, overloaded, store_unavailable, version_mismatch (the node has no queries).
+// After an error, the next call tries the same page again.
+class SHARDBUS_EXPORT ViewRows {
+ public:
+  ViewRows(std::shared_ptr<Messenger> via, std::string type, ViewQuery query)
+      : via_(std::move(via)), type_(std::move(type)), query_(std::move(query)) {}
+
+  // Use one of these two. After the end, they give an empty page and nothing.
+  Result<ViewPage> next_page();
+  std::optional<Result<ViewRow>> next();
+
+  class Iterator {
+   public:
+    explicit Iterator(ViewRows& rows) : rows_(&rows), row_(rows.next()) {}
+    const Result<ViewRow>& operator*() const { return *row_; }
+    Iterator& operator++() {
+      row_ = *row_ ? rows_->next() : std::nullopt;
+      return *this;
+    }
+    bool operator==(std::default_sentinel_t /*end*/) const { return !row_; }
+
+   private:
+    ViewRows* rows_;
+    std::optional<Result<ViewRow>> row_;
+  };
+  Iterator begin() { return Iterator(*this); }
+  [[nodiscard]] std::default_sentinel_t end() const { return {}; }
+
+ private:
+  std::shared_ptr<Messenger> via_;
+  std::string type_;
+  ViewQuery query_;
+  std::vector<ViewRow> unread_;  // in reverse
+  bool ended_ = false;
+};
+
+}  // namespace shardbus
