@@ -2,7 +2,10 @@
 // Link `shardbus::http`, from `find_package(shardbus COMPONENTS http)`.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,16 +24,25 @@ struct OtlpOptions {
   std::string endpoint{};
   std::string service_name = "shardbus";
   LogSink log{};  // told when the collector fails and when it works again; empty: nobody is
+  // Sent with every batch, such as a key for the collector.
+  std::map<std::string, std::string> headers{};
+  std::chrono::milliseconds timeout{0};  // for each attempt; 0: the default
+  bool gzip = false;
+  // PEM files: the authorities to trust in place of the system's, and the exporter's own identity.
+  std::string ca_file{};
+  std::string client_certificate{};
+  std::string client_key{};
 };
 
 // Sends spans to an OpenTelemetry collector in batches, as protobuf over HTTP. It queues 8,192
-// spans or 8 MiB. Further spans, and batches that the collector does not take, are dropped.
+// spans or 8 MiB. Further spans are dropped. A batch is repeated for a while if the collector is
+// busy or unreachable, and dropped if it is refused.
 //
 // Ownership: copies share one exporter. The last one flushes for up to a second.
 // Threads: any. Has one thread of its own.
 class SHARDBUS_EXPORT OtlpExporter {
  public:
-  // Does not connect yet. Errors: those of `check`.
+  // Does not connect yet. Errors: invalid_argument (names the header), and those of `check`.
   static Result<OtlpExporter> start(OtlpOptions options);
   // Errors: bad_address.
   static Status check(const std::string& endpoint);
@@ -47,14 +59,25 @@ class SHARDBUS_EXPORT OtlpExporter {
   std::shared_ptr<Impl> impl_;
 };
 
+// Paths of PEM files: both, or neither for no encryption.
+struct TlsFiles {
+  std::string certificate{};  // the server's own first, and then its chain
+  std::string key{};          // without a password
+};
+// Errors: invalid_argument (names the file and its fault).
+SHARDBUS_EXPORT Status check_tls(const TlsFiles& files);
+
 struct HttpOptions {
   // "HOST:PORT", with an IPv6 host in brackets; port 0 takes a free one.
   std::string listen = "127.0.0.1:9400";
   std::optional<OtlpExporter> exporter{};  // its counters join the metrics
   // What requests must present, as `Authorization: Bearer TOKEN` or as the password of Basic with
   // any user name; others get 401. Without it, /healthz and /readyz still answer, but give no
-  // reason. Empty: no authentication. The connection is not encrypted.
+  // reason. Empty: no authentication.
   std::string token{};
+  TlsFiles tls{};
+  // Returns further lines for /metrics, such as Gateway::metrics. Called on several threads.
+  std::function<std::string()> more_metrics{};
 };
 
 // Serves /metrics, /healthz, /readyz and the read-only console of one node.
@@ -64,7 +87,7 @@ struct HttpOptions {
 // it inside a handler or callback.
 class SHARDBUS_EXPORT HttpEndpoint {
  public:
-  // Errors: bad_address, address_in_use, exhausted, and those of `check_token`.
+  // Errors: bad_address, address_in_use, exhausted, and those of `check_token` and `check_tls`.
   static Result<HttpEndpoint> start(const Node& node, HttpOptions options);
   // A token has 16 to 1,024 printable ASCII characters and no space.
   // Errors: invalid_argument (does not repeat the token).
@@ -73,7 +96,7 @@ class SHARDBUS_EXPORT HttpEndpoint {
   HttpEndpoint& operator=(HttpEndpoint&&) noexcept;
   ~HttpEndpoint();
 
-  // "http://HOST:PORT", with the real port.
+  // "http://HOST:PORT" or "https://...", with the real port.
   [[nodiscard]] std::string url() const;
   // Requires this token from the next request on. Any thread may call it.
   // Errors: those of `check_token`, also for an empty token; the old one then stays.
@@ -81,6 +104,9 @@ class SHARDBUS_EXPORT HttpEndpoint {
   // Likewise for a second token, which admits all that the first does. Only its holders see stored
   // states, the payloads of dead letters and the texts of errors; until it is set, nobody does.
   Status set_admin_token(std::string token);
+  // Reads the TLS files again, for new connections. Errors: those of `check_tls`; the old ones
+  // stay.
+  Status reload_tls();
 
   class Impl;
 

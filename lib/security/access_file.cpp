@@ -131,28 +131,33 @@ class PolicyReader {
   void read_client(std::string name, const toml::table& entry) {
     const auto rights = std::make_shared<access::Rights>();
     rights->name = std::move(name);
-    if (!entry.contains("keys"))
-      fault(entry, "client " + quote(rights->name) + " needs `keys = [\"PUBLIC KEY\"]`");
+    const bool identified = entry.contains("keys") || entry.contains("tokens");
+    if (!identified) {
+      fault(entry, "client " + quote(rights->name) +
+                       " needs `keys = [\"PUBLIC KEY\"]`, or `tokens` for the HTTP gateway");
+    }
     for (const auto& [key, value] : entry) {
       if (key == "keys") {
         read_keys(value, rights);
       } else if (key == "call") {
         read_call(value, *rights);
+      } else if (key == "tokens") {
+        read_tokens(value, rights);
       } else if (key == "host") {
-        each_string(value, "host", [&](const toml::node& node, const std::string& type) {
-          if (check_type(node, type)) rights->host.insert(type);
-        });
+        read_types(value, "host", rights->host);
+      } else if (key == "query") {
+        read_types(value, "query", rights->query);
       } else if (key == "monitor" || key == "admin") {
         if (!value.is_boolean()) fault(value, std::string(key.str()) + " must be true or false");
         (key == "admin" ? rights->admin : rights->monitor) = value.value_or(false);
       } else if (key == "rate") {
         read_rate(value, *rights);
-      } else if (value.is_table() && !entry.contains("keys")) {
+      } else if (value.is_table() && !identified) {
         fault(value, "unknown key " + quote(key) + " of client " + quote(rights->name) +
                          R"(; quote a name that has a dot, as in [clients."shop.web"])");
       } else {
         fault(value, "unknown key " + quote(key) + " of client " + quote(rights->name) +
-                         "; known: keys, call, host, monitor, admin, rate");
+                         "; known: keys, call, host, monitor, admin, rate, query, tokens");
       }
     }
     rights->monitor = rights->monitor || rights->admin;
@@ -166,6 +171,30 @@ class PolicyReader {
       const auto [entry, fresh] = policy_.clients.emplace(key, rights);
       if (fresh) return;
       fault(node, "a key is listed twice, also for " + quote(entry->second->name) + "; remove one");
+    });
+  }
+
+  // The file holds digests, so that it stays free of secrets. No fault repeats the value.
+  void read_tokens(const toml::node& list, const std::shared_ptr<access::Rights>& rights) {
+    each_string(list, "tokens", [&](const toml::node& node, std::string token) {
+      constexpr std::string_view kScheme = "sha256:";
+      for (char& c : token) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      if (!token.starts_with(kScheme) || token.size() != kScheme.size() + 64 ||
+          token.find_first_not_of("0123456789abcdef", kScheme.size()) != std::string::npos) {
+        return fault(node,
+                     "list a token's digest, not the token: \"sha256:\" and the 64 digits that "
+                     "`printf %s TOKEN | sha256sum` prints");
+      }
+      const auto [entry, fresh] = policy_.tokens.emplace(token.substr(kScheme.size()), rights);
+      if (fresh) return;
+      fault(node,
+            "a token is listed twice, also for " + quote(entry->second->name) + "; remove one");
+    });
+  }
+
+  void read_types(const toml::node& list, const std::string& what, access::Names& into) {
+    each_string(list, what, [&](const toml::node& node, const std::string& type) {
+      if (check_type(node, type)) into.insert(type);
     });
   }
 

@@ -66,6 +66,10 @@ bool Rights::may_host(std::string_view type) const {
   return covers(host, type);
 }
 
+bool Rights::may_query(std::string_view type) const {
+  return admin || covers(query, type);
+}
+
 std::shared_ptr<const Rights> Policy::find(std::string_view key) const {
   if (const auto client = clients.find(key); client != clients.end()) return client->second;
   return is_in(node_keys, key) ? rights_of_nodes() : nullptr;

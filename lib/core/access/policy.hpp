@@ -25,6 +25,8 @@ struct Rights {
   // A tell or an ask, also to a reserved type.
   [[nodiscard]] bool may_send(std::string_view type, std::string_view method) const;
   [[nodiscard]] bool may_host(std::string_view type) const;
+  // Whether it may list the views and the stored ids of a type.
+  [[nodiscard]] bool may_query(std::string_view type) const;
 
   std::string name{};
   std::map<std::string, Names, std::less<>> call{};  // methods by type
@@ -32,6 +34,7 @@ struct Rights {
   bool monitor = false;
   bool admin = false;
   std::optional<std::uint32_t> rate{};  // messages per second; 0: no limit; unset: the node's
+  Names query{};
 };
 
 struct Policy {
@@ -40,6 +43,8 @@ struct Policy {
 
   std::vector<std::string> node_keys{};
   std::map<std::string, std::shared_ptr<const Rights>, std::less<>> clients{};  // by public key
+  // Clients of the HTTP gateway, by the SHA-256 of their token in lower-case hexadecimal.
+  std::map<std::string, std::shared_ptr<const Rights>, std::less<>> tokens{};
 };
 
 // "may not ...; REMEDY", for a message that `may_send` refuses.
