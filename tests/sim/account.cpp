@@ -150,7 +150,8 @@ EntityType draw_account_type(const HostedType& hosted, Branch& branch) {
   EntityType type;
   type.name = hosted.name;
   type.hooks = random.chance(0.3);
-  const auto reads = random.chance(0.7) ? MethodAccess::read_only : MethodAccess::exclusive;
+  const auto reads =
+      random.chance(0.7) || branch.watched ? MethodAccess::read_only : MethodAccess::exclusive;
   type.methods = {{"slow_write", MethodAccess::exclusive, 0, true}, {"slow_read", reads, 0, true}};
   if (reads == MethodAccess::read_only) {
     type.methods.insert(type.methods.end(), {{"read", reads}, {"audit", reads}});

@@ -23,6 +23,7 @@ struct Branch {
   std::map<std::string, std::uint32_t> running{};  // see RunningHandler
   bool versions = false;  // workers of two releases run, and credits may fail and be redelivered
   bool has_canary = false;
+  bool watched = false;
 
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];

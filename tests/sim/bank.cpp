@@ -6,13 +6,14 @@
 
 namespace shardbus::sim {
 
-Bank::Bank(World& world, bool calls, bool versions)
+Bank::Bank(World& world, bool calls, bool versions, bool watched)
     : world_(world),
       accounts_(world.config().workload.entities),
       branch_{Books(accounts_, world.ledger(), world.clock(), world.config().lossless),
               world.ledger(), Random(world.random().next())} {
   branch_.calls = calls;
   branch_.versions = versions;
+  branch_.watched = watched;
   branch_.lossless = world.config().lossless;
   branch_.activations.resize(accounts_);
   std::vector<EntityType> local;
@@ -28,6 +29,7 @@ Bank::Bank(World& world, bool calls, bool versions)
     if (!fence.type.starts_with('$')) branch_.books.landed(write);
   });
   call_later();
+  if (watched) watchers_.emplace(world, branch_, accounts_);
 }
 
 void Bank::add_worker() {
@@ -273,6 +275,7 @@ std::string Bank::unfinished() const {
            " is not answered: " + attempt.last_error;
   }
   if (std::string why = branch_.books.unfinished(); !why.empty()) return why;
+  if (std::string why = watchers_ ? watchers_->behind() : ""; !why.empty()) return why;
   if (std::string why = undrained_store(); !why.empty()) return why;
   for (int i = 0; i < world_.machines(); ++i) {
     const Node& node = world_.node(i);
@@ -304,6 +307,7 @@ std::string Bank::undrained_store() const {
 }
 
 void Bank::audit() {
+  if (watchers_) watchers_->close();
   std::int64_t total = 0;
   for (std::size_t account = 0; account < accounts_; ++account) {
     const store::EntityKey key{branch_.type_of(account).name, Books::id_of(account)};

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/account.hpp"
+#include "sim/watchers.hpp"
 #include "sim/world.hpp"
 
 namespace shardbus::sim {
@@ -14,7 +15,7 @@ namespace shardbus::sim {
 class Bank {
  public:
   // `calls`: with rejections, cancellation, coalescing and max_concurrency.
-  explicit Bank(World& world, bool calls = false, bool versions = false);
+  explicit Bank(World& world, bool calls = false, bool versions = false, bool watched = false);
 
   // It hosts the types that are attached.
   void add_worker();
@@ -60,6 +61,7 @@ class Bank {
   World& world_;
   std::size_t accounts_;
   Branch branch_;
+  std::optional<Watchers> watchers_;
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;
   std::uint64_t attempts_ = 0;

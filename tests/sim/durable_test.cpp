@@ -70,6 +70,14 @@ TEST(DurableSeeds, HoldWhenTheDatabaseRollsBack) {
   EXPECT_TRUE(report.activity.contains("lost_postings"));
 }
 
+TEST(DurableSeeds, HoldForWatchers) {
+  RunOptions options = durable_seeds(15);
+  options.scenario.watches = options.scenario.splits = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+  EXPECT_TRUE(report.activity.contains("watched_values"));
+}
+
 TEST(DurableSeeds, CatchARemovedHistoryCheck) {
   EXPECT_THAT(run_seeds(durable_seeds(200, "history-unchecked"), {}).broken,
               testing::ContainsRegex("lost in a failover|stale epoch"));

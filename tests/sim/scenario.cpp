@@ -51,7 +51,8 @@ class Scenario {
       network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
     world_.network().configure(network);
     const bool calls = !options_.plain && Random(options_.seed ^ kCallsSalt).chance(0.7);
-    if (world_.config().durable) bank_ = std::make_unique<Bank>(world_, calls, options_.versions);
+    if (world_.config().durable)
+      bank_ = std::make_unique<Bank>(world_, calls, options_.versions, options_.watches);
   }
 
   ScenarioResult run() {
@@ -91,8 +92,9 @@ class Scenario {
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
-    config.durable = options_.durable || options_.rollbacks || options_.workers ||
-                     config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
+    config.durable = options_.durable || options_.rollbacks || options_.watches ||
+                     options_.workers || config.breaks.epoch_unchecked ||
+                     config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
     const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));

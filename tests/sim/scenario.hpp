@@ -26,6 +26,7 @@ struct ScenarioOptions {
   bool workers = false;        // the bank, with all of its accounts in workers
   bool versions = false;       // likewise, during a deployment
   bool rollbacks = false;      // the bank, on a database that loses commits
+  bool watches = false;        // the bank, with watchers
   bool splits = false;         // shards are split and merged, too
   std::string break_name;      // empty, or one of breaks.hpp
   // Of static_quorum the size is a majority of the machines where it is 0.
