@@ -32,6 +32,7 @@ from .marks import (batch, cancellable, on_activate, on_deactivate, on_dead_lett
 from .worker.message_identity import CallingEntity
 from .worker.placement import RebalancePolicy
 from .printable import escape_record as _escape_record
+from .client.queries import Results, Row
 from .hotkeys.read_cache import ReadCache, SingleFlight
 from .client.retry import RetryPolicy
 from .hotkeys.split_key import CommutativeKey, PartialWrite, ReplicatedKey
@@ -41,6 +42,7 @@ from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
 from .version import __version__ as __version__
+from .client.watch import AsyncWatch, Watch
 from .worker.worker import Context, ReplyPort, Worker, host
 
 if _typing.TYPE_CHECKING:  # a Map has the methods of a dict, and its field takes a dict too
@@ -61,5 +63,6 @@ __all__ = [
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
     "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
     "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
+    "AsyncWatch", "Results", "Row", "Watch",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

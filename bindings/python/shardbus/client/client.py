@@ -28,6 +28,7 @@ from ..errors import ShardbusError, outcome_of_call
 from ..concurrency.inbox import Inbox, LoopEvent
 from ..session.link import Link
 from ..session.owners import Owners
+from . import queries
 from .retry import RetryPolicy, checked_policy, first_attempt, with_older_form
 from ..concurrency.scope import SCOPE
 from ..session.send_queue import WaitingTell
@@ -35,6 +36,7 @@ from ..session.session import MAX_WAITING_BYTES, Session, Settings
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
 from .typed_calls import Calls, type_name_of
 from ..values import convert, packing
+from .watch import AsyncWatch, Watch
 
 EntityId = Union[str, bytes]
 DEFAULT_TIMEOUT = 5.0
@@ -121,6 +123,25 @@ class Caller:
 
     def control_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> AsyncControl:
         return AsyncControl(Admin(self, checks.seconds(timeout)))
+
+    @outcome_of_call
+    def query(self, type_name: str | type, where: queries.Where = None, *,
+              order_by: Optional[str] = None, descending: bool = False, limit: Optional[int] = None,
+              view_type: Any = None,
+              timeout: Optional[float] = DEFAULT_TIMEOUT) -> queries.Results[queries.Row]:
+        """Yields the rows of a type with `view=True`, to `for` or `async for`.
+
+        `where` is a dict of fields and their values, or a list of `(field, operator, value)`.
+        `limit` counts all rows. Pages are fetched as they are needed, each within `timeout`.
+        """
+        return queries.query(self, type_name, where, order_by, descending, limit, view_type,
+                             timeout)
+
+    @outcome_of_call
+    def stored_ids(self, type_name: str | type, *, limit: Optional[int] = None,
+                   timeout: Optional[float] = DEFAULT_TIMEOUT) -> queries.Results[EntityId]:
+        """Yields the ids of a durable type's stored entities in the same way. It needs no view."""
+        return queries.stored_ids(self, type_name, limit, timeout)
 
     @outcome_of_call
     def flush(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> None:
@@ -330,6 +351,21 @@ class Entity:
         return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
                                        reply_type, retry)
 
+    def watch(self, method: str, payload: Any = None, *, reply_type: Any = None) -> Watch:
+        """Yields the result of a read-only method, now and whenever it changes.
+
+        It shows only committed state, may skip values, and never goes backwards. It continues
+        through moves and lost connections. Nothing is sent until a value is wanted.
+        """
+        return Watch(*self._watched(method, payload, reply_type))
+
+    @outcome_of_call
+    def _watched(self, method: str, payload: Any, reply_type: Any) -> tuple:
+        if reply_type is not None:
+            convert.reply_converter(reply_type)  # an unusable type fails here
+        return (self._caller, make_call(self.type, self.id, method, payload, None),
+                functools.partial(_decode_reply, reply_type=reply_type))
+
     def tell(self, method: str, payload: Any = None,
              operation: Optional[EntityId] = None) -> None:
         """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
@@ -389,6 +425,9 @@ class AsyncEntity(Entity):
     activate = Entity.activate_async
     passivate = Entity.passivate_async
     shard_id = Entity.shard_id_async
+
+    def watch(self, method: str, payload: Any = None, *, reply_type: Any = None) -> AsyncWatch:
+        return AsyncWatch(*self._watched(method, payload, reply_type))
 
 
 class _HasClass(Entity, Generic[Hosted]):

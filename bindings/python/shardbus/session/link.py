@@ -26,6 +26,7 @@ from .poller import Poller
 from .resolver import Resolver
 from .send_queue import SendQueue
 from .session import Session
+from .watch_queue import WatchQueue
 
 LOG = logging.getLogger("shardbus")
 
@@ -50,6 +51,7 @@ class Link(threading.Thread):
         super().__init__(name="shardbus-link", daemon=True)
         self.session = session
         self.queue = SendQueue(self)
+        self.watches = WatchQueue(self)
         self.timer_bytes = 0  # payloads that timers hold
         self._pid: Optional[int] = None  # of the process that started it
         self._green = ""
@@ -217,6 +219,7 @@ class Link(threading.Thread):
                     due |= self._lend()
         finally:
             self.queue.close()
+            self.watches.close()
             self.session.stop()
             self._queue_timers(math.inf)
             self._closed = True
@@ -237,6 +240,7 @@ class Link(threading.Thread):
     def _begin_stop(self) -> None:
         if self._final is None:
             self.queue.close()
+            self.watches.close()
             self._final = final_flush.FinalFlush(self.queue.tells, self.worth_waiting)
 
     def _stop_if_read(self) -> None:
@@ -301,12 +305,13 @@ class Link(threading.Thread):
             if loop is None or now >= self._upkeep_at:  # the thread catches up once a loop is idle
                 self._upkeep(clock.now())
             self.queue.admit_blocked()
+            more_watches = self.watches.used and self.watches.send(now)
             for session, dealer in self._dealers.items():
                 session.confirm_tells(now)
                 dealer.send()
         finally:
             self._stepping = self.on_loop = None
-        return self._poller.has_input() or bool(self.calls)
+        return self._poller.has_input() or bool(self.calls) or more_watches
 
     def _upkeep(self, now: float) -> None:
         self.session.tick(now)
@@ -341,6 +346,8 @@ class Link(threading.Thread):
         wait = IDLE_WAIT if deadline is None else max(0.0, deadline - clock.now())
         if self.timers:
             wait = min(wait, max(0.0, self.timers[0][0] - clock.now()))
+        if self.watches.used:
+            wait = min(wait, max(0.0, self.watches.next_deadline() - clock.now()))
         if self._final is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
         return min(wait, IDLE_WAIT)

@@ -345,6 +345,8 @@ class Session:
             fields["table"] = True
         if own.role == "worker":
             fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS)
+            if dict(own.needs).get(wire.VIEWS):
+                fields["features"].append(wire.VIEWS)
             fields["types"] = [list(hosted) for hosted in own.types]
             fields["credit"] = list(own.credit)
         return wire.envelope(Kind.HELLO, fields)
@@ -436,7 +438,9 @@ class Session:
     def _leave_if_done(self, now: float) -> None:
         if self._leaves_at is None or self.state != "open":
             return
-        if now < self._leaves_at and self._asks.sent:
+        # A watch continues at the next node, so calls need not wait for its answer.
+        if now < self._leaves_at and any(call.type != wire.WATCH_TYPE
+                                         for call, _ in reversed(self._asks.sent.values())):
             return
         if now < self._leaves_at and self._tells.unconfirmed:  # closing could discard them
             self._only_confirming = True

@@ -28,6 +28,7 @@ from .kinds import (
     TIME_LEFT_MS,
     TRANSFER,
     TYPE_BYTES,
+    VIEWS,
     WORKERS,
     Correlation,
     Envelope,
@@ -90,6 +91,7 @@ class Welcome(NamedTuple):
     calls: bool = False
     patches: bool = False
     workers: bool = False
+    views: bool = False
 
 
 class Refusal(NamedTuple):
@@ -215,7 +217,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS)))
 
 
 def _refuse_zero() -> int:

@@ -230,6 +230,7 @@ class EntityClass:
         self.durability.check_class(cls)  # it may be a subclass of the decorated one
         self.version = self.durability.version
         self.durable = self.durability.durable
+        self.has_view = self.durability.view
         self.events: EventCodec | None = None  # built on first use, from a bound method
         self.cls = cls
         self.shard_count = shard_count

@@ -16,12 +16,13 @@ Port = tuple[int, int]
 
 class Changes:
     __slots__ = ("state", "events", "erase", "tells", "reminders", "replies", "effects",
-                 "passivates", "_size")
+                 "passivates", "view", "_size")
 
     def __init__(self) -> None:
         self.state: bytes | None = None
         self.events: list[bytes] = []
         self.erase = False
+        self.view: bytes | None = None  # None: unchanged
         # Most turns have none of these, so `add` makes the lists.
         self.tells: Sequence[Any] = ()
         self.reminders: Sequence[Any] = ()
@@ -45,6 +46,9 @@ class Changes:
         getattr(self, field).append(item)
 
     def encode(self, version: int) -> bytes | None:
+        if self.view is not None and not self.erase:
+            return wire.pack((version, self.state, self.events, False, self.tells, self.reminders,
+                              self.replies, self.view))
         lists = self.events or self.tells or self.reminders or self.replies
         if self.state is None and not self.erase and not lists:
             return None

@@ -17,7 +17,7 @@ MAX_HANDLERS = 1024
 _HOST_BYTES = 100  # leaves room for the process id
 _FEATURE_OF = {"persistence": wire.DURABLE, "remember": wire.DURABLE,
                "max_concurrency": wire.CALLS, "redelivery": wire.WORKERS,
-               "on_dead_letter": wire.WORKERS, "several roles": wire.WORKERS}
+               "on_dead_letter": wire.WORKERS, "several roles": wire.WORKERS, "view": wire.VIEWS}
 
 
 def process(addresses: int, max_pause_ms: int) -> dict[str, Any]:
@@ -40,7 +40,8 @@ def needs(classes: Mapping[str, EntityClass], placements: Mapping[str, Placement
           max_pause_ms: int) -> tuple[tuple[str, str], ...]:
     """Returns each feature with the settings that rule out a node without it."""
     found: dict[str, list[str]] = {wire.DURABLE: [], wire.LIFECYCLE: [], wire.CALLS: [],
-                                   wire.WORKERS: ["max_pause"] if max_pause_ms else []}
+                                   wire.WORKERS: ["max_pause"] if max_pause_ms else [],
+                                   wire.VIEWS: []}
     for name, kind in classes.items():
         used = behaviour.describe(kind.behaviour) + placements[name].unknown_to_old_nodes()
         if used:

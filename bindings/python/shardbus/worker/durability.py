@@ -34,6 +34,7 @@ class Durability(NamedTuple):
     keep_events: int | None = None
     version: int = 1
     strict_state: bool = False
+    view: bool = False
 
     @property
     def durable(self) -> bool:
@@ -50,11 +51,12 @@ class Durability(NamedTuple):
         checks.whole("snapshot_every", self.snapshot_every, 0, behaviour.MAX_COUNT)
         checks.whole("version", self.version, 1, behaviour.MAX_COUNT)
         keys = {"persistence": behaviour.choice("persistence", self.persistence, _PERSISTENCE),
-                "reads": behaviour.choice("reads", self.reads, _READS), "remember": self.remember}
+                "reads": behaviour.choice("reads", self.reads, _READS), "remember": self.remember,
+                "view": checks.flag("view", self.view)}
         keys = {key: value for key, value in keys.items() if value}
         if self.keep_events is not None:
             keys["keep_events"] = checks.whole("keep_events", self.keep_events, 0, wire.MAX_INTEGER)
-        for name in ("reads", "snapshot_every", "keep_events", "version"):
+        for name in ("reads", "snapshot_every", "keep_events", "version", "view"):
             if not self.durable and getattr(self, name) != self._field_defaults[name]:
                 raise InvalidArgument(f"{name}={getattr(self, name)!r} is for durable types; add "
                                       "persistence='state' or 'events'")
@@ -76,6 +78,11 @@ class Durability(NamedTuple):
                 raise InvalidArgument(f"{subject} but no {name}; add `{form}`{other}")
         for name, parameters in _PARAMETERS.items():
             check_form(cls, name, parameters)
+        if self.view:
+            if not callable(getattr(cls, "view", None)):
+                raise InvalidArgument(f"{cls.__name__} has view=True but no view; add "
+                                      "`def view(self)`")
+            check_form(cls, "view", ["self"])
         if inspect.isfunction(apply := inspect.getattr_static(cls, "apply", None)):
             scope = hints.scope_of(cls)
             event_kinds(Declaration.of(types.MethodType(apply, cls), "apply", scope))
@@ -105,7 +112,7 @@ def check_form(cls: type, name: str, parameters: list[str]) -> None:
     if not inspect.isfunction(method):
         return
     remedy = f"write `{_form(name, parameters)}`"
-    if name in RESERVED and inspect.iscoroutinefunction(inspect.unwrap(method)):
+    if name in (*RESERVED, "view") and inspect.iscoroutinefunction(inspect.unwrap(method)):
         raise InvalidArgument(f"{cls.__name__}.{name} cannot be async; {remedy}")
     if inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
         raise InvalidArgument(f"{cls.__name__}.{name} would never run; remove its `yield`")

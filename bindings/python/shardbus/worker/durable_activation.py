@@ -10,7 +10,7 @@ from .. import replies
 from ..values.packing import unpack
 from .activation import Activation, Plan
 from .binding import EntityClass
-from .durable_context import SAVE_METHOD, DurableContext
+from .durable_context import SAVE_METHOD, VIEW_METHOD, DurableContext
 from .durable_turn import DurableTurn
 from .executor import LINK, LOOP, THREAD
 from .journal import Journal
@@ -23,7 +23,7 @@ LOG = logging.getLogger("shardbus")
 class DurableActivation(Activation):
     """Its object never starts empty: without stored data, every turn is reported as inactive."""
 
-    __slots__ = ("_inactive",)
+    __slots__ = ("_inactive", "_empty_at")
 
     context: DurableContext
 
@@ -32,12 +32,15 @@ class DurableActivation(Activation):
         super().__init__(kind, context, variables)
         context._journal = Journal(kind, 0, 0)
         self._inactive = Failure(INACTIVE, "the node sent no stored data")
+        self._empty_at: int | None = None  # the revision at which nothing was stored
 
     def plan(self, turn: Turn) -> Plan:
         if self.entity is None and turn.reason is None:
             return LINK if self._state is None else THREAD, self.start
         if turn.is_invoke and turn.method == SAVE_METHOD:
             return LOOP if self.place("save") is LOOP else LINK, self._save
+        if turn.is_invoke and turn.method == VIEW_METHOD and self.kind.has_view:
+            return self.place("save"), self._reindex
         return super().plan(turn)
 
     async def start(self, turn: Any) -> Failure | None:
@@ -45,6 +48,7 @@ class DurableActivation(Activation):
             return self._inactive if self.entity is None else None
         revision, state_revision, version, state, events, *_ = unpack(self._state)
         self._state, self.context._rolled_back = None, False
+        self._empty_at = revision if state is None and not events else None
         welcome = self.context._worker._session.welcome  # a later session would drop the changes
         journal = self.context._journal = Journal(self.kind, revision, state_revision,
                                                   patches=bool(welcome and welcome.patches))
@@ -68,6 +72,11 @@ class DurableActivation(Activation):
     async def _save(self, turn: DurableTurn) -> Failure | None:
         result = turn.save()
         return result if result is None or isinstance(result, Failure) else await result
+
+    async def _reindex(self, turn: DurableTurn) -> Failure | None:
+        turn.answer(None)
+        # Saving would bring back an entity that was erased after its id was listed.
+        return None if self.context.revision == self._empty_at else await self._save(turn)
 
     def failed(self, turn: Turn, error: BaseException) -> Failure:
         if turn.is_invoke or turn.reason:

@@ -26,6 +26,7 @@ _ROLLED_BACK = "the entity was rolled back before it replied"
 _STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
 _SAVE = 3  # the effect that asks for this method
 SAVE_METHOD = "$save"
+VIEW_METHOD = "$view"
 
 
 class DurableContext(Context):

@@ -11,9 +11,10 @@ from ..error_table import HandlerFailed, InvalidArgument, NoReply, Rejected
 from ..errors import Refusal
 from ..replies import Answer
 from ..session.session import Session
+from ..values.packing import pack
 from .changes import Changes, Port
 from .context import ReplyPort
-from .durable_context import DurableContext
+from .durable_context import VIEW_METHOD, DurableContext
 from .invocation import awaitable
 from .reports import DONE, FAILED, INACTIVE, REFUSED, Failure
 from .turn import Slot, Turn
@@ -141,10 +142,25 @@ class DurableTurn(Turn):
             if awaitable(state):
                 return self._save_awaited(state)
             journal.save(state, changes)
+        if self.subject.kind.has_view:
+            self._save_view()
         return None
 
     async def _save_awaited(self, state: Any) -> None:
         self.context._journal.save(await self.result_of(state), self.changes)
+        if self.subject.kind.has_view:
+            self._save_view()
+
+    def _save_view(self) -> None:
+        changes = self.changes
+        if changes.erase or not (changes.state or changes.events or self.method == VIEW_METHOD):
+            return
+        try:
+            view = pack(self.subject.entity.view())
+        except Exception as error:  # a Rejected would keep an object whose state counts as saved
+            raise RuntimeError(f"view() failed: {replies.describe(error)}") from error
+        changes.reserve(len(view) - len(changes.view or b""))
+        changes.view = view
 
     def _note(self, failure: Failure) -> None:
         super()._note(failure)

@@ -95,12 +95,13 @@ def host(name: str, shards: int = 256, *,
          rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
          validate: bool = False, max_concurrency: Optional[int] = None,
          redelivery: Optional[Redelivery] = None, roles: Union[str, Iterable[str]] = (),
-         spread_zones: bool = False) -> Callable[[_Class], _Class]:
+         spread_zones: bool = False, view: bool = False) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
     The class is made with a Context. Its public methods are the entity's methods. A declared
     `state: SomeDataclass`, or `save()` and `load(state)`, carry its state through planned moves,
-    and with `persistence` through crashes.
+    and with `persistence` through crashes. With `view=True`, the result of `view()` is stored with
+    each change, for `query`.
 
     Times are in seconds. README.md describes the options, under "Type options".
     """
@@ -119,7 +120,7 @@ def host(name: str, shards: int = 256, *,
     placed = Placement(placement, allocation_strategy, partitioner, rebalance, joined_roles(roles),
                        spread_zones)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
-                            snapshot_every, keep_events, version, strict_state)
+                            snapshot_every, keep_events, version, strict_state, view)
     checks.flag("validate", validate)
     settings.update(durability.encode())
 
