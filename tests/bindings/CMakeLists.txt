@@ -6,7 +6,8 @@ shardbus_python_test(bindings python_brokers SCRIPT python/broker_test.py
                      python/durable_broker_test.py python/read_cache_test.py
                      python/split_key_test.py python/split_partitioner_test.py NEEDS custom_node
                      COST 50)
-shardbus_python_test(bindings python_calls SCRIPT python/calls_test.py python/stops_test.py COST 20)
+shardbus_python_test(bindings python_calls SCRIPT python/calls_test.py python/stops_test.py
+                     python/live_reads_test.py COST 25)
 # It installs OpenTelemetry.
 shardbus_python_test(bindings python_tracing SCRIPT python/tracing_test.py
                      python/trace_export_test.py COST 40)

@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+import functools
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from .. import checks
-from ..client.client import DEFAULT_TIMEOUT, Entity, _decode_reply, make_call
+from ..client.client import (
+    DEFAULT_TIMEOUT,
+    AsyncEntity,
+    Entity,
+    _decode_reply,
+    _HasClass,
+    make_call,
+)
 from ..client.retry import RetryPolicy, checked_policy
+from ..client.typed_calls import Calls
 from ..errors import outcome_of_call
 from ..values import convert
 from .entity_checks import follow_client
@@ -30,6 +39,15 @@ class CachedEntity:
 
     def __repr__(self) -> str:
         return f"CachedEntity({self.type!r}, {self.id!r})"
+
+    @property
+    def call(self) -> Any:
+        """The typed calls of an entity that was addressed by its class, with its options."""
+        return self._calls(self.ask, isinstance(self._entity, AsyncEntity))
+
+    @property
+    def call_async(self) -> Any:
+        return self._calls(self.ask_async, True)
 
     def ask(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT,
             operation: str | bytes | None = None, *, reply_type: Any = None,
@@ -75,6 +93,12 @@ class CachedEntity:
         with self._sending(method):
             await self._entity.tell_wait_async(method, payload, timeout, operation)
 
+    def _calls(self, ask: Callable[..., Any], awaits: bool) -> Any:
+        entity = self._entity
+        if not isinstance(entity, _HasClass):
+            raise AttributeError("typed calls need the class; wrap bus.entity(YourClass, id)")
+        return Calls(entity._cls, functools.partial(ask, **entity._options), awaits)
+
     def _is_read(self, method: object) -> bool:
         return isinstance(method, str) and method in self._reads
 
@@ -100,4 +124,6 @@ class CachedEntity:
         reply = self._flights.cached(key)
         if reply is not None:
             return reply
+        if self._flights.watches:  # otherwise a method that cannot be watched would just never hit
+            call = call._replace(headers={**(call.headers or {}), "$read": True})
         return SharedRead(self._flights, key, caller, call, timeout, retry)

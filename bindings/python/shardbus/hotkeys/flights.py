@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 from .. import clock
 from ..errors import ShardbusError
+from .entry_feed import EntryFeed
 from .reply_store import Address, ReadKey, ReplyStore
 
 Wake = Callable[[], None]
@@ -38,9 +39,10 @@ class Flight:
 class Flights:
     """All methods are thread-safe."""
 
-    def __init__(self, store: ReplyStore | None) -> None:
+    def __init__(self, store: ReplyStore | None, watches: bool = False) -> None:
+        self.watches = watches
         self._store = store
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # the feed of a closed client ends as it starts
         self._open: dict[Address, dict[ReadKey, Flight]] = {}
         self._hits = self._misses = self._joins = 0
         _ALL.add(self)
@@ -84,10 +86,18 @@ class Flights:
                 if not flights:
                     del self._open[key.address]
                 if error is None and self._store is not None:
-                    self._store.put(key, reply or b"", clock.now())
+                    feed = EntryFeed(self, key) if self.watches else None
+                    if self._store.put(key, reply or b"", clock.now(), feed) and feed:
+                        feed.start()
+            elif self.watches and self._store is not None:
+                self._store.discard(key)  # it may be older than what this caller has now seen
             waiters, flight.waiters = flight.waiters, {}
         for wake in waiters:
             wake()
+
+    def refresh(self, key: ReadKey, feed: EntryFeed, reply: bytes | None) -> bool:
+        with self._lock:
+            return self._store is not None and self._store.refresh(key, feed, reply)
 
     def invalidate(self, address: Address) -> None:
         with self._lock:
@@ -126,7 +136,7 @@ _ALL: weakref.WeakSet[Flights] = weakref.WeakSet()
 def _reset_in_child() -> None:
     """A child inherits a lock in any state, and the replies go to the parent."""
     for flights in _ALL:
-        flights._lock = threading.Lock()
+        flights._lock = threading.RLock()
         flights.clear()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 from collections.abc import Iterable
 
@@ -55,11 +56,16 @@ class ReadCache(SingleFlight):
 
     A value can be as old as `ttl` plus the duration of its ask. The least recently used entries
     make room for new ones. `max_bytes` counts requests and encoded replies.
+
+    With `watch`, each entry is kept up to date by a watch and `ttl` does not apply. The methods
+    must be declared read-only. An entry is dropped when its watch fails or loses its connection.
     """
 
     def __init__(self, ttl: float = 1.0, *, max_entries: int = 10_000,
-                 max_bytes: int = 64 << 20) -> None:
+                 max_bytes: int = 64 << 20, watch: bool = False) -> None:
         checks.milliseconds("ttl", ttl)
+        if checks.flag("watch", watch):
+            ttl = math.inf
         store = ReplyStore(ttl, checks.whole("max_entries", max_entries, 1, sys.maxsize),
                            checks.whole("max_bytes", max_bytes, 1, sys.maxsize))
-        self._flights = Flights(store if ttl else None)
+        self._flights = Flights(store if ttl else None, watch)
