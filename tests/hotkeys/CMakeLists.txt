@@ -1,5 +1,6 @@
 # The remedies for hot keys, and shardbusctl's `spread`, `keys` and `bench hotkey`.
 shardbus_test(hotkeys remedies SOURCES read_cache_test.cpp split_calls_test.cpp cluster_test.cpp
+              watch_test.cpp
               LIBS nlohmann_json::nlohmann_json)
 target_compile_definitions(hotkeys_remedies PRIVATE
                            SHARDBUS_VECTORS_DIR="${PROJECT_SOURCE_DIR}/tests/vectors")
