@@ -21,14 +21,16 @@ enum class Table : std::uint8_t {
   outbox = 7,      // sequence, shard, created_ms; layout, to_type, to_id, method, headers; payload
   reminders = 8,   // shard, due_ms, period_ms; name, layout, method; payload
   remembered = 9,  // shard
-  dead_letters = 10  // number, time_ms, code, sequence, created_ms;
-                     // error, to_type, to_id, method, headers; payload
+  dead_letters = 10,  // number, time_ms, code, sequence, created_ms;
+                      // error, to_type, to_id, method, headers; payload
+  views = 11,         // ; ; document
 };
 
 // Every table, each after those that it refers to.
-inline constexpr std::array kTables{
-    Table::types,      Table::leases, Table::partitions, Table::entities,   Table::events,
-    Table::operations, Table::outbox, Table::reminders,  Table::remembered, Table::dead_letters};
+inline constexpr std::array kTables{Table::types,        Table::leases,    Table::partitions,
+                                    Table::entities,     Table::events,    Table::operations,
+                                    Table::outbox,       Table::reminders, Table::remembered,
+                                    Table::dead_letters, Table::views};
 constexpr bool has_id(Table table) {
   return table >= Table::entities;
 }

@@ -10,30 +10,29 @@ endforeach()
 shardbus_module(store_backup SOURCES backup/archive.cpp backup/archive_file.cpp backup/backup.cpp
                 backup/inventory.cpp backup/restore.cpp backup/snapshot.cpp)
 
-# shardbus_store_driver(<folder> <library target> SOURCES ... SQL ... UPGRADE ... [VERSION_3 ...])
+# shardbus_store_driver(<folder> <library target> SOURCES ... VERSION_1 ... VERSION_2 ...)
 #
-# The SQL files become the result of the driver's schema_sql(), which creates version 1, the UPGRADE
-# files that of upgrade_sql(), and the others that of version_3_sql().
+# The SQL files of each version become the result of the driver's schema_sql(version).
 function(shardbus_store_driver folder library)
-  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;SQL;UPGRADE;VERSION_3")
-  foreach(part IN ITEMS SQL UPGRADE VERSION_3)
-    set(text_${part} "")
-    foreach(name IN LISTS driver_${part})
+  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4)
+  cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;${versions}")
+  set(steps "")
+  foreach(version IN LISTS versions)
+    string(APPEND steps "R\"sql(")
+    foreach(name IN LISTS driver_${version})
       file(READ ${folder}/${name} text)
-      string(APPEND text_${part} "${text}")
+      string(APPEND steps "${text}")
       set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
     endforeach()
+    string(APPEND steps ")sql\",")
   endforeach()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/${folder}/schema_sql.cpp)
-  if(driver_VERSION_3)
-    set(version_3 "const char* shardbus::store::${folder}::version_3_sql() {
-  return R\"sql(${text_VERSION_3})sql\"; }")
-  endif()
   file(CONFIGURE OUTPUT ${generated} @ONLY CONTENT [[
+#include <array>
 #include "store/@folder@/schema.hpp"
-const char* shardbus::store::@folder@::schema_sql() { return R"sql(@text_SQL@)sql"; }
-const char* shardbus::store::@folder@::upgrade_sql() { return R"sql(@text_UPGRADE@)sql"; }
-@version_3@
+const char* shardbus::store::@folder@::schema_sql(std::uint32_t version) {
+  return std::array{@steps@}.at(version - 1);
+}
 ]])
   list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
   shardbus_module(store_${folder} SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
@@ -42,20 +41,23 @@ endfunction()
 if(SHARDBUS_SQLITE_TARGET)
   shardbus_store_driver(sqlite ${SHARDBUS_SQLITE_TARGET}
     SOURCES connection.cpp driver.cpp file_lock.cpp file_rows.cpp schema.cpp tables.cpp
-    SQL schema.sql
-    UPGRADE version_2.sql)
+    VERSION_1 schema.sql
+    VERSION_2 version_2.sql
+    VERSION_3 version_3.sql)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
             repair.cpp
-    SQL tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
-        cleanup.sql plans.sql
-    UPGRADE version_2.sql away.sql partitions.sql plans.sql
+    VERSION_1 tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
+              cleanup.sql plans.sql
+    VERSION_2 version_2.sql away.sql partitions.sql plans.sql
     VERSION_3 version_3/tables.sql version_3/history.sql version_3/renewals.sql
               version_3/takeover.sql version_3/commit.sql version_3/commit_one.sql
-              version_3/reads.sql version_3/older_nodes.sql plans.sql)
+              version_3/reads.sql version_3/older_nodes.sql plans.sql
+    VERSION_4 version_4/tables.sql version_4/commit.sql version_4/reads.sql
+              version_4/older_nodes.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

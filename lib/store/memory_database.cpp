@@ -155,6 +155,7 @@ void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write) {
   if (entity.revision != write.revision) entity.epoch = fence.epoch;
   entity.revision = write.revision;
   if (write.state) entity.state = *write.state;
+  if (write.view) entity.view = *write.view;
   entity.events.erase(entity.events.begin(), entity.events.upper_bound(write.remove_events_to));
   for (const Event& event : write.events) {
     entity.events[event.revision] = {event.revision, event.version, event.data, fence.epoch, now};
@@ -192,6 +193,7 @@ std::vector<StoredEntity> MemoryDatabase::load(const std::vector<EntityKey>& key
     stored.revision = entity.revision;
     stored.epoch = entity.epoch;
     stored.state = entity.state;
+    stored.view = entity.view;
     stored.events = events(key, entity.state.revision, UINT32_MAX);
     for (const auto& [sequence, message] : entity.outbox) stored.outbox.push_back(message.row);
     for (const auto& [name, reminder] : entity.reminders) stored.reminders.push_back(reminder.row);
@@ -282,6 +284,18 @@ std::vector<TypeSummary> MemoryDatabase::summarize() {
     }
   }
   return summaries;
+}
+
+ScanPage MemoryDatabase::scan(const Scan& range) {
+  const auto& entities = type_of(range.type).entities;
+  ScanCollector page(range);
+  for (auto at = entities.lower_bound(range.from); at != entities.end(); ++at) {
+    const auto& [id, entity] = *at;
+    const bool room = range.views ? page.add(id, entity.view, !entity.view.empty())
+                                  : page.add(id, {}, entity.state.data || !entity.events.empty());
+    if (!room) break;
+  }
+  return page.take();
 }
 
 std::vector<RememberedId> MemoryDatabase::remembered(const std::string& type, std::uint32_t shard,

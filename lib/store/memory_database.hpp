@@ -38,6 +38,7 @@ struct MemoryEntity {
   std::map<std::string, MemoryOperation> operations;
   std::map<std::uint64_t, Placed<OutboxMessage>> outbox;
   std::map<std::string, Placed<Reminder>> reminders;
+  std::string view;
 };
 
 struct MemoryType {
@@ -82,6 +83,7 @@ class MemoryDatabase : public Session {
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override;
   std::uint64_t remove_dead_letters(std::uint64_t to_number) override;
   std::vector<TypeSummary> summarize() override;
+  ScanPage scan(const Scan& range) override;
   std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
                                        std::uint32_t shard_count) override;
   void remember(const std::vector<RememberChange>& changes) override;

@@ -87,7 +87,7 @@ MemoryStore::~MemoryStore() {
 }
 
 Description MemoryStore::describe() const {
-  return {"memory", "memory", identity_, kSchemaVersion, true, {}, link_->partitions(), true};
+  return {"memory", "memory", identity_, kSchemaVersion, true, {}, link_->partitions(), true, true};
 }
 
 Timeline MemoryStore::timeline() const {

@@ -80,7 +80,7 @@ class PooledStore final : public SessionStore {
 
   [[nodiscard]] Description describe() const override {
     Description about = pool_.describe();
-    about.several_writers = true;
+    about.several_writers = about.views = true;
     return about;
   }
 

@@ -40,6 +40,7 @@ const RowShape& shape_of(Table table) {
        {"number", "time_ms", "code", "sequence", "created_ms"},
        {"error", "to_type", "to_id", "method", "headers"},
        "payload"},
+      {"view_rows", "id", {}, {}, "document"},
   }};
   const std::size_t index = static_cast<std::size_t>(table) - 1;
   if (index >= kShapes.size()) {

@@ -16,10 +16,11 @@ namespace postgresql {
 class Connection;
 }
 
-// The highest `meta.version` that this release can use.
+// The highest `meta.version` that this release can use; but see sqlite::kViewsVersion.
 inline constexpr std::uint32_t kSchemaVersion = 2;
 // A result ends with the entity or row that takes it past this size.
 inline constexpr std::size_t kPageBytes = 16U << 20;
+inline constexpr std::size_t kScanBytes = 1U << 20;  // likewise, for a scan
 
 // Errors are thrown as ResultError.
 class Session {
@@ -43,6 +44,7 @@ class Session {
   virtual std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) = 0;
   virtual std::uint64_t remove_dead_letters(std::uint64_t to_number) = 0;
   virtual std::vector<TypeSummary> summarize() = 0;
+  virtual ScanPage scan(const Scan& range) = 0;
 
   virtual std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
                                                std::uint32_t shard_count) = 0;
@@ -56,6 +58,27 @@ class Session {
   virtual bool redirected() { return false; }
   // For calls that only PostgreSQL has; null for other databases.
   virtual postgresql::Connection* server() { return nullptr; }
+};
+
+// Makes a page of the rows that a scan examines.
+class ScanCollector {
+ public:
+  explicit ScanCollector(const Scan& range) : rows_left_(range.limit) {}
+
+  // False: the page is full.
+  bool add(std::string_view id, std::string_view view, bool wanted) {
+    if (wanted) page_.entries.push_back({std::string(id), std::string(view)});
+    bytes_ += view.size();
+    if (--rows_left_ > 0 && bytes_ < kScanBytes) return true;
+    page_.next = std::string(id) + '\0';
+    return false;
+  }
+  ScanPage take() { return std::move(page_); }
+
+ private:
+  ScanPage page_;
+  std::int64_t rows_left_;
+  std::size_t bytes_ = 0;
 };
 
 [[noreturn]] inline void fail(Errc code, std::string text) {

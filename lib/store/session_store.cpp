@@ -41,6 +41,7 @@ std::size_t request_bytes(const Commit& commit) {
     for (const EntityWrite& write : shard.writes) {
       add(write.id);
       if (write.state && write.state->data) add(*write.state->data);
+      if (write.view) add(*write.view);
       for (const Event& event : write.events) add(event.data);
       for (const Operation& operation : write.operations) add(operation.reply);
       for (const OutboxMessage& message : write.outbox) add(message.payload);
@@ -207,6 +208,12 @@ void SessionStore::dead_letters(std::uint64_t after_number, std::uint32_t limit,
 void SessionStore::remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) {
   submit(make_call(CallKind::remove_dead_letters, 0, std::move(done),
                    [=](Session& session) { return session.remove_dead_letters(to_number); }));
+}
+
+void SessionStore::scan(Scan range, Done<ScanPage> done) {
+  if (range.limit == 0) return done(Status(Errc::invalid_argument, "limit is 0; use 1 or more"));
+  submit(make_call(CallKind::scan, 0, std::move(done),
+                   [kept = std::move(range)](Session& session) { return session.scan(kept); }));
 }
 
 void SessionStore::summarize(Done<std::vector<TypeSummary>> done) {

@@ -19,6 +19,7 @@ enum class CallKind : std::uint8_t {
   remember,
   prune,
   repartition,
+  scan,
 };
 
 class Call {
@@ -67,6 +68,7 @@ class SessionStore : public Store {
   void summarize(Done<std::vector<TypeSummary>> done) override;
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
+  void scan(Scan range, Done<ScanPage> done) override;
 
   virtual void submit(std::shared_ptr<Call> call) = 0;
 };

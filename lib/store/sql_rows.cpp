@@ -8,7 +8,7 @@
 namespace shardbus::store {
 namespace {
 
-enum class EntityPart : std::uint8_t { entity, event, outbox, reminder, operation };
+enum class EntityPart : std::uint8_t { entity, event, outbox, reminder, operation, view };
 constexpr std::size_t kPartOverhead = 128;
 
 // An operator who repairs a row by hand sets its checksum to NULL.
@@ -91,6 +91,9 @@ std::size_t add_entity_part(StoredEntity& entity, const SqlRow& row) {
     case EntityPart::operation:
       entity.operations.push_back(row.bytes(5));
       break;
+    case EntityPart::view:
+      entity.view = row.view(5);
+      break;
   }
   return kPartOverhead + row.view(5).size();
 }
@@ -133,12 +136,11 @@ TypeSummary read_summary(const SqlRow& row) {
           row.u64(5),   row.u64(6), row.u64(7), row.u64(8), row.u64(9)};
 }
 
-void check_schema_version(const std::string& location, std::int64_t version) {
-  if (version >= 1 && version <= kSchemaVersion) return;
+void check_schema_version(const std::string& location, std::int64_t version, std::uint32_t newest) {
+  if (version >= 1 && version <= newest) return;
   const std::string found = location + " has schema version " + std::to_string(version);
   if (version < 1) fail(Errc::store_corrupt, found + ", which does not exist; restore a backup");
-  fail(Errc::version_mismatch, found + ", which is newer than version " +
-                                   std::to_string(kSchemaVersion) +
+  fail(Errc::version_mismatch, found + ", which is newer than version " + std::to_string(newest) +
                                    " of this release; upgrade shardbus");
 }
 

@@ -73,6 +73,7 @@ std::vector<Outcome> read_outcomes(std::string_view bytes, std::size_t expected)
 //   2 outbox     sequence, created; payload, type, id, method, headers
 //   3 reminder   due, period; payload, name, method
 //   4 operation  id
+//   5 view       document
 // Returns the size of the part.
 std::size_t add_entity_part(StoredEntity& entity, const SqlRow& row);
 // Sorts the parts, or drops them if one was damaged.
@@ -87,9 +88,17 @@ Operation read_operation(const SqlRow& row);
 Lease read_lease(const SqlRow& row);
 Partition read_partition(const SqlRow& row);
 TypeSummary read_summary(const SqlRow& row);
+// The columns are the arguments of ScanCollector::add.
+template <class Rows>
+ScanPage read_scan(const Scan& range, Rows rows) {
+  ScanCollector page(range);
+  while (rows.next() && page.add(rows.view(0), rows.view(1), rows.i64(2) != 0)) continue;
+  return page.take();
+}
 
 // Throws ResultError unless this release knows `version`, the oldest that the database allows.
-void check_schema_version(const std::string& location, std::int64_t version);
+void check_schema_version(const std::string& location, std::int64_t version,
+                          std::uint32_t newest = kSchemaVersion);
 [[noreturn]] void refuse_unfinished_restore(const std::string& location);
 
 }  // namespace shardbus::store

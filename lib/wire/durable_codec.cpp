@@ -77,7 +77,8 @@ std::string encode_recovery(const Recovery& recovery) {
 
 Errc decode_changes(std::string_view data, Changes& out) {
   Cursor in(data);
-  read_array(in, 7, [&] {
+  const bool with_view = Cursor(data).array() > 7;
+  read_array(in, with_view ? 8 : 7, [&] {
     out.version = in.narrow<std::uint32_t>();
     if (!in.take_nil()) out.state = std::make_shared<const std::string>(in.bytes(kChangeBytesMax));
     read_list(in, kChangeItemsMax, out.events,
@@ -87,6 +88,7 @@ Errc decode_changes(std::string_view data, Changes& out) {
     read_list(in, kChangeItemsMax, out.reminders,
               [&](auto& one) { read_reminder_change(in, one); });
     read_list(in, kChangeItemsMax, out.replies, [&](auto& one) { read_other_reply(in, one); });
+    if (with_view && !in.take_nil()) out.view = in.bytes(kChangeBytesMax);
   });
   return in.error();
 }

@@ -143,6 +143,8 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
     out.durability.reads = read_enum_number(in, Reads::leased);
   } else if (key == "keep_events") {
     out.durability.keep_events = static_cast<std::int64_t>(in.uint());
+  } else if (key == "view") {
+    out.view = in.boolean();
   } else if (key == "remember") {
     out.remember = in.boolean();
   } else if (key == "singletons") {
@@ -170,7 +172,8 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
                       behaviour.durability.reads != Reads::checked;
   const bool trims = behaviour.durability.keep_events >= 0;
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
-          (options.max_concurrency > 0 ? 1 : 0) + deployment_keys(behaviour));
+          (behaviour.view ? 1 : 0) + (options.max_concurrency > 0 ? 1 : 0) +
+          deployment_keys(behaviour));
   if (deployment_keys(behaviour) > 0) write_deployment_keys(out, behaviour);
   if (options.max_concurrency > 0) {
     out.str("max_concurrency");
@@ -183,6 +186,10 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
     write_enum_number(out, behaviour.durability.reads);
     out.str("remember");
     out.boolean(behaviour.remember);
+  }
+  if (behaviour.view) {
+    out.str("view");
+    out.boolean(true);
   }
   if (trims) {
     out.str("keep_events");

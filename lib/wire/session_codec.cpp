@@ -23,7 +23,8 @@ template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
   out.str("features");
   out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U) +
-            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U) + (from.workers ? 1U : 0U));
+            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U) + (from.workers ? 1U : 0U) +
+            (from.views ? 1U : 0U));
   out.str("lifecycle");
   if (from.durable) out.str("durable");
   if (from.transfer) out.str("transfer");
@@ -31,6 +32,7 @@ void write_features(Writer& out, const Handshake& from) {
   if (from.calls) out.str("calls");
   if (from.patches) out.str("patches");
   if (from.workers) out.str("workers");
+  if (from.views) out.str("views");
 }
 
 template <class Handshake>
@@ -44,12 +46,14 @@ void read_features(Cursor& in, Handshake& out) {
     out.calls = out.calls || feature == "calls";
     out.patches = out.patches || feature == "patches";
     out.workers = out.workers || feature == "workers";
+    out.views = out.views || feature == "views";
   }
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
   out.pressure = out.pressure && out.lifecycle;
   out.calls = out.calls && out.lifecycle;
   out.patches = out.patches && out.durable;
+  out.views = out.views && out.durable;
   out.workers = out.workers && out.lifecycle;
 }
 

@@ -7,8 +7,16 @@ namespace shardbus {
 
 Behaviour behaviour_of(const EntityType& type) {
   const TypeOptions& options = type.options;
-  return {options.lifecycle,   options.mailbox_messages, type.methods,    type.hooks,
-          options.persistence, options.durability,       options.remember};
+  return {options.lifecycle,
+          options.mailbox_messages,
+          type.methods,
+          type.hooks,
+          options.persistence,
+          options.durability,
+          options.remember,
+          0,
+          {},
+          options.view};
 }
 
 std::string roles_of(const EntityType& type) {
@@ -51,6 +59,8 @@ Status check_behaviour(const Behaviour& behaviour) {
             "on_dead_letter is " + hook +
                 ", but only a durable type has dead letters; set persistence"};
   }
+  if (behaviour.view && behaviour.persistence == Persistence::none)
+    return {Errc::invalid_argument, "only a durable type can have a view; set persistence"};
   for (const MethodOptions& method : behaviour.methods) {
     if (method.name.starts_with('$')) {
       return {Errc::invalid_argument, "method " + method.name + " has a reserved name; drop the $"};

@@ -116,11 +116,15 @@ bool LocalTurn::construct() {
   return result().error.empty();
 }
 
-// Throws what `save` does.
+// Throws what `save` and `view` do.
 void LocalTurn::capture() {
   if (!durable || durable->read_only) return;
   if (durable->applying) throw std::runtime_error("an emitted event could not be applied");
   capture_state(*cell->entity, type_->definition.options, *durable, result().changes);
+  Changes& changes = result().changes;
+  changes.has_view = type_->definition.options.view;
+  if (changes.has_view && !changes.erase && (changes.alters_entity() || method() == kViewMethod))
+    changes.view = cell->entity->packed_view();
 }
 
 // Only the replies of a durable turn are known here, and only that is rolled back.
@@ -165,6 +169,8 @@ Task<> LocalTurn::invoke() {
   try {
     if (traits.waits) {
       co_await cell->entity->run_task(all);
+    } else if (durable && first.method == kViewMethod) {
+      (void)first.port.answer({Errc::ok, {}, pack_nothing()});
     } else if (!durable || first.method != kSaveMethod) {
       cell->entity->handle(first);
     }

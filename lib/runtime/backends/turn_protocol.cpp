@@ -276,6 +276,8 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   } else if (turn.durable) {
     result.error = read_changes(sent, report.data.value_or(""), result.changes);
     if (result.error.empty()) result.error = check_outbox(sent, result.changes);
+    const EntityKind& kind = turn.shard->kind;
+    result.changes.has_view = kind.behaviour.view && worker.behaviours[kind.info->name].view;
   } else if (turn.kind == Turn::Kind::deactivate) {
     result.error = read_state(sent, report.data, result);
   }

@@ -82,6 +82,7 @@ void WorkerDirectory::configure(const TypeInfo& type) {
     const Behaviour& other = host->behaviours[type.name];
     add_missing(merged.methods, other.methods, &MethodOptions::name);
     add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
+    merged.view |= other.view;
     std::string& hook = merged.lifecycle.on_dead_letter;
     if (hook.empty()) hook = other.lifecycle.on_dead_letter;
   }

@@ -184,6 +184,11 @@ Result<HostedType> Catalog::with_storage(HostedType type, const Behaviour& behav
                       "sqlite:PATH or postgresql://...");
   }
   const store::Description store = config.store.custom->describe();
+  if (behaviour.view && !store.views) {
+    return Status(
+        Errc::invalid_argument,
+        "type " + type.name + " has a view, which a store of kind " + store.kind + " cannot keep");
+  }
   // With the name, two nodes differ even if one has a copy of the other's file.
   settings.store =
       store.kind + " " + store.identity + (store.shared ? "" : " on " + config.self.name);

@@ -327,6 +327,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->durable = hello.durable;
   session->calls = hello.calls;
   session->patches = hello.patches;
+  session->views = hello.views;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
@@ -375,6 +376,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.lifecycle = session.lifecycle;
   answer.calls = session.calls;
   answer.patches = session.patches;
+  answer.views = session.views;
   answer.workers = session.workers;
   answer.durable = session.durable;
   answer.transfer = session.transfer;

@@ -6,6 +6,20 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+// Whether `$view` is the only reason for an activation.
+bool wakes_for_view(const Turn& turn) {
+  const Work& work = *turn.cell->work;
+  const Behaviour& behaviour = turn.shard->kind.behaviour;
+  return turn.letters.empty() && work.mailbox.size() == 1 &&
+         work.mailbox.front()->message().method == kViewMethod && !work.state.arrived() &&
+         !behaviour.remember &&
+         std::ranges::count(behaviour.lifecycle.singletons, turn.cell->id()) == 0;
+}
+
+}  // namespace
+
 DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links,
                                Outbox::Ask ask)
     : context_(entities.context),
@@ -143,6 +157,9 @@ void DurableRuntime::open(Turn& turn) {
     record.spoiled = false;
     record.activation = turn.number;
     if (record.patches) record.patches->merge(record.stored.state);
+    record.reindexing = behaviour.view && wakes_for_view(turn);
+  } else if (record.reindexing) {
+    record.reindexing = turn.method() == kViewMethod;
   }
   turn.state.reset();
   turn.durable = std::make_unique<DurableTurn>();

@@ -63,6 +63,10 @@ struct Record : std::enable_shared_from_this<Record> {
     const std::size_t later = stored.events.size() + (patches ? patches->unmerged() : 0);
     return !shed && stored.state.revision + later == stored.revision;
   }
+  // Whether it has a state or events.
+  [[nodiscard]] bool is_stored() const {
+    return stored.state.data || stored.revision > stored.state.revision;
+  }
   PatchLog& patch_log() {
     if (patches == nullptr) patches = std::make_unique<PatchLog>();
     return *patches;
@@ -80,12 +84,13 @@ struct Record : std::enable_shared_from_this<Record> {
   std::uint8_t uncommitted = 0;    // writes
   bool loaded = false;
   bool loading = false;
-  bool shed = false;     // it stays for its mail, without its state
-  bool spoiled = false;  // the active object has changes that must not be stored
+  bool shed = false;        // it stays for its mail, without its state
+  bool spoiled = false;     // the active object has changes that must not be stored
+  bool reindexing = false;  // it was activated for `$view`, and has had no other message
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<PatchLog> patches;
-  std::unique_ptr<std::string> view;  // as JSON; null: none
+  std::unique_ptr<std::string> view;  // as JSON; null or empty: none
 };
 
 // Each database has a commit in flight for both, so that a large state or event delays only its

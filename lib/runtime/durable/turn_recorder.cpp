@@ -1,4 +1,5 @@
 #include "runtime/durable/turn_recorder.hpp"
+#include "runtime/views/view_json.hpp"
 #include "wire/patch.hpp"
 
 namespace shardbus::runtime {
@@ -20,6 +21,15 @@ bool is_intact_refusal(const Turn& turn, const TurnResult& result) {
 
 bool has_patch(const Changes& changes) {
   return std::ranges::any_of(changes.events, wire::is_patch);
+}
+
+// Turns the reported view into JSON.
+std::optional<OwnedReply> convert_view(Changes& changes) {
+  if (!changes.view || changes.erase) return std::nullopt;
+  Result<std::string> json = view_to_json(*changes.view);
+  if (!json) return OwnedReply{json.error().code(), json.error().text()};
+  changes.view = std::move(*json);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -76,7 +86,7 @@ void TurnRecorder::take_own_replies(Turn& turn, Changes& changes) {
 }
 
 std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& turn,
-                                                  const TurnResult& result) const {
+                                                  TurnResult& result) const {
   const Changes& changes = result.changes;
   if (result.outcome == TurnOutcome::failed) return OwnedReply{Errc::handler_failed, result.error};
   if (result.outcome == TurnOutcome::refused ||
@@ -112,7 +122,7 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
   if (!changes.tells.empty() && !parts_.outbox.has_room(record, drains)) {
     return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
   }
-  return std::nullopt;
+  return convert_view(result.changes);
 }
 
 void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
@@ -141,6 +151,10 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
 
 void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
   if (changes.alters_entity()) write_entity(record, changes);
+  if (changes.view || record.view) write_view(record, changes);
+  // Otherwise a reindex would bring all entities into memory.
+  if (record.reindexing && turn.kind == Turn::Kind::invoke && !changes.erase)
+    parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::idle);
   for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
   for (Effect& change : changes.reminders)
     parts_.reminders.apply(record, std::move(change), turn.kind != Turn::Kind::invoke);
@@ -190,6 +204,20 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   write.remove_events_to = obsolete;
   std::erase_if(write.events,
                 [&](const auto& event) { return event.revision <= write.remove_events_to; });
+}
+
+// The record's copy stays right: a rollback never gets here, and a failed commit ends the record.
+void TurnRecorder::write_view(Record& record, Changes& changes) {
+  const bool outdated = !changes.view && !changes.has_view && changes.alters_entity();
+  if (outdated || !record.is_stored()) changes.view.emplace();
+  if (!changes.view) return;
+  std::string& view = *changes.view;
+  if (record.view ? view == *record.view : view.empty()) return;
+  if (!record.view) record.view = std::make_unique<std::string>();
+  *record.view = view;
+  store::EntityWrite& write = parts_.table.write(record, view.size());
+  if (write.view) record.shard.open->usage.remove(0, write.view->size());
+  write.view = std::move(view);
 }
 
 // A reminder's message leaves the outbox in the commit that applies it. No repeat can run after

@@ -29,10 +29,11 @@ class TurnRecorder {
  private:
   void take_own_replies(Turn& turn, Changes& changes);
   [[nodiscard]] std::optional<OwnedReply> objection(Record& record, const Turn& turn,
-                                                    const TurnResult& result) const;
+                                                    TurnResult& result) const;
   void roll_back(Record& record, Turn& turn, TurnResult& result, const OwnedReply& error);
   void apply(Record& record, Turn& turn, Changes& changes);
   void write_entity(Record& record, Changes& changes);
+  void write_view(Record& record, Changes& changes);
   void finish_tick(Record& record, const Letter& letter, Call& call);
   void hold_replies(Record& record, Turn& turn, Changes& changes);
 

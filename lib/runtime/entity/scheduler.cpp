@@ -27,6 +27,20 @@ bool is_repeat(Work& work, const Letter& letter) {
   return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
+// `$view` must not create an entity.
+bool is_needless_reindex(const Work& work, const Letter& letter) {
+  const EntityKind& kind = work.shard->kind;
+  return kind.durable != nullptr && letter.message().method == kViewMethod &&
+         (!kind.behaviour.view || !kind.durable->is_stored(work));
+}
+
+void skip_reindex(Turns& turns, Work& work, Letter& letter) {
+  const EntityKind& kind = work.shard->kind;
+  if (kind.behaviour.view)
+    return turns.answer_control(*work.shard, work.mailbox.take(letter), false);
+  turns.refuse(work.mailbox.take(letter), Errc::invalid_argument, no_view_text(kind.info->name));
+}
+
 }  // namespace
 
 [[gnu::noinline]] void Scheduler::call_timed(EntityShard& shard, Cell& cell, std::uint64_t sender,
@@ -146,6 +160,10 @@ void Scheduler::step(EntityShard& shard) {
   work.hints.waits = Work::Hints::Waits::no;
   Letter* const letter = pick(work);
   if (letter != nullptr && !can_start(work, letter)) return;
+  if (letter != nullptr && is_needless_reindex(work, *letter)) [[unlikely]] {
+    skip_reindex(turns_, work, *letter);
+    return table_.schedule(work);
+  }
   if (letter != nullptr && phase == core::Phase::inactive && is_moot(work, *letter)) {
     Letters none;
     take(work, *letter, none);
@@ -248,8 +266,8 @@ bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   if (kind.durable != nullptr && !kind.durable->prepare(work, letter)) return false;
   if (kind.remember == nullptr || work.cell->phase() != core::Phase::inactive) return true;
   const bool stays_inactive =
-      letter != nullptr &&
-      (letter->traits.kind == LetterTraits::Kind::passivate || is_moot(work, *letter));
+      letter != nullptr && (letter->traits.kind == LetterTraits::Kind::passivate ||
+                            is_moot(work, *letter) || is_needless_reindex(work, *letter));
   return stays_inactive || kind.remember->may_activate(work);
 }
 

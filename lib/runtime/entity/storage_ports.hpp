@@ -11,6 +11,10 @@
 
 namespace shardbus::runtime {
 
+inline std::string no_view_text(const std::string& type) {
+  return "type " + type + " has no view; define `view()` and set the type's option `view`";
+}
+
 class DurablePort {
  public:
   virtual ~DurablePort() = default;
@@ -34,7 +38,8 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // Both are for a prepared entity.
+  // These three are for a prepared entity.
+  virtual bool is_stored(const Work& work) = 0;
   virtual std::uint32_t stored_version(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;
   virtual void open(Turn& turn) = 0;

@@ -367,7 +367,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, down, order, plan, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
-         "workers, failures, deduplicates, partitions, repartition and store_*",
+         "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});
   }
   plane.answer(to, {Errc::ok, {}, answers.result()});

@@ -81,6 +81,7 @@ void ControlLoop::stop() {
 }
 
 void ControlLoop::join() {
+  admin_views_.stop();
   pulsing_ = false;
   wakeup_.signal();
   if (thread_.joinable()) thread_.join();
@@ -313,6 +314,7 @@ void ControlLoop::answer_history(const AdminCall& call) {
 void ControlLoop::take(AdminCall& input) {
   if (AdminHistory::answers(input.method)) return answer_history(input);
   if (AdminStore::answers(input.method)) return admin_store_.answer(std::move(input));
+  if (AdminViews::answers(input.method)) return admin_views_.answer(std::move(input));
   if (refuse_outside(input)) return;
   if (input.method == "down") return down(input);
   if (driver_.started()) {

@@ -20,6 +20,7 @@
 #include "runtime/driver/driver.hpp"
 #include "runtime/node/admin_history.hpp"
 #include "runtime/node/admin_store.hpp"
+#include "runtime/node/admin_views.hpp"
 #include "runtime/node/former_members.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
@@ -163,6 +164,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   FormerMembers former_members_{context_};
   AdminHistory history_;
   AdminStore admin_store_{link_};
+  AdminViews admin_views_{link_};
   bool refused_ = false;  // since the last report on the seeds
   std::string refusal_;   // by the cluster that it last asked; empty: none
   Time founded_anew_ = kNever;

@@ -113,7 +113,7 @@ BackupInfo read_records(BlockReader& file, const RowDatabase::Sink& sink) {
   RecordReader records(file);
   if (Tag{records.next()} != Tag::header) file.damaged("it has no header");
   const auto header = fields_of(records.record(), 4);
-  BackupInfo info{kFormat, header[1].as<std::string>(), header[2].as<std::int64_t>(),
+  BackupInfo info{file.format(), header[1].as<std::string>(), header[2].as<std::int64_t>(),
                   header[3].as<std::vector<std::string>>()};
   Inventory inventory;
   std::uint8_t tag = records.next();
@@ -139,6 +139,8 @@ BackupInfo read_records(BlockReader& file, const RowDatabase::Sink& sink) {
 
 ArchiveWriter::ArchiveWriter(BlockWriter& file, BackupInfo info)
     : file_(file), info_(std::move(info)) {
+  info_.format = std::max(info_.format, 1U);
+  file_.set_format(info_.format);
   RecordPacker out(block_, Tag::header, 3);
   out.bytes(info_.cluster).number(info_.time_ms).array(info_.databases.size());
   for (const std::string& location : info_.databases) out.bytes(location);
@@ -173,7 +175,6 @@ BackupInfo ArchiveWriter::finish() {
   }
   const RecordPacker end(block_, Tag::end, 0);
   file_.add(block_);
-  info_.format = kFormat;
   info_.bytes = file_.publish();
   return std::move(info_);
 }

@@ -86,7 +86,7 @@ void BlockWriter::add(std::string_view block) {
                                   " bytes beside its value, which no node writes; remove it");
   }
   if (size_ == 0) {
-    const std::string start = std::string(kMagic) + word_of(kFormat);
+    const std::string start = std::string(kMagic) + word_of(format_);
     checksum_ = crc32_of(start);
     write(start + word_of(checksum_));
   }
@@ -166,6 +166,7 @@ void BlockReader::rewind() {
                                      ", and this release reads up to " + std::to_string(kFormat) +
                                      "; upgrade shardbus");
   }
+  format_ = static_cast<std::uint32_t>(format);
 }
 
 std::string_view BlockReader::next() {

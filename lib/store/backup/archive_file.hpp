@@ -6,7 +6,8 @@
 
 namespace shardbus::store::backup {
 
-inline constexpr std::uint32_t kFormat = 1;
+// Format 2 adds views. An archive without any has format 1, which older releases can read.
+inline constexpr std::uint32_t kFormat = 2;
 
 // Writes under a temporary name, which it removes unless `publish` was called.
 class BlockWriter {
@@ -16,6 +17,8 @@ class BlockWriter {
   BlockWriter(const BlockWriter&) = delete;
   BlockWriter& operator=(const BlockWriter&) = delete;
 
+  // Before the first block.
+  void set_format(std::uint32_t format) { format_ = format; }
   void add(std::string_view block);
   // Makes the file durable and gives it its name. Returns its size.
   std::uint64_t publish();
@@ -28,6 +31,7 @@ class BlockWriter {
   BackupProgress progress_;
   int descriptor_ = -1;
   std::uint64_t size_ = 0;
+  std::uint32_t format_ = 1;
   std::uint32_t checksum_ = 0;
 };
 
@@ -44,6 +48,7 @@ class BlockReader {
   std::string_view next();
   [[nodiscard]] bool at_end() { return read(1).empty(); }
   [[nodiscard]] std::uint64_t position() const { return position_; }
+  [[nodiscard]] std::uint32_t format() const { return format_; }
   [[noreturn]] void damaged(const std::string& reason) const;
 
  private:
@@ -55,6 +60,7 @@ class BlockReader {
   int descriptor_;
   std::string buffer_;
   std::uint64_t position_ = 0;
+  std::uint32_t format_ = 0;
   std::uint32_t checksum_ = 0;
 };
 

@@ -27,6 +27,17 @@ Layouts read_layouts(const Snapshot& snapshot, const std::string& cluster) {
   return layouts;
 }
 
+bool has_views(const Snapshot& snapshot, const Layouts& layouts) {
+  bool found = false;
+  for (const SnapshotPart& part : snapshot.parts) {
+    for (const auto& [type, layout] : layouts) {
+      part.database->read({Table::views, type, {}, false}, [&](const Row&) { found = true; });
+      if (found) return true;
+    }
+  }
+  return false;
+}
+
 // Of the leases and maps of several databases, a restore keeps the highest. Dead letters never
 // move.
 void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& selection,
@@ -67,6 +78,7 @@ BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
   BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
   for (const SnapshotPart& part : snapshot.parts)
     info.databases.push_back(part.database->describe().location);
+  if (has_views(snapshot, layouts)) info.format = kFormat;
   ArchiveWriter archive(file, std::move(info));
   for (const auto& [type, layout] : layouts) archive.add({.type = type, .texts = {layout}});
   for (const Table table : kTables) {

@@ -31,7 +31,7 @@ void Inventory::add(const Row& row, std::string_view record) {
   ShardInventory& sums = type->second.shards[shard];
   const auto index =
       static_cast<std::size_t>(row.table) - static_cast<std::size_t>(Table::entities);
-  if (row.offset == 0) ++(sums.*kRowCounts.at(index));
+  if (row.offset == 0 && row.table != Table::views) ++(sums.*kRowCounts.at(index));
   sums.bytes += record.size();
   sums.checksum += crc32_of(record);
   check_stored_checksum(row);

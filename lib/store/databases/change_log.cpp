@@ -58,8 +58,12 @@ void between_commits(Connection& db, const std::string& body) {
 
 std::string switch_triggers_sql(const char* verb) {
   std::string sql;
-  for (const RowTable& table : RowTable::all())
-    sql += "ALTER TABLE shardbus." + table.columns().table + " " + verb + " TRIGGER note_change; ";
+  for (const RowTable& table : RowTable::all()) {
+    // A move that an older release began has fewer triggers.
+    sql += "IF to_regprocedure('shardbus.note_" + table.columns().table + "()') IS NOT NULL THEN ";
+    sql += "ALTER TABLE shardbus." + table.columns().table + " " + verb +
+           " TRIGGER note_change; END IF; ";
+  }
   return sql;
 }
 

@@ -15,5 +15,7 @@ std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
 std::shared_ptr<RememberStore> routed_remember_store(std::shared_ptr<Routing> routing);
 // Counts each shard once, in the database that has it.
 void summarize_all(std::shared_ptr<Routing> routing, Store::Done<std::vector<TypeSummary>> done);
+// Likewise reads each shard once.
+void scan_all(std::shared_ptr<Routing> routing, Scan range, Store::Done<ScanPage> done);
 
 }  // namespace shardbus::store::databases

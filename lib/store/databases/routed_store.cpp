@@ -244,6 +244,10 @@ class RoutedStore final : public Store, public DatabaseSet {
     summarize_all(routing_, std::move(done));
   }
 
+  void scan(Scan range, Done<ScanPage> done) override {
+    scan_all(routing_, std::move(range), std::move(done));
+  }
+
   [[nodiscard]] Description describe() const override {
     Description all = pools().at(0)->describe();
     for (const std::uint32_t number : pools().numbers()) {

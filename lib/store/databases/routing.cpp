@@ -31,6 +31,7 @@ Relocation relocation_of(const Fence& fence, std::uint32_t database, const Surve
 struct Routing::Search {
   std::vector<EntityKey> keys;
   Store::Done<std::vector<std::uint32_t>> done;
+  CallKind lane;
   std::vector<std::uint32_t> homes{};  // of the first keys
   std::map<std::pair<std::uint32_t, std::string>, Survey> surveys{};
   std::size_t repeats = 0;
@@ -115,6 +116,12 @@ bool Routing::lists(const std::string& type) const {
   return places_.contains(type);
 }
 
+std::uint32_t Routing::roots(const std::string& type) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = places_.find(type);
+  return found == places_.end() ? 0 : static_cast<std::uint32_t>(found->second.size());
+}
+
 std::uint32_t Routing::home(const EntityKey& key) const {
   const std::lock_guard lock(mutex_);
   const auto found = places_.find(key.type);
@@ -154,8 +161,9 @@ void Routing::learn(std::uint32_t database, const std::string& type, Survey& fou
   }
 }
 
-void Routing::locate(std::vector<EntityKey> keys, Store::Done<std::vector<std::uint32_t>> done) {
-  search(std::make_shared<Search>(Search{std::move(keys), std::move(done)}));
+void Routing::locate(std::vector<EntityKey> keys, Store::Done<std::vector<std::uint32_t>> done,
+                     CallKind lane) {
+  search(std::make_shared<Search>(Search{std::move(keys), std::move(done), lane}));
 }
 
 void Routing::search(const std::shared_ptr<Search>& state) {
@@ -177,7 +185,7 @@ void Routing::search(const std::shared_ptr<Search>& state) {
                      "; if one went back in time, drop it and use `store restore --database`"));
     }
     return pools_->run<Survey>(
-        database, CallKind::load,
+        database, state->lane,
         [cluster = cluster_, type = key.type](Connection& db) { return survey(db, cluster, type); },
         [self = shared_from_this(), state, database, type = key.type](Result<Survey> found) {
           if (!found) return state->done(found.error());

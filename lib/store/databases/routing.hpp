@@ -26,10 +26,13 @@ class Routing : public std::enable_shared_from_this<Routing> {
   void check_first(const Description& first) const;
 
   [[nodiscard]] bool lists(const std::string& type) const;
+  // 0 unless the type is listed.
+  [[nodiscard]] std::uint32_t roots(const std::string& type) const;
   // The key's shard decides if it has one.
   [[nodiscard]] std::uint32_t home(const EntityKey& key) const;
   // Gives databases that had these keys at some moment during the call.
-  void locate(std::vector<EntityKey> keys, Store::Done<std::vector<std::uint32_t>> done);
+  void locate(std::vector<EntityKey> keys, Store::Done<std::vector<std::uint32_t>> done,
+              CallKind lane = CallKind::load);
   // See DatabaseSet.
   void follow(std::uint32_t database, std::vector<Fence> fences,
               Store::Done<std::vector<Relocation>> done);

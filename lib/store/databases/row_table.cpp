@@ -24,6 +24,11 @@ std::string or_null(const std::string& column) {
   return column.empty() ? "NULL::bigint" : column;
 }
 
+// A dry run does not migrate the schema.
+bool lacks_table(const Side& side, const RowTable::Columns& columns) {
+  return columns.table == "view_rows" && !side.row_types.contains("view_write");
+}
+
 }  // namespace
 
 Side::Side(Connection& connection, std::int64_t type_number)
@@ -41,7 +46,8 @@ const std::vector<RowTable>& RowTable::all() {
       RowTable({.table = "outbox", .id = "id", .number = "sequence", .value = "payload"}),
       RowTable({.table = "reminders", .id = "id", .name = "name", .value = "payload"}),
       RowTable({.table = "remembered", .shard = "shard", .id = "id", .value = "id"}),
-      RowTable({.table = "partitions", .shard = "root", .name = "layout", .value = "map"})};
+      RowTable({.table = "partitions", .shard = "root", .name = "layout", .value = "map"}),
+      RowTable({.table = "view_rows", .id = "id", .value = "document"})};
   return kAll;
 }
 
@@ -79,6 +85,7 @@ std::uint32_t RowTable::root(const RowKey& key, std::uint32_t shard_count) const
 }
 
 std::uint64_t RowTable::count(Side& side) const {
+  if (lacks_table(side, columns_)) return 0;
   Rows row = side.db.query(count_.c_str(), {side.type});
   row.next();
   return row.u64(0);
@@ -86,6 +93,7 @@ std::uint64_t RowTable::count(Side& side) const {
 
 std::vector<ListedRow> RowTable::list(Side& side, const std::optional<RowKey>& after,
                                       std::uint32_t limit, bool digests) const {
+  if (lacks_table(side, columns_)) return {};
   const RowKey from = after.value_or(RowKey{.number = INT64_MIN});
   Rows rows = side.db.query(
       list_.c_str(), {side.type, from.shard, from.id, from.number, from.name, limit + 1, digests});

@@ -31,12 +31,27 @@ bool try_commit_one(Connection& connection, const DriverOptions& options, std::i
   const SqlValue operation_id = write.operations.empty() ? SqlValue() : operation.id;
   const Rows done = connection.call(
       "CALL shardbus.commit_one($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-      "$16, $17, $18, $19, $20, NULL)",
-      {options.cluster, commit.writer, commit.number,
-       retention_of(operation, options.operation_retention), type, shard.fence.shard,
-       shard.fence.epoch, write.id, write.expected_revision, write.revision, version, checksum,
-       state_data, event_data, operation_id, operation.fingerprint, operation.code, operation.reply,
-       shard.fence.owner});
+      "$16, $17, $18, $19, $20, $21, NULL)",
+      {options.cluster,
+       commit.writer,
+       commit.number,
+       retention_of(operation, options.operation_retention),
+       type,
+       shard.fence.shard,
+       shard.fence.epoch,
+       write.id,
+       write.expected_revision,
+       write.revision,
+       version,
+       checksum,
+       state_data,
+       event_data,
+       operation_id,
+       operation.fingerprint,
+       operation.code,
+       operation.reply,
+       shard.fence.owner,
+       write.view ? SqlValue(*write.view) : SqlValue()});
   return done.i64(0) != 0;
 }
 

@@ -28,6 +28,7 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
   } else {
     unchanged_.add({part_, type, write.id, write.expected_revision});
   }
+  if (write.view) views_.add({part_, type, write.id, *write.view});
   if (write.remove_events_to > 0) {
     old_events_.add({part_, type, write.id, sql_bound(write.remove_events_to)});
   }
@@ -71,12 +72,17 @@ std::vector<Outcome> CommitRequest::send(Connection& connection, const DriverOpt
   if (has_changes(commit)) {
     const Rows result = connection.call(
         "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-        "$16, $17, $18, $19, $20, NULL)",
-        {options.cluster, commit.writer, commit.number, options.operation_retention.count(),
-         fences_.value(), created_.value(), changed_.value(), unchanged_.value(),
-         old_events_.value(), events_.value(), operations_.value(), old_outbox_.value(),
-         outbox_.value(), old_reminders_.value(), reminders_.value(), dead_letters_.value(),
-         releases_.value(), owner, fenced_revisions_});
+        "$16, $17, $18, $19, $20, $21, NULL)",
+        {options.cluster,     commit.writer,
+         commit.number,       options.operation_retention.count(),
+         fences_.value(),     created_.value(),
+         changed_.value(),    unchanged_.value(),
+         old_events_.value(), events_.value(),
+         operations_.value(), old_outbox_.value(),
+         outbox_.value(),     old_reminders_.value(),
+         reminders_.value(),  dead_letters_.value(),
+         releases_.value(),   owner,
+         fenced_revisions_,   views_.value()});
     if (!result.is_null(0)) return read_outcomes(result.view(0), part_);
   }
   // There are no changes, or a later commit of the writer has overtaken them.

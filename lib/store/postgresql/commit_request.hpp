@@ -1,4 +1,4 @@
-// A Commit as the arguments of the procedure in version_3/commit.sql.
+// A Commit as the arguments of the procedure in version_4/commit.sql.
 #pragma once
 
 #include "store/postgresql/connection.hpp"
@@ -37,6 +37,7 @@ class CommitRequest {
   RowArray reminders_{types_, "reminder_write"};
   RowArray dead_letters_{types_, "message_write"};
   RowArray releases_{types_, "fence"};
+  RowArray views_{types_, "view_write"};
 };
 
 }  // namespace shardbus::store::postgresql

@@ -151,6 +151,7 @@ std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log) {
     --pool.lanes.front().threads;
     pool.lanes.push_back({1, {CallKind::inspect, CallKind::prune}});
   }
+  pool.lanes.push_back({1, {CallKind::scan}});
   pool.history = options.history ? options.history : std::make_shared<History>();
   pool.lineage = options.lineage;
   return open_pooled(

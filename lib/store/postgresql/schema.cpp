@@ -38,7 +38,7 @@ void create_schema(Connection& connection, const DriverOptions& options) {
          options.location + " has no shardbus schema; check the URL, or start a node on it first");
   }
   try {
-    connection.script(schema_sql());
+    connection.script(schema_sql(1));
   } catch (const ResultError& error) {
     if (connection.error_state() != "42P07") throw;  // duplicate table
     if (inspect_server(connection, options).has_schema) return;
@@ -50,9 +50,9 @@ void create_schema(Connection& connection, const DriverOptions& options) {
 }  // namespace
 
 void upgrade_schema(Connection& connection) {
-  for (std::uint32_t version = schema_version(connection); version < 3; ++version) {
+  for (std::uint32_t version = schema_version(connection); version < kViewsVersion; ++version) {
     try {
-      connection.script(version == 1 ? upgrade_sql() : version_3_sql());
+      connection.script(schema_sql(version + 1));
     } catch (const ResultError&) {
       if (connection.error_state() != "42P07" || schema_version(connection) == version) throw;
     }

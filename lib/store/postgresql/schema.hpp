@@ -6,11 +6,11 @@
 
 namespace shardbus::store::postgresql {
 
-// The text of this folder's SQL files: version 1, and the steps to versions 2 and 3. The build
-// generates the definitions.
-const char* schema_sql();
-const char* upgrade_sql();
-const char* version_3_sql();
+// The newest version of the schema, which adds views.
+inline constexpr std::uint32_t kViewsVersion = 4;
+
+// The SQL that leads to a version from the one before. The build makes it of this folder's files.
+const char* schema_sql(std::uint32_t version);
 
 // For the first connection of a store. Returns the database's identity.
 std::string prepare_database(Connection& connection, const DriverOptions& options,

@@ -79,6 +79,7 @@ class ServerRows final : public RowDatabase {
       return;
     }
     if (selection.table == Table::partitions && schema_ == 1) return;
+    if (selection.table == Table::views && schema_ < kViewsVersion) return;
     const auto emit = [&](const SqlRow& from) {
       Row row{selection.table, selection.type};
       const int column = read_plain_columns(from, row);

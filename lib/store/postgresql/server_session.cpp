@@ -175,6 +175,17 @@ class ServerSession final : public Session {
     return types;
   }
 
+  ScanPage scan(const Scan& range) override {
+    const std::int64_t of = type(range.type);
+    if (range.views) {
+      return read_scan(range, db_->query("SELECT *, true FROM shardbus.scan_views($1, $2, $3, $4)",
+                                         {of, range.from, range.limit, kScanBytes}));
+    }
+    return read_scan(range,
+                     db_->query("SELECT o_id, '', o_stored FROM shardbus.scan_ids($1, $2, $3)",
+                                {of, range.from, range.limit}));
+  }
+
   std::vector<RememberedId> remembered(const std::string& name, std::uint32_t shard,
                                        std::uint32_t shard_count) override {
     Rows rows = db_->query("SELECT * FROM shardbus.list_remembered($1, $2, $3)",

@@ -1,4 +1,4 @@
--- Schema version 2. The files listed as UPGRADE run as one transaction on version 1, while nodes
+-- Schema version 2. The files listed as VERSION_2 run as one transaction on version 1, while nodes
 -- may be using it. So they lock none of its tables, and its routines keep their signatures.
 
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;

@@ -27,6 +27,13 @@ constexpr const char* kDeadLettersSql = R"(
   FROM dead_letters CROSS JOIN types USING (type)
   WHERE cluster = CAST(? AS TEXT) AND number > ? ORDER BY number LIMIT ?)";
 
+constexpr const char* kScanViewsSql =
+    "SELECT id, document, 1 FROM view_rows WHERE type = ? AND id >= ? ORDER BY id";
+constexpr const char* kScanIdsSql = R"(
+  SELECT id, NULL,
+    typeof(state) <> 'null' OR EXISTS (SELECT 1 FROM events WHERE type = e.type AND id = e.id)
+  FROM entities e LEFT JOIN states USING (entity) WHERE type = ? AND id >= ? ORDER BY id)";
+
 // Beside max(), SQLite takes the other columns from the row that has the maximum.
 constexpr const char* kNewestMapsSql = R"(
   SELECT name, p.layout, root, max(version), map FROM types JOIN partitions p USING (type)
@@ -41,7 +48,7 @@ class FileSession final : public Session {
             {1,
              {CallKind::load, CallKind::find_operations, CallKind::find_due,
               CallKind::load_remembered}},
-            {1, {CallKind::inspect}}};
+            {1, {CallKind::inspect, CallKind::scan}}};
   }
 
   explicit FileSession(DriverOptions options) : options_(std::move(options)) {
@@ -117,7 +124,7 @@ class FileSession final : public Session {
     std::vector<StoredEntity> entities;
     std::size_t bytes = 0;
     for (const EntityKey& key : keys) {
-      entities.push_back(tables.load(key, bytes));
+      entities.push_back(tables.load(key, schema_ >= kViewsVersion, bytes));
       if (bytes >= kPageBytes) break;
     }
     return entities;
@@ -182,6 +189,13 @@ class FileSession final : public Session {
     std::vector<TypeSummary> types;
     while (rows.next()) types.push_back(read_summary(rows));
     return types;
+  }
+
+  ScanPage scan(const Scan& range) override {
+    if (range.views && schema_ < kViewsVersion) return {};
+    Tables tables = reading(inspector_);
+    return read_scan(range, inspector_.query(range.views ? kScanViewsSql : kScanIdsSql,
+                                             {tables.type(range.type).number, range.from}));
   }
 
   std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,

@@ -66,6 +66,7 @@ class FileRows final : public RowDatabase {
     const Table table = selection.table;
     if (table == Table::types) return read_types(sink);
     if (table == Table::partitions && schema_ == 1) return;
+    if (selection.table == Table::views && schema_ < kViewsVersion) return;
     const std::int64_t of = type(selection.type);
     const std::size_t limit = selection.values ? kPieceBytes : 0;
     if (!selection.ids || !has_id(table)) {

@@ -23,7 +23,7 @@ std::int64_t size_of_file(const std::string& path) {
 
 void create_schema(Connection& connection) {
   Transaction transaction(connection, Transaction::Mode::write);
-  connection.script(schema_sql());
+  connection.script(schema_sql(1));
   connection.script(
       ("PRAGMA application_id = " + std::to_string(kApplicationId) + "; PRAGMA user_version = 1")
           .c_str());
@@ -32,7 +32,8 @@ void create_schema(Connection& connection) {
 
 void upgrade_schema(Connection& connection) {
   Transaction transaction(connection, Transaction::Mode::write);
-  connection.script(upgrade_sql());
+  for (std::uint32_t version = schema_version(connection); version < kViewsVersion; ++version)
+    connection.script(schema_sql(version + 1));
   transaction.commit();
 }
 
@@ -85,8 +86,9 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   if (connection.number("PRAGMA application_id") != kApplicationId) {
     refuse_file(options, "is not a shardbus database");
   }
-  check_schema_version(options.location, connection.number("PRAGMA user_version"));
-  check_schema_version(options.location, connection.number("SELECT max(version) FROM meta"));
+  check_schema_version(options.location, connection.number("PRAGMA user_version"), kViewsVersion);
+  check_schema_version(options.location, connection.number("SELECT max(version) FROM meta"),
+                       kViewsVersion);
   if (!has_log && size_of_file(path) % connection.number("PRAGMA page_size") != 0) {
     refuse_file(options, "is truncated");
   }
@@ -97,7 +99,7 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   }
   if (!options.read_only) {
     check_pages(connection, options, size);
-    if (schema_version(connection) == 1) upgrade_schema(connection);
+    if (schema_version(connection) < kViewsVersion) upgrade_schema(connection);
     start_writing(connection, options);
   }
   return identity;

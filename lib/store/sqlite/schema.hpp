@@ -5,10 +5,11 @@
 
 namespace shardbus::store::sqlite {
 
-// The text of this folder's SQL files: version 1, and the step from there to version 2. The build
-// generates the definitions.
-const char* schema_sql();
-const char* upgrade_sql();
+// The newest version of the schema, which adds views.
+inline constexpr std::uint32_t kViewsVersion = 3;
+
+// The SQL that leads to a version from the one before. The build makes it of this folder's files.
+const char* schema_sql(std::uint32_t version);
 
 // Returns the database's identity. Throws ResultError, and leaves a file that it refuses unchanged.
 std::string prepare_file(Connection& connection, const DriverOptions& options);

@@ -17,6 +17,9 @@ constexpr const char* kLoadSql = R"(
     FROM reminders WHERE type = ?1 AND id = ?2
   UNION ALL SELECT 0, 0, 0, 0, 0, operation, 0, 0, 0, 0, 4
     FROM (SELECT operation FROM operations WHERE type = ?1 AND id = ?2 LIMIT ?3))";
+constexpr const char* kLoadViewSql = R"(
+  UNION ALL SELECT 0, 0, 0, 0, 0, document, 0, 0, 0, 0, 5
+    FROM view_rows WHERE type = ?1 AND id = ?2)";
 
 constexpr const char* kGrantSql = R"(
   INSERT INTO leases VALUES (?1, ?2, 1, ?3, ?4, ?5, ?6, 1) ON CONFLICT (type, shard) DO UPDATE
@@ -131,6 +134,7 @@ Outcome Tables::apply_shard(const ShardCommit& shard) {
   for (std::size_t i = 0; i < rows.size(); ++i) {
     write_entity(fence, shard.writes[i], rows[i]);
     write_messages(fence, shard.writes[i]);
+    if (const auto& view = shard.writes[i].view) write_view(of, shard.writes[i].id, *view);
   }
   if (shard.release) {
     db_.run("UPDATE leases SET held = 0 WHERE type = ? AND shard = ?", {of, fence.shard});
@@ -199,10 +203,21 @@ void Tables::write_messages(const Fence& fence, const EntityWrite& write) {
   }
 }
 
-StoredEntity Tables::load(const EntityKey& key, std::size_t& bytes) {
+void Tables::write_view(std::int64_t of, const std::string& id, const std::string& view) {
+  if (view.empty()) {
+    db_.run("DELETE FROM view_rows WHERE type = ? AND id = ?", {of, id});
+  } else if (db_.run("UPDATE view_rows SET document = ? WHERE type = ? AND id = ?",
+                     {view, of, id}) == 0) {
+    db_.run("INSERT INTO view_rows VALUES (?, ?, ?)", {of, id, view});
+  }
+}
+
+StoredEntity Tables::load(const EntityKey& key, bool with_view, std::size_t& bytes) {
+  static const std::string kWithView = std::string(kLoadSql) + kLoadViewSql;
   StoredEntity entity;
   try {
-    Rows rows = db_.query(kLoadSql, {type(key.type).number, key.id, kLoadedOperationsMax});
+    Rows rows = db_.query(with_view ? kWithView.c_str() : kLoadSql,
+                          {type(key.type).number, key.id, kLoadedOperationsMax});
     while (rows.next()) bytes += add_entity_part(entity, rows);
   } catch (const ResultError& error) {
     // A damaged page must not fail the other entities of the batch.

@@ -25,7 +25,7 @@ class Tables {
   Outcome check(const Fence& fence);
   std::vector<Outcome> apply(const Commit& commit);
   // Adds the entity's size to `bytes`.
-  StoredEntity load(const EntityKey& key, std::size_t& bytes);
+  StoredEntity load(const EntityKey& key, bool with_view, std::size_t& bytes);
 
  private:
   // Of version 0 unless the family has one that is newer than `known`.
@@ -33,6 +33,7 @@ class Tables {
                       std::uint64_t known);
   Outcome apply_shard(const ShardCommit& shard);
   void write_entity(const Fence& fence, const EntityWrite& write, std::int64_t row);
+  void write_view(std::int64_t of, const std::string& id, const std::string& view);
   void write_messages(const Fence& fence, const EntityWrite& write);
 
   Connection& db_;
