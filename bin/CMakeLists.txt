@@ -41,7 +41,8 @@ target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
-               ctl/partitions.cpp ctl/shard_argument.cpp
+               ctl/partitions.cpp ctl/shard_argument.cpp ctl/store/query.cpp ctl/store/reindex.cpp
+               ctl/store/stored_ids.cpp
                ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
                ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp

@@ -9,6 +9,7 @@
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
 #include "ctl/store/commands.hpp"
+#include "ctl/store/views.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -37,6 +38,7 @@ void add_entities(CLI::App& app, const Globals& globals) {
     std::string type, after;
     std::uint32_t limit = 1000;
     bool all = false;
+    bool stored = false;
   };
   auto given = std::make_shared<Arguments>();
   CLI::App& command = add_command(app, "entities", "The active entities of a type on all nodes.");
@@ -46,10 +48,14 @@ void add_entities(CLI::App& app, const Globals& globals) {
       ->check(CLI::Range(1U, 1000U))
       ->capture_default_str();
   command.add_flag("--all", given->all)->description("Read all pages.");
+  command.add_flag("--stored", given->stored)
+      ->description("List the ids in the store instead, whether or not they are active.");
   command.callback([&globals, given, after] {
-    const Session session(globals);
+    Session session(globals);
     shardbus::ActiveEntityPage all;
     if (after->count() > 0) all.next = given->after;
+    if (given->stored)
+      return print_stored_ids(session, given->type, all.next, given->limit, given->all);
     do {
       const auto page = or_fail(session.control().entities(given->type, all.next, given->limit));
       all.entities.insert(all.entities.end(), page.entities.begin(), page.entities.end());
@@ -170,6 +176,8 @@ void add_events(CLI::App& app, const Globals& globals) {
 
 void add_inspect(CLI::App& app, const Globals& globals) {
   add_entities(app, globals);
+  add_query(app, globals);
+  add_reindex(app, globals);
   add_stats(app, globals);
   add_handoffs(app, globals);
   add_events(app, globals);

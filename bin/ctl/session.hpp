@@ -72,6 +72,10 @@ class Session {
   [[nodiscard]] shardbus::EntityRef entity(std::string type, std::string id) const {
     return client_.entity(std::move(type), std::move(id));
   }
+  [[nodiscard]] shardbus::ViewRows query(std::string type, shardbus::ViewQuery which) const {
+    which.timeout = globals_.timeout;
+    return client_.query(std::move(type), std::move(which));
+  }
   [[nodiscard]] const Globals& globals() const { return globals_; }
 
  private:
