@@ -27,7 +27,8 @@ shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/r
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
                       daemon/http_options.cpp daemon/store_options.cpp daemon/audit_log.cpp
-                      daemon/security_options.cpp daemon/token_file.cpp)
+                      daemon/security_options.cpp daemon/token_file.cpp daemon/gateway.cpp
+                      daemon/otel_environment.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 if(TARGET shardbus::http)
   target_link_libraries(shardbus_config PUBLIC shardbus::http)

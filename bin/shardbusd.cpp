@@ -47,6 +47,8 @@ Exit check_resources(const Config& config) {
       std::fprintf(stderr, "shardbusd: warning: seeds: %s cannot be read: %s\n", seed.c_str(),
                    std::strerror(errno));
   }
+  for (const std::string& warning : config.warnings)
+    std::fprintf(stderr, "shardbusd: warning: %s\n", warning.c_str());
   const std::string missing = raise_descriptor_limit(config.options.node.sessions);
   return missing.empty() ? Exit::ok : fail(Exit::resources, missing);
 }

@@ -47,6 +47,8 @@ std::vector<Listener> listeners_of(const shardbus::NodeOptions& node) {
 std::vector<Listener> with_http(std::vector<Listener> all, const DaemonOptions& options) {
   if (const auto http = shardbus_tools::parse_address(options.http_listen))
     all.push_back({"http_listen", *http});
+  if (const auto gateway = shardbus_tools::parse_address(options.gateway.listen))
+    all.push_back({"gateway_listen", *gateway});
   return all;
 }
 

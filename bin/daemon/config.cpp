@@ -6,7 +6,9 @@
 
 #include "common/nearest.hpp"
 #include "daemon/address_checks.hpp"
+#include "daemon/gateway.hpp"
 #include "daemon/http_options.hpp"
+#include "daemon/otel_environment.hpp"
 #include "daemon/security_options.hpp"
 
 namespace shardbusd {
@@ -147,8 +149,11 @@ void check_authentication(Config& config) {
   const std::string remedy = "; `shardbusctl keygen --cluster FOLDER` creates one";
   if (security.require_auth && !has_key)
     report({{"require_auth", "needs node_key" + remedy}}, config);
-  if (!security.access_file.empty() && !has_key)
-    report({{"access_file", "needs node_key" + remedy}}, config);
+  if (!security.access_file.empty() && !has_key) {
+    const char* other =
+        options.gateway.listen.empty() ? "" : "; for tokens alone, use gateway_access_file";
+    report({{"access_file", "needs node_key" + remedy + other}}, config);
+  }
   if (!options.http_listen.empty() && (has_key || security.require_auth) && !has_token) {
     report(
         {{"http_listen", "needs http_token_file on a node with node_key or require_auth" + remedy}},
@@ -159,8 +164,9 @@ void check_authentication(Config& config) {
     report({{"http_admin_token_file", "needs http_token_file; both may name one file"}}, config);
   // Printing must work for a user who may not read the files.
   const Action action = config.request.action;
-  if (action == Action::run || action == Action::check_config)
-    report(check_security_files(options), config);
+  if (action != Action::run && action != Action::check_config) return;
+  report(check_security_files(options), config);
+  report(check_gateway_options(options), config);
 }
 
 }  // namespace
@@ -185,6 +191,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   Config config;
   config.origins.assign(option_table().size(), "default");
   const Source flags = read_flags(arguments, config.request);
+  apply_otel_environment(environment, config);
   apply_source(read_environment(environment), config);
   if (!config.request.file.empty()) apply_source(read_file(config.request.file), config);
   apply_source(flags, config);

@@ -38,6 +38,7 @@ struct Config {
   DaemonOptions options;
   std::vector<std::string> origins;   // per option of the table
   std::vector<std::string> problems;  // empty: the configuration is usable
+  std::vector<std::string> warnings;
   Request request;
 };
 

@@ -97,7 +97,7 @@ Exit leave(Node& node, Signals& signals, const DaemonOptions& options, milliseco
 }
 
 Exit serve(Node& node, Signals& signals, ServiceManager& manager, const Config& config,
-           const std::string& http) {
+           const Urls& urls) {
   const DaemonOptions& options = config.options;
   std::atomic<bool> ready = false;
   // Ends at latest when the node stops, as wait_ready() does.
@@ -105,7 +105,7 @@ Exit serve(Node& node, Signals& signals, ServiceManager& manager, const Config& 
     if (!wait_until_ready(node)) return;
     ready = true;
     manager.ready();
-    announce_ready(node, config, http);
+    announce_ready(node, config, urls);
   });
   int signal = signals.wait(&announcing);
   if (signal == 0 && !ready)
@@ -145,6 +145,8 @@ Exit run(Config& config) {
   Signals signals;
   DaemonOptions& options = config.options;
   options.node.log = stderr_sink(options.log_format, options.log_level);
+  for (const std::string& warning : config.warnings)
+    options.node.log(shardbus::LogLevel::warn, "daemon.environment", warning);
   if (const std::string missing = raise_descriptor_limit(options.node.sessions); !missing.empty())
     return fail(Exit::resources, missing);
   std::unique_ptr<AuditLog> audit;
@@ -161,7 +163,10 @@ Exit run(Config& config) {
   if (!node) return fail(exit_of_start(node.error()), node.error().message());
   options.node.log(shardbus::LogLevel::info, "daemon.started",
                    "name=" + node->name() + " listen=" + node->listen_address());
-  if (const Status started = observability.start_endpoint(*node, options); !started)
+  GatewayPort gateway;
+  if (const Status started = gateway.start(*node, options); !started)
+    return fail(exit_of(started), "gateway_listen: " + started.message());
+  if (const Status started = observability.start_endpoint(*node, options, gateway); !started)
     return fail(exit_of(started), "http_listen: " + started.message());
   if (options.builtin_types) {
     if (const Status hosted = host_builtin_types(*node, options.builtin); !hosted)
@@ -170,10 +175,10 @@ Exit run(Config& config) {
   ServiceManager manager(options.node.log);
   const Hangups hangups([&] {
     manager.reloading();
-    reload(options, *node, observability, audit.get());
+    reload(options, *node, observability, gateway, audit.get());
     manager.reloaded();
   });
-  return serve(*node, signals, manager, config, observability.url());
+  return serve(*node, signals, manager, config, {observability.url(), gateway.url()});
 }
 
 void exit_if_dialing(int code) {

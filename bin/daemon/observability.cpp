@@ -40,9 +40,9 @@ struct Observability::Parts {
 };
 
 shardbus::Status Observability::start_exporter(DaemonOptions& options) {
-  if (options.otlp_endpoint.empty()) return {};
-  auto exporter = shardbus::OtlpExporter::start(
-      {options.otlp_endpoint, options.otlp_service_name, options.node.log});
+  if (options.otlp.endpoint.empty()) return {};
+  options.otlp.log = options.node.log;
+  auto exporter = shardbus::OtlpExporter::start(options.otlp);
   if (!exporter) return exporter.error();
   parts_->exporter = *exporter;
   options.node.tracing = {exporter->sink(),
@@ -51,12 +51,14 @@ shardbus::Status Observability::start_exporter(DaemonOptions& options) {
 }
 
 shardbus::Status Observability::start_endpoint(const shardbus::Node& node,
-                                               const DaemonOptions& options) {
+                                               const DaemonOptions& options,
+                                               const GatewayPort& gateway) {
   if (options.http_listen.empty()) return {};
   const auto token = load_token(options, "http_token_file", options.http_token_file);
   if (!token) return token.error();
-  auto endpoint =
-      shardbus::HttpEndpoint::start(node, {options.http_listen, parts_->exporter, *token});
+  shardbus::HttpOptions http{options.http_listen, parts_->exporter, *token, options.http_tls};
+  if (gateway.running()) http.gateway = [running = gateway.running()] { return running->stats(); };
+  auto endpoint = shardbus::HttpEndpoint::start(node, std::move(http));
   if (!endpoint) return endpoint.error();
   url_ = endpoint->url();
   parts_->endpoint = std::move(*endpoint);
@@ -82,6 +84,10 @@ shardbus::Status Observability::load_admin_token(const DaemonOptions& options) {
   return token ? parts_->endpoint->set_admin_token(*token) : token.error();
 }
 
+shardbus::Status Observability::reload_tls() {
+  return parts_->endpoint ? parts_->endpoint->reload_tls() : shardbus::Status();
+}
+
 #else  // the configuration has refused both
 
 struct Observability::Parts {};
@@ -91,7 +97,12 @@ shardbus::Status Observability::start_exporter(DaemonOptions& /*options*/) {
 }
 
 shardbus::Status Observability::start_endpoint(const shardbus::Node& /*node*/,
-                                               const DaemonOptions& /*options*/) {
+                                               const DaemonOptions& /*options*/,
+                                               const GatewayPort& /*gateway*/) {
+  return {};
+}
+
+shardbus::Status Observability::reload_tls() {
   return {};
 }
 

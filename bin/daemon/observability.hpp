@@ -5,6 +5,7 @@
 #include <shardbus/node.hpp>
 #include <string>
 
+#include "daemon/gateway.hpp"
 #include "daemon/options.hpp"
 
 namespace shardbusd {
@@ -19,7 +20,9 @@ class Observability {
 
   // Before the node starts: completes `options.node.tracing`.
   shardbus::Status start_exporter(DaemonOptions& options);
-  shardbus::Status start_endpoint(const shardbus::Node& node, const DaemonOptions& options);
+  shardbus::Status start_endpoint(const shardbus::Node& node, const DaemonOptions& options,
+                                  const GatewayPort& gateway);
+  shardbus::Status reload_tls();
   // Reads http_token_file again. After an error the old token stays.
   shardbus::Status reload_token(const DaemonOptions& options);
   // Likewise for http_admin_token_file.

@@ -13,6 +13,7 @@
 #include "common/redact.hpp"
 #include "common/secrets.hpp"
 #include "common/words.hpp"
+#include "daemon/gateway.hpp"
 #include "daemon/http_options.hpp"
 #include "daemon/security_options.hpp"
 #include "daemon/store_options.hpp"
@@ -434,7 +435,7 @@ const std::vector<Option>& option_table() {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
          std::vector{placement_options(), store_options(), remember_options(), time_options(),
-                     http_options(), security_options(), bound_options()})
+                     http_options(), gateway_options(), security_options(), bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <shardbus/entity.hpp>
+#include <shardbus/gateway.hpp>
 #include <shardbus/options.hpp>
 #include <string>
 #include <string_view>
@@ -26,12 +27,13 @@ struct DaemonOptions {
   shardbus::LogLevel log_level = shardbus::LogLevel::info;
   LogFormat log_format = LogFormat::text;
   std::string http_listen{};
-  std::string otlp_endpoint{};
-  std::string otlp_service_name = "shardbus";
+  shardbus::OtlpOptions otlp{};
   std::uint32_t trace_one_in = 0;
   std::string audit_log{};
   std::string http_token_file{};
   std::string http_admin_token_file{};
+  shardbus::TlsFiles http_tls{};
+  shardbus::GatewayOptions gateway{.listen = ""};
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

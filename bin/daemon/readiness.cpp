@@ -13,14 +13,15 @@ struct Addresses {
   MSGPACK_DEFINE_MAP(peer, gossip)
 };
 
-std::string ready_line(const shardbus::Node& node, const DaemonOptions& options,
-                       const std::string& http) {
+std::string ready_line(const shardbus::Node& node, const DaemonOptions& options, const Urls& urls) {
   std::string line = "ready name=" + node.name() + " listen=" + node.listen_address();
   const auto addresses =
       node.entity("$node", "").ask<Addresses>("status", msgpack::type::nil_t(), milliseconds(1000));
   if (addresses) line += " peer=" + addresses->peer + " gossip=" + addresses->gossip;
   line += " cluster=" + one_line(options.node.cluster) + " pid=" + std::to_string(::getpid());
-  return line + (http.empty() ? "" : " http=" + http) + "\n";
+  if (!urls.http.empty()) line += " http=" + urls.http;
+  if (!urls.gateway.empty()) line += " gateway=" + urls.gateway;
+  return line + "\n";
 }
 
 bool write_all(int descriptor, std::string_view text) {
@@ -41,8 +42,8 @@ bool wait_until_ready(const shardbus::Node& node) {
   return static_cast<bool>(up);
 }
 
-void announce_ready(const shardbus::Node& node, const Config& config, const std::string& http) {
-  const std::string line = ready_line(node, config.options, http);
+void announce_ready(const shardbus::Node& node, const Config& config, const Urls& urls) {
+  const std::string line = ready_line(node, config.options, urls);
   // A closed stdout is no reason to stop serving.
   (void)write_all(STDOUT_FILENO, line);
   if (config.request.ready_fd >= 0 && !write_all(config.request.ready_fd, line))

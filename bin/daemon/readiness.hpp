@@ -8,9 +8,14 @@
 
 namespace shardbusd {
 
+// Empty for a port that is off.
+struct Urls {
+  std::string http, gateway;
+};
+
 // Waits until the node takes part in a cluster. False: it stopped before.
 bool wait_until_ready(const shardbus::Node& node);
-// Writes the line to stdout and to --ready-fd. `http` is the endpoint's URL, or empty.
-void announce_ready(const shardbus::Node& node, const Config& config, const std::string& http);
+// Writes the line to stdout and to --ready-fd.
+void announce_ready(const shardbus::Node& node, const Config& config, const Urls& urls);
 
 }  // namespace shardbusd

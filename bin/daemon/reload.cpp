@@ -5,7 +5,7 @@
 namespace shardbusd {
 
 void reload(const DaemonOptions& options, shardbus::Node& node, Observability& observability,
-            AuditLog* audit) {
+            GatewayPort& gateway, AuditLog* audit) {
   using shardbus::LogLevel;
   const shardbus::LogSink& log = options.node.log;
   std::string failed;
@@ -20,6 +20,9 @@ void reload(const DaemonOptions& options, shardbus::Node& node, Observability& o
   if (audit != nullptr) report("audit_log", audit->open());
   report("http_token_file", observability.reload_token(options));
   report("http_admin_token_file", observability.load_admin_token(options));
+  report("http_tls_certificate", observability.reload_tls());
+  report("gateway_tls_certificate", gateway.reload_tls());
+  report("gateway_access_file", gateway.reload_access());
   if (!node.reload_access()) note("access_file");  // the node logs why
   log(failed.empty() ? LogLevel::info : LogLevel::warn, "daemon.reloaded",
       "failed=" + (failed.empty() ? "none" : failed));

@@ -9,9 +9,10 @@
 
 namespace shardbusd {
 
-// Reopens the audit log (null: there is none), and reads the token and access files again. A part
-// that fails keeps its old state and does not hold back the others. Ends with `daemon.reloaded`.
+// Reopens the audit log (null: there is none), and reads the token, TLS and access files again. A
+// part that fails keeps its old state and does not hold back the others. Ends with
+// `daemon.reloaded`.
 void reload(const DaemonOptions& options, shardbus::Node& node, Observability& observability,
-            AuditLog* audit);
+            GatewayPort& gateway, AuditLog* audit);
 
 }  // namespace shardbusd

@@ -70,13 +70,19 @@ std::vector<AddressProblem> check_security_files(const DaemonOptions& options) {
     if (const auto token = read_token_file(options.http_admin_token_file); !token)
       problems.push_back({"http_admin_token_file", token.error().text()});
   }
+#ifdef SHARDBUS_WITH_HTTP
+  if (const shardbus::Status usable = shardbus::check_tls(options.http_tls); !usable)
+    problems.push_back({"http_tls_certificate", usable.text()});
+#endif
   if (options.audit_log.empty()) return problems;
   if (const shardbus::Status writable = AuditLog::check(options.audit_log); !writable)
     problems.push_back({"audit_log", writable.text()});
   // Records that are appended to one of these would destroy it.
   const shardbus::NodeSecurity& security = options.node.security;
-  for (const std::string& other : {security.node_key, security.access_file, options.http_token_file,
-                                   options.http_admin_token_file}) {
+  for (const std::string& other :
+       {security.node_key, security.access_file, options.http_token_file,
+        options.http_admin_token_file, options.http_tls.key, options.http_tls.certificate,
+        options.gateway.access_file, options.gateway.tls.key, options.gateway.tls.certificate}) {
     if (std::error_code absent; std::filesystem::equivalent(options.audit_log, other, absent))
       problems.push_back({"audit_log", other + " belongs to another option; name another file"});
   }

@@ -17,7 +17,9 @@ product zlib1g-dev          header:zlib.h
 product libcli11-dev        header:CLI/CLI.hpp
 product libtomlplusplus-dev header:toml++/toml.h
 product nlohmann-json3-dev  header:nlohmann/json.hpp
-product libcpp-httplib-dev  header:httplib.h
+product libmicrohttpd-dev   header:microhttpd.h
+product libgnutls28-dev     header:gnutls/gnutls.h
+product libcurl4-openssl-dev header:curl/curl.h
 product prometheus-cpp-dev  header:prometheus/text_serializer.h
 product libprotozero-dev    header:protozero/pbf_writer.hpp
 product python3             python:sys
@@ -33,6 +35,9 @@ tests   python3-pytest      python:pytest
 observe python3-prometheus-client python:prometheus_client
 observe python3-venv        python:ensurepip
 observe ca-certificates     optional
+observe openssl             program:openssl
+gateway curl                program:curl
+gateway openssl             program:openssl
 console chromium            program:chromium
 console chromium-driver     program:chromedriver
 console python3-selenium    python:selenium

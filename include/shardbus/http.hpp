@@ -26,7 +26,7 @@ struct OtlpOptions {
   LogSink log{};  // told when the collector fails and when it works again; empty: nobody is
   // Sent with every batch, such as a key for the collector.
   std::map<std::string, std::string> headers{};
-  std::chrono::milliseconds timeout{0};  // for each attempt; 0: the default
+  std::chrono::milliseconds timeout{0};  // for each attempt; 0: 10 s
   bool gzip = false;
   // PEM files: the authorities to trust in place of the system's, and the exporter's own identity.
   std::string ca_file{};
@@ -67,6 +67,14 @@ struct TlsFiles {
 // Errors: invalid_argument (names the file and its fault).
 SHARDBUS_EXPORT Status check_tls(const TlsFiles& files);
 
+struct GatewayStats {
+  std::uint64_t connections = 0;
+  std::uint64_t connection_limit = 0;
+  std::uint64_t streams = 0;
+  std::uint64_t buffered_bytes = 0;
+  std::map<int, std::uint64_t> responses{};  // since the start, by HTTP status
+};
+
 struct HttpOptions {
   // "HOST:PORT", with an IPv6 host in brackets; port 0 takes a free one.
   std::string listen = "127.0.0.1:9400";
@@ -76,8 +84,8 @@ struct HttpOptions {
   // reason. Empty: no authentication.
   std::string token{};
   TlsFiles tls{};
-  // Returns further lines for /metrics, such as Gateway::metrics. Called on several threads.
-  std::function<std::string()> more_metrics{};
+  // Returns Gateway::stats, which then join the metrics. Called on several threads.
+  std::function<GatewayStats()> gateway{};
 };
 
 // Serves /metrics, /healthz, /readyz and the read-only console of one node.

@@ -54,19 +54,19 @@ function(shardbus_optional_http)
   if(NOT wanted OR NOT PKG_CONFIG_FOUND)
     return()
   endif()
-  # Later releases of cpp-httplib change the stream interface that lib/http/protocol.cpp implements.
-  pkg_check_modules(shardbus_http_deps QUIET GLOBAL IMPORTED_TARGET "cpp-httplib<0.15"
-                    prometheus-cpp-core)
+  pkg_check_modules(shardbus_http_deps QUIET GLOBAL IMPORTED_TARGET "libmicrohttpd>=0.9.75" gnutls
+                    "libcurl>=7.66" zlib prometheus-cpp-core)
   find_path(SHARDBUS_JSON_INCLUDE_DIR nlohmann/json.hpp)
   find_path(SHARDBUS_PROTOZERO_INCLUDE_DIR protozero/pbf_writer.hpp)
-  set(packages "libcpp-httplib-dev prometheus-cpp-dev nlohmann-json3-dev libprotozero-dev")
+  string(CONCAT packages "libmicrohttpd-dev libgnutls28-dev libcurl4-openssl-dev zlib1g-dev "
+         "prometheus-cpp-dev nlohmann-json3-dev libprotozero-dev")
   if(shardbus_http_deps_FOUND AND SHARDBUS_JSON_INCLUDE_DIR AND SHARDBUS_PROTOZERO_INCLUDE_DIR)
     set(SHARDBUS_HTTP ON PARENT_SCOPE)
   elseif(wanted STREQUAL "AUTO" AND NOT SHARDBUS_BUILD_TESTS)
     message(STATUS "shardbus: building without libshardbus-http (Debian packages: ${packages})")
   else()
-    shardbus_missing("cpp-httplib before 0.15, prometheus-cpp, nlohmann-json, protozero"
-                     ${packages})
+    shardbus_missing(
+      "libmicrohttpd, GnuTLS, libcurl, zlib, prometheus-cpp, nlohmann-json, protozero" ${packages})
   endif()
 endfunction()
 

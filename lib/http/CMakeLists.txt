@@ -23,21 +23,33 @@ std::span<const shardbus::http::ConsoleFile> shardbus::http::console_files() {
 set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
                             COMPILE_OPTIONS -Wno-overlength-strings)
 
-# libshardbus does not export its address parser.
-add_library(shardbus_http SHARED collector.cpp console_api.cpp endpoint.cpp health.cpp listener.cpp
-            metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp otlp_exporter.cpp
-            application_data.cpp preview.cpp worker_metrics.cpp
-            protocol.cpp server.cpp text.cpp token.cpp ../transport/endpoint.cpp
-            ../transport/ip_address.cpp ${console_source})
+# What every request to the gateway passes is fully optimised.
+add_library(shardbus_gateway OBJECT gateway/admission.cpp gateway/from_json.cpp gateway/gateway.cpp
+            gateway/origins.cpp gateway/problem.cpp gateway/query.cpp gateway/routes.cpp
+            gateway/static_files.cpp gateway/streams.cpp gateway/to_json.cpp server/exchange.cpp
+            server/message.cpp server/server.cpp text.cpp ../core/access/policy.cpp
+            ../wire/text.cpp)
+shardbus_precompile(shardbus_gateway optimised)
+
+# The sources of other folders are those that libshardbus does not export.
+add_library(shardbus_http SHARED application_data.cpp collector.cpp console_api.cpp endpoint.cpp
+            health.cpp metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp
+            otlp_exporter.cpp preview.cpp server/listener.cpp server/tls.cpp token.cpp
+            worker_metrics.cpp ../security/files.cpp ../security/key_text.cpp
+            ../transport/endpoint.cpp ../transport/ip_address.cpp ${console_source}
+            $<TARGET_OBJECTS:shardbus_gateway> $<TARGET_OBJECTS:shardbus_access_file>)
 add_library(shardbus::http ALIAS shardbus_http)
-shardbus_unity(shardbus_http)
 shardbus_compile_quickly(shardbus_http)
-target_include_directories(shardbus_http PRIVATE ${PROJECT_SOURCE_DIR}/lib)
-target_include_directories(shardbus_http SYSTEM PRIVATE ${SHARDBUS_JSON_INCLUDE_DIR}
-                           ${SHARDBUS_PROTOZERO_INCLUDE_DIR})
-target_link_libraries(shardbus_http PUBLIC shardbus
-                      PRIVATE PkgConfig::shardbus_http_deps Threads::Threads
-                              $<BUILD_INTERFACE:shardbus_flags>)
+target_link_libraries(shardbus_http PUBLIC shardbus)
+foreach(target IN ITEMS shardbus_gateway shardbus_http)
+  shardbus_unity(${target})
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/include
+                             ${PROJECT_SOURCE_DIR}/lib)
+  target_include_directories(${target} SYSTEM PRIVATE ${SHARDBUS_JSON_INCLUDE_DIR}
+                             ${SHARDBUS_PROTOZERO_INCLUDE_DIR})
+  target_link_libraries(${target} PRIVATE PkgConfig::shardbus_http_deps Threads::Threads
+                        $<BUILD_INTERFACE:shardbus_flags>)
+endforeach()
 set_target_properties(shardbus_http PROPERTIES OUTPUT_NAME shardbus-http EXPORT_NAME http
                       VERSION ${SHARDBUS_SOVERSION}.${PROJECT_VERSION}
                       SOVERSION ${SHARDBUS_SOVERSION} INSTALL_RPATH $ORIGIN)

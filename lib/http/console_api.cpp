@@ -15,7 +15,7 @@ namespace {
 constexpr std::array<std::string_view, 9> kPassedQueries{
     "status", "members", "owners", "where", "moves", "history", "stats", "entity", "workers"};
 
-std::optional<std::string> parameter(const Request& request, const std::string& name) {
+std::optional<std::string> parameter(const Target& request, const std::string& name) {
   const auto found = request.parameters.find(name);
   return found == request.parameters.end() ? std::nullopt : std::optional(found->second);
 }
@@ -30,13 +30,13 @@ T whole_number(const std::string& name, std::string_view text, int base) {
                                                  (base == 16 ? "hex digits" : "a whole number")});
 }
 
-std::uint32_t number_parameter(const Request& request, const std::string& name,
+std::uint32_t number_parameter(const Target& request, const std::string& name,
                                std::uint32_t otherwise) {
   const std::optional<std::string> text = parameter(request, name);
   return text ? whole_number<std::uint32_t>(name, *text, 10) : otherwise;
 }
 
-Json arguments_of(const Request& request) {
+Json arguments_of(const Target& request) {
   Json arguments = {{"limit", number_parameter(request, "limit", 100)}};
   if (const auto type = parameter(request, "type")) arguments["type"] = *type;
   if (const auto id = parameter(request, "id")) arguments["id"] = *id;
@@ -90,7 +90,7 @@ void encode_bytes(Json& value) {
   if (as_utf8(bytes) != bytes) value = Json::object({{"$bin", to_hex(bytes)}});
 }
 
-Json run_query(const NodeQueries& node, const std::string& query, const Request& request,
+Json run_query(const NodeQueries& node, const std::string& query, const Target& request,
                Access access) {
   const std::string name = parameter(request, "node").value_or("");
   if (query == "store_status") return node.store_status(name).value();
@@ -135,7 +135,7 @@ int http_status_of(Errc code) {
 
 }  // namespace
 
-Response answer_console(const NodeQueries& node, const std::string& query, const Request& request,
+Response answer_console(const NodeQueries& node, const std::string& query, const Target& request,
                         Access access) {
   Response response{200, {}, "application/json"};
   Json body;

@@ -4,13 +4,13 @@
 #include <string>
 
 #include "http/application_data.hpp"
-#include "http/exchange.hpp"
 #include "http/node_queries.hpp"
+#include "http/server/message.hpp"
 
 namespace shardbus::http {
 
 // `query`: what follows "/api/" in the path.
-Response answer_console(const NodeQueries& node, const std::string& query, const Request& request,
+Response answer_console(const NodeQueries& node, const std::string& query, const Target& request,
                         Access access);
 
 }  // namespace shardbus::http

@@ -5,12 +5,13 @@
 
 #include "http/console_api.hpp"
 #include "http/console_files.hpp"
+#include "http/gzip.hpp"
 #include "http/health.hpp"
 #include "http/metrics.hpp"
-#include "http/protocol.hpp"
-#include "http/server.hpp"
+#include "http/server/server.hpp"
 #include "http/text.hpp"
 #include "http/token.hpp"
+#include "http/work_queue.hpp"
 #include "shardbus/http.hpp"
 #include "shardbus/node.hpp"
 
@@ -41,22 +42,16 @@ http::Response read_only() {
           .headers = {{"Allow", "GET, HEAD"}}};
 }
 
-// Other requests may wait for a member that does not answer.
-bool is_health_check(const std::string& head) {
-  const std::string_view path = std::string_view(head).substr(head.find(' ') + 1);
-  return path.starts_with("/healthz") || path.starts_with("/readyz");
-}
-
-std::string content_type_of(std::string_view name) {
-  if (name.ends_with(".html")) return "text/html; charset=utf-8";
-  if (name.ends_with(".css")) return "text/css; charset=utf-8";
-  return name.ends_with(".js") ? "text/javascript; charset=utf-8" : "image/svg+xml";
+http::Response refusal(http::Refusal why) {
+  if (why == http::Refusal::slow) return {408, "the request took too long to arrive\n"};
+  if (why == http::Refusal::body_size) return {413, "this endpoint takes no body\n"};
+  return {503, "busy; try again later\n"};
 }
 
 http::Response console_file(const std::string& path) {
   for (const http::ConsoleFile& file : http::console_files()) {
     if (path == "/" + std::string(file.name) || (path == "/" && file.name == "index.html"))
-      return {200, std::string(file.content), content_type_of(file.name)};
+      return {200, std::string(file.content), http::content_type_of(file.name)};
   }
   return {404, "not found; this endpoint has /, /metrics, /healthz and /readyz\n"};
 }
@@ -65,27 +60,61 @@ http::Response console_file(const std::string& path) {
 
 class HttpEndpoint::Impl {
  public:
-  Impl(const Node& node, HttpOptions options, http::Listener listener)
-      : url_(std::move(listener.url)),
-        node_(node.messenger()),
+  Impl(const Node& node, HttpOptions options)
+      : node_(node.messenger()),
         exporter_(std::move(options.exporter)),
+        gateway_(std::move(options.gateway)),
         token_(std::move(options.token)),
-        protocol_([this](const http::Request& request) { return route(request); }),
-        server_(
-            std::move(listener.socket),
-            [this](const std::string& head) { return protocol_.respond(head); }, is_health_check) {}
+        server_({.thread_name = "sb-http",
+                 .tls = options.tls,
+                 .keep_alive = false,
+                 .connections = 128,
+                 .connection_bytes = std::size_t{48} << 10,  // it keeps cookies twice
+                 .body_bytes = std::size_t{16} << 10,
+                 .buffered_bytes = std::size_t{32} << 20,
+                 .request_timeout = std::chrono::seconds(10),
+                 .idle_timeout = std::chrono::seconds(10),
+                 .handle = [this](http::Exchange& exchange) { handle(exchange); },
+                 .refuse = refusal}) {
+    plain_.start(4);
+    health_.start(2);
+  }
 
-  [[nodiscard]] const std::string& url() const { return url_; }
+  http::Server& server() { return server_; }
   http::Token& token() { return token_; }
   http::Token& admin_token() { return admin_token_; }
 
  private:
-  http::Response route(const http::Request& request) {
-    const std::string& path = request.path;
-    const bool admin = admin_token_.matches(request.authorization);
-    const http::Access access = admin ? http::Access::admin : http::Access::monitor;
-    const bool admitted = admin || token_.admits(request.authorization);
-    if (!request.reads) return admitted ? read_only() : unauthorised();
+  void handle(http::Exchange& exchange) {
+    exchange.add_header("Content-Security-Policy",
+                        "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
+    const std::string_view authorization = exchange.header("Authorization").value_or("");
+    const bool admin = admin_token_.matches(authorization);
+    const bool admitted = admin || token_.admits(authorization);
+    if (exchange.method() != "GET" && exchange.method() != "HEAD")
+      return exchange.respond(admitted ? read_only() : unauthorised());
+    const bool gzip =
+        exchange.header("Accept-Encoding").value_or("").find("gzip") != std::string_view::npos;
+    const auto job = [=, this, waiting = exchange.shared_from_this(), mailbox = server_.mailbox()] {
+      http::Response response;
+      try {
+        response =
+            route(waiting->target(), admitted, admin ? http::Access::admin : http::Access::monitor);
+        if (gzip && http::gzip_in_place(response.body))
+          response.headers.emplace_back("Content-Encoding", "gzip");
+      } catch (const std::exception&) {
+        response = {500};
+      }
+      mailbox->post(
+          [waiting, made = std::move(response)]() mutable { waiting->respond(std::move(made)); });
+    };
+    const std::string path = exchange.target().path();
+    if (!(path == "/healthz" || path == "/readyz" ? health_ : plain_).submit(job))
+      exchange.respond(refusal(http::Refusal::connections));
+  }
+
+  http::Response route(const http::Target& request, bool admitted, http::Access access) {
+    const std::string path = request.path();
     if (path == "/healthz") return health_verdict(liveness_.why_dead(node_), admitted);
     if (path == "/readyz") {
       const Result<http::Json> status = node_.ask("", "status");
@@ -94,7 +123,7 @@ class HttpEndpoint::Impl {
     }
     if (!admitted) return unauthorised();
     if (path == "/metrics") {
-      Result<std::string> page = http::scrape(node_, exporter_);
+      Result<std::string> page = http::scrape(node_, exporter_, gateway_);
       if (!page) return verdict(page.error().message());
       return {200, std::move(*page), "text/plain; version=0.0.4; charset=utf-8"};
     }
@@ -103,14 +132,15 @@ class HttpEndpoint::Impl {
     return console_file(path);
   }
 
-  std::string url_;
   http::NodeQueries node_;
   std::optional<OtlpExporter> exporter_;
+  std::function<GatewayStats()> gateway_;
   http::Token token_;
   http::Token admin_token_{""};
   http::Liveness liveness_;
-  http::Protocol protocol_;
-  http::Server server_;  // last: its threads use the rest
+  http::WorkQueue plain_;
+  http::WorkQueue health_;  // apart, as other requests may wait for a member that does not answer
+  http::Server server_;     // last: its thread uses the rest
 };
 
 Result<HttpEndpoint> HttpEndpoint::start(const Node& node, HttpOptions options) {
@@ -120,7 +150,9 @@ Result<HttpEndpoint> HttpEndpoint::start(const Node& node, HttpOptions options) 
   Result<http::Listener> listener = http::listen_at(options.listen);
   if (!listener) return listener.error();
   try {
-    return HttpEndpoint(std::make_unique<Impl>(node, std::move(options), std::move(*listener)));
+    auto impl = std::make_unique<Impl>(node, std::move(options));
+    if (Status started = impl->server().start(std::move(*listener)); !started) return started;
+    return HttpEndpoint(std::move(impl));
   } catch (const std::system_error& error) {
     return Status(Errc::exhausted, std::string("the HTTP endpoint's threads: ") + error.what());
   }
@@ -153,7 +185,11 @@ HttpEndpoint& HttpEndpoint::operator=(HttpEndpoint&&) noexcept = default;
 HttpEndpoint::~HttpEndpoint() = default;
 
 std::string HttpEndpoint::url() const {
-  return impl_->url();
+  return impl_->server().url();
+}
+
+Status HttpEndpoint::reload_tls() {
+  return impl_->server().reload_tls();
 }
 
 }  // namespace shardbus

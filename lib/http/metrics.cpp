@@ -149,9 +149,24 @@ void add_cluster(MetricsPage& page, const ClusterTraffic& traffic) {
              traffic.mean_shard_rate);
 }
 
+void add_gateway(MetricsPage& page, const GatewayStats& stats) {
+  const auto gauge = [&page](const char* name, const char* help, std::uint64_t value) {
+    page.gauge(name, help, static_cast<double>(value));
+  };
+  gauge("gateway_connections", "Open connections of the gateway.", stats.connections);
+  gauge("gateway_connection_limit", "Most connections of the gateway.", stats.connection_limit);
+  gauge("gateway_streams", "Open event streams.", stats.streams);
+  gauge("gateway_buffered_bytes", "Large bodies, replies and events.", stats.buffered_bytes);
+  for (const auto& [status, count] : stats.responses) {
+    page.counter("gateway_responses", "Responses of the gateway.", static_cast<double>(count),
+                 {{"status", std::to_string(status)}});
+  }
+}
+
 }  // namespace
 
-Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExporter>& exporter) {
+Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExporter>& exporter,
+                           const std::function<GatewayStats()>& gateway) {
   const Result<Json> status = node.ask("", "status");
   if (!status) return status.error();
   const Result<Json> meters = node.ask("", "metrics");
@@ -164,6 +179,7 @@ Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExpo
   add_status(page, *status);
   add_counters(page, status->at("counters"), meters->at("totals"));
   add_meters(page, *meters);
+  if (gateway) add_gateway(page, gateway());
   add_traffic(page, *traffic);
   add_workers(page, *workers, meters->at("types"));
   if (const Result<Json> store = node.store_status("")) add_store(page, *store, *meters);

@@ -10,6 +10,7 @@
 namespace shardbus::http {
 
 // Errors: those of an ask to this node.
-Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExporter>& exporter);
+Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExporter>& exporter,
+                           const std::function<GatewayStats()>& gateway);
 
 }  // namespace shardbus::http

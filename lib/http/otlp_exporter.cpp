@@ -2,12 +2,15 @@
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
+#include <random>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "http/collector.hpp"
+#include "http/gateway/json.hpp"
 #include "http/otlp_encoding.hpp"
+#include "http/text.hpp"
 #include "shardbus/http.hpp"
 #include "transport/threads.hpp"
 
@@ -20,6 +23,8 @@ constexpr std::size_t kQueuedSpanBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kBatchSpans = 512;
 constexpr milliseconds kBatchDelay{200};
 constexpr milliseconds kPauseAfterFailure{1000};
+constexpr milliseconds kBackoffMax{16'000};
+constexpr int kAttemptsMax = 10;
 constexpr milliseconds kFinalFlush{1000};
 
 // Shared with the sinks and the thread, which a silent collector or name server may hold for longer
@@ -50,9 +55,8 @@ class SpanQueue {
       const std::vector<TraceSpan> taken = std::exchange(spans_, {});
       bytes_ = 0;
       lock.unlock();
-      const std::string failure = send(collector, taken);
+      send(collector, taken);
       lock.lock();
-      if (!taken.empty()) report(failure);
       if (failing_) signal_.wait_for(lock, kPauseAfterFailure, [this] { return closing_; });
     }
     finished_ = true;
@@ -73,25 +77,52 @@ class SpanQueue {
   std::atomic<std::uint64_t> dropped{0};
 
  private:
-  std::string send(http::Collector& collector, std::span<const TraceSpan> spans) {
-    std::string failure;
-    while (!spans.empty() && failure.empty()) {
+  void send(http::Collector& collector, std::span<const TraceSpan> spans) {
+    while (!spans.empty()) {
       const auto batch = spans.first(std::min(spans.size(), kBatchSpans));
-      failure = collector.post(http::encode_otlp(options_.service_name, batch));
-      if (!failure.empty()) break;
-      exported += batch.size();
+      const http::ExportOutcome outcome =
+          deliver(collector, http::encode_otlp(options_.service_name, batch));
+      if (!outcome.failure.empty()) break;
+      const std::uint64_t rejected = std::min<std::uint64_t>(outcome.rejected, batch.size());
+      dropped += rejected;
+      exported += batch.size() - rejected;
       spans = spans.subspan(batch.size());
     }
     dropped += spans.size();
-    return failure;
   }
 
-  void report(const std::string& failure) {
-    if (std::exchange(failing_, !failure.empty()) == !failure.empty() || !options_.log) return;
-    if (!failing_)
-      return options_.log(LogLevel::info, "otlp.recovered", "spans are exported again");
-    options_.log(LogLevel::warn, "otlp.failed",
-                 "error=" + failure + "; spans are dropped until the collector works");
+  http::ExportOutcome deliver(http::Collector& collector, const std::string& request) {
+    milliseconds backoff = kPauseAfterFailure;
+    for (int attempt = 1;; ++attempt, backoff = std::min(2 * backoff, kBackoffMax)) {
+      http::ExportOutcome outcome = collector.post(request);
+      std::unique_lock lock(mutex_);
+      report(outcome);
+      if (!outcome.retryable || closing_) return outcome;
+      const milliseconds jittered = backoff * std::uniform_int_distribution(50, 100)(random_) / 100;
+      signal_.wait_for(lock, std::max<milliseconds>(outcome.retry_after, jittered),
+                       [this] { return closing_; });
+      if (attempt == kAttemptsMax || (closing_ && outcome.retry_after.count() > 0)) return outcome;
+    }
+  }
+
+  void report(const http::ExportOutcome& outcome) {
+    const bool was_failing = std::exchange(failing_, !outcome.failure.empty());
+    const bool was_partial =
+        std::exchange(partial_, outcome.rejected > 0 || !outcome.message.empty());
+    if (!options_.log) return;
+    if (was_failing && !failing_)
+      options_.log(LogLevel::info, "otlp.recovered", "spans are exported again");
+    if (failing_ && !was_failing) {
+      options_.log(LogLevel::warn, "otlp.failed",
+                   "error=" + outcome.failure +
+                       (outcome.retryable ? "; trying again"
+                                          : "; spans are dropped until the collector works"));
+    }
+    if (partial_ && !was_partial) {
+      options_.log(LogLevel::warn, "otlp.rejected",
+                   "spans=" + std::to_string(outcome.rejected) +
+                       " reason=" + http::json_string(outcome.message));
+    }
   }
 
   OtlpOptions options_;
@@ -99,7 +130,9 @@ class SpanQueue {
   std::condition_variable signal_;
   std::vector<TraceSpan> spans_;
   std::size_t bytes_ = 0;
+  std::minstd_rand random_{std::random_device()()};
   bool failing_ = false;
+  bool partial_ = false;
   bool closing_ = false;
   bool finished_ = false;
 };
@@ -108,12 +141,10 @@ class SpanQueue {
 
 class OtlpExporter::Impl {
  public:
-  Impl(OtlpOptions options, const http::CollectorAddress& address)
+  Impl(http::Collector collector, OtlpOptions options)
       : queue(std::make_shared<SpanQueue>(std::move(options))),
-        thread_(transport::start_thread("sb-otlp", [spans = queue, address] {
-          http::Collector collector(address);
-          spans->run(collector);
-        })) {}
+        thread_(transport::start_thread(
+            "sb-otlp", [spans = queue, to = std::move(collector)]() mutable { spans->run(to); })) {}
   ~Impl() { queue->close() ? thread_.join() : thread_.detach(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -127,8 +158,18 @@ class OtlpExporter::Impl {
 Result<OtlpExporter> OtlpExporter::start(OtlpOptions options) {
   const auto address = http::parse_collector(options.endpoint);
   if (!address) return address.error();
+  for (const auto& [name, value] : options.headers) {
+    if (name.empty() || name.find_first_of(" :") != std::string::npos ||
+        !http::is_printable(name + value))
+      return Status(Errc::invalid_argument,
+                    "the header " + http::json_string(name) +
+                        " needs a plain name and a value of printable ASCII");
+  }
+  static const CURLcode kInitialised = curl_global_init(CURL_GLOBAL_DEFAULT);
+  if (kInitialised != CURLE_OK) return Status(Errc::exhausted, curl_easy_strerror(kInitialised));
   try {
-    return OtlpExporter(std::make_shared<Impl>(std::move(options), *address));
+    http::Collector collector(*address, options);
+    return OtlpExporter(std::make_shared<Impl>(std::move(collector), std::move(options)));
   } catch (const std::system_error& error) {
     return Status(Errc::exhausted, std::string("the exporter's thread: ") + error.what());
   }

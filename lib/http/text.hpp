@@ -1,6 +1,7 @@
 // Bytes of unknown origin as text.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -9,5 +10,13 @@ namespace shardbus::http {
 // Replaces each byte that is not part of a UTF-8 character by \xNN.
 std::string as_utf8(std::string_view bytes);
 std::string to_hex(std::string_view bytes);
+std::optional<std::string> from_hex(std::string_view hex);
+// Short enough for an error text.
+std::string excerpt(std::string_view bytes);
+// These two know only ASCII.
+std::string lower_case(std::string_view text);
+bool is_printable(std::string_view text);
+// Removes and returns what precedes the first `separator`, or all. Removes the separator too.
+std::string_view take_until(std::string_view& text, char separator);
 
 }  // namespace shardbus::http

@@ -9,6 +9,8 @@
 
 namespace shardbus::security {
 
+inline constexpr std::size_t kAccessFileBytesMax = std::size_t{16} << 20;
+
 // `own_key`: the node's public key. It comes first in the policy's node keys, listed or not.
 // Errors: invalid_argument, with a line of text for each fault that starts with `name` and its line
 // number; config_mismatch (built without toml++).

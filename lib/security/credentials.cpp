@@ -13,7 +13,6 @@ namespace shardbus::security {
 namespace {
 
 constexpr std::size_t kCertificateBytesMax = std::size_t{64} << 10;
-constexpr std::size_t kAccessFileBytesMax = std::size_t{16} << 20;
 
 Status of_option(const std::string& option, const Status& fault) {
   return {fault.code(), option + ": " + fault.text()};

@@ -22,6 +22,8 @@ class Descriptor {
     if (number_ >= 0) ::close(number_);
   }
   [[nodiscard]] int get() const { return number_; }
+  // Another owner will close it.
+  void release() { number_ = -1; }
 
  private:
   int number_;

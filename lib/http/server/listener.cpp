@@ -1,4 +1,4 @@
-#include "http/listener.hpp"
+#include "http/server/listener.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>

@@ -1,0 +1,117 @@
+#include "http/gateway/problem.hpp"
+
+#include <microhttpd.h>
+
+#include "http/gateway/json.hpp"
+
+namespace shardbus::http {
+
+namespace {
+
+int status_of(const Status& error) {
+  const auto says = [&](std::string_view words) {
+    return error.text().find(words) != std::string::npos;
+  };
+  switch (error.code()) {
+    case Errc::invalid_argument:
+      return says("is not read-only") ? 405 : 400;
+    case Errc::decode_failed:
+      return 400;
+    case Errc::not_authorised:
+      return 403;
+    case Errc::no_such_type:
+      // Only the text tells an outage from a wrong name, and senders of webhooks give up on a 404.
+      return says("no worker hosts ") || says("is in no cluster") ? 503 : 404;
+    case Errc::no_such_method:
+      return 404;
+    case Errc::operation_conflict:
+    case Errc::revision_conflict:
+      return 409;
+    case Errc::reply_evicted:
+      return 410;
+    case Errc::too_large:
+      return 413;
+    case Errc::rejected:
+      return 422;
+    case Errc::unknown_outcome:
+      return 502;
+    case Errc::stopped:
+    case Errc::exhausted:
+    case Errc::version_mismatch:
+      return 503;
+    case Errc::timeout:
+      return 504;
+    default:
+      return error_info(error.code()).retry == Retry::no ? 500 : 503;
+  }
+}
+
+}  // namespace
+
+Response problem(int status, const Status& error) {
+  const ErrorInfo& info = error_info(error.code());
+  std::string body = "{\"status\":" + std::to_string(status);
+  const auto add = [&body](const char* name, const std::string& json) {
+    body.append(",\"").append(name).append("\":").append(json);
+  };
+  // Many errors name only their subject, such as the type.
+  std::string detail = error.text();
+  if (detail.find(' ') == std::string::npos)
+    detail.insert(0, std::string(info.sentence) + (detail.empty() ? "" : ": "));
+  add("title", json_string(MHD_get_reason_phrase_for(static_cast<unsigned>(status))));
+  add("code", json_string(info.name));
+  add("detail", json_string(detail));
+  add("may_have_happened", info.may_have_happened ? "true" : "false");
+  if (error.code() == Errc::rejected) {
+    add("name", json_string(error.text()));
+    add("details", to_json(error.details()).value_or("null"));
+  }
+  Response response{status, body + "}", "application/problem+json"};
+  if (status == 401)
+    response.headers.emplace_back("WWW-Authenticate", R"(Bearer realm="shardbus")");
+  if (status == 429 || status == 503) response.headers.emplace_back("Retry-After", "1");
+  return response;
+}
+
+Response problem(const Status& error) {
+  Response response = problem(status_of(error), error);
+  if (response.status == 405) response.headers.emplace_back("Allow", "POST");
+  return response;
+}
+
+Response problem(Refusal refusal, const GatewayOptions& limits) {
+  switch (refusal) {
+    case Refusal::connections:
+      return problem({Errc::busy, "all " + std::to_string(limits.max_connections) +
+                                      " connections are in use; try again later"});
+    case Refusal::body_size:
+      return problem({Errc::too_large, "the body may have at most " +
+                                           std::to_string(limits.max_body_bytes) + " bytes"});
+    case Refusal::slow:
+      return problem(408,
+                     {Errc::expired, "the whole request must arrive within " +
+                                         std::to_string(limits.request_timeout.count()) + " ms"});
+    case Refusal::request_memory:
+      return problem({Errc::overloaded, "the gateway's buffers are full; try again later"});
+    case Refusal::stopping:
+      return problem({Errc::stopped, "the gateway is stopping; try another node"});
+    case Refusal::response_memory:
+      return reply_does_not_fit();
+    case Refusal::abandoned:
+      break;
+  }
+  return problem(503, {Errc::unknown_outcome, "the gateway stopped before the reply came"});
+}
+
+Response reply_does_not_fit() {
+  return problem(
+      503, {Errc::unknown_outcome, "the reply was dropped, as the gateway's buffers are full"});
+}
+
+Response wrong_method(const std::string& allowed) {
+  Response response = problem(405, {Errc::invalid_argument, "this path takes only " + allowed});
+  response.headers.emplace_back("Allow", allowed);
+  return response;
+}
+
+}  // namespace shardbus::http

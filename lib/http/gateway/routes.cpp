@@ -1,0 +1,177 @@
+#include "http/gateway/routes.hpp"
+
+#include <algorithm>
+
+#include "http/gateway/json.hpp"
+#include "http/gateway/problem.hpp"
+#include "http/gateway/query.hpp"
+#include "http/gateway/static_files.hpp"
+#include "http/text.hpp"
+#include "transport/endpoint.hpp"
+#include "wire/trace_context.hpp"
+
+namespace shardbus::http {
+
+namespace {
+
+bool is_get(const Exchange& exchange) {
+  return exchange.method() == "GET" || exchange.method() == "HEAD";
+}
+
+// Whether a header such as "a;q=1, b" has this item.
+bool lists(const Exchange& exchange, std::string_view header, std::string_view item) {
+  for (std::string_view rest = exchange.header(header).value_or(""); !rest.empty();) {
+    std::string_view one = take_until(rest, ',');
+    if (lower_case(transport::trimmed(take_until(one, ';'))) == item) return true;
+  }
+  return false;
+}
+
+void bad_request(Exchange& exchange, std::string why) {
+  exchange.respond(problem(400, {Errc::invalid_argument, std::move(why)}));
+}
+
+Response preflight(const Exchange& exchange) {
+  return {204,
+          "",
+          nullptr,
+          {{"Access-Control-Allow-Methods", "GET, POST, DELETE"},
+           {"Access-Control-Allow-Headers",
+            std::string(exchange.header("Access-Control-Request-Headers").value_or("*"))},
+           {"Access-Control-Max-Age", "600"}}};
+}
+
+// Empty without a key. A client's name has no space, so no two clients share an id. The result is
+// stored with the entity, so it must never change.
+Result<std::string> operation_of(const Exchange& exchange, const std::string& client) {
+  const std::optional<std::string_view> given = exchange.header("Idempotency-Key");
+  if (!given) return std::string();
+  std::string_view key = *given;
+  if (key.size() >= 2 && key.starts_with('"') && key.ends_with('"'))
+    key = key.substr(1, key.size() - 2);
+  if (key.empty()) return Status(Errc::invalid_argument, "Idempotency-Key is empty; use a UUID");
+  return "http:" + sha256(client + " " + std::string(key)).substr(0, 32);
+}
+
+std::string message_headers(const Exchange& exchange, const std::string& operation) {
+  Packed map{"\x80"};
+  const auto add = [&map](std::string_view name, const auto& value) {
+    map.add(name, value);
+    ++map.bytes[0];
+  };
+  if (is_get(exchange)) add("$read", true);
+  if (!operation.empty()) add("op", operation);
+  for (const std::string_view name : {"traceparent", "tracestate"}) {
+    const std::string_view value = exchange.header(name).value_or("");
+    if (value.empty() || value.size() > wire::kTraceStateBytesMax || !is_printable(value)) break;
+    add(name, value);
+  }
+  return map.bytes.size() == 1 ? std::string() : std::move(map.bytes);
+}
+
+Outgoing addressed(const Exchange& exchange, std::string_view payload, std::string_view headers) {
+  const std::vector<std::string>& path = exchange.target().segments;
+  return {path[1], path[2], path[3], payload, headers};
+}
+
+}  // namespace
+
+void Routes::handle(Exchange& exchange) const {
+  if (!admission.check_host(exchange)) return;
+  if (!exchange.target().well_formed)
+    return bad_request(exchange, "the URL must start with /, and have %25 for a percent sign");
+  const std::vector<std::string>& path = exchange.target().segments;
+  const bool api = path[0] == "v1";
+  if (!api && !options.files.empty()) return serve_file(options.files, exchange);
+  if (!admission.check_origin(exchange)) return;
+  if (exchange.method() == "OPTIONS") return exchange.respond(preflight(exchange));
+  if (api && path.size() == 4) return call(exchange);
+  if (api && path.size() == 2 && !path[1].empty())
+    return path[1] == "$session" ? session(exchange) : query(exchange);
+  exchange.respond(
+      problem(404, {Errc::invalid_argument,
+                    "use /v1/TYPE/ID/METHOD or /v1/TYPE, with %2F for a slash in an id"}));
+}
+
+void Routes::session(Exchange& exchange) const {
+  const bool store = exchange.method() == "POST";
+  if (!store && exchange.method() != "DELETE")
+    return exchange.respond(wrong_method("POST, DELETE"));
+  if (store && !admission.authenticate(exchange, false)) return;
+  exchange.respond({204, "", nullptr, {{"Set-Cookie", admission.cookie_for(exchange, store)}}});
+}
+
+void Routes::query(Exchange& exchange) const {
+  if (!is_get(exchange)) return exchange.respond(wrong_method("GET, HEAD"));
+  const std::string& type = exchange.target().segments[1];
+  const std::optional<Caller> caller = admission.authenticate(exchange, false);
+  if (!caller || !admission.check_query(exchange, *caller, type)) return;
+  const Result<std::string> payload = pack_query(type, exchange.target());
+  if (!payload) return bad_request(exchange, payload.error().text());
+  ask(exchange, {access::kNodeType, "", "query", *payload}, page_to_json);
+}
+
+void Routes::call(Exchange& exchange) const {
+  const bool reads = is_get(exchange);
+  if (!reads && exchange.method() != "POST")
+    return exchange.respond(wrong_method("GET, HEAD, POST"));
+  const Target& target = exchange.target();
+  const bool stream = exchange.method() == "GET" && lists(exchange, "Accept", "text/event-stream");
+  std::optional<Caller> caller = admission.authenticate(exchange, stream);
+  if (!caller || !admission.check_call(exchange, *caller, target.segments[1], target.segments[3]))
+    return;
+  // Ignoring these would run the method without the arguments that its caller meant.
+  const bool stray_body = reads && (exchange.header("Content-Length").value_or("0") != "0" ||
+                                    exchange.header("Transfer-Encoding"));
+  if (stray_body ||
+      target.parameters.size() > (reads && target.parameters.contains("payload") ? 1U : 0U))
+    return bad_request(exchange, "GET takes only ?payload=JSON, and POST takes only a JSON body");
+  if (reads) return get(exchange, std::move(*caller), stream);
+  exchange.read_body(
+      [this, rights = std::move(caller->rights)](Exchange& same, std::string_view body) {
+        post(same, rights->name, body);
+      });
+}
+
+void Routes::get(Exchange& exchange, Caller caller, bool stream) const {
+  const auto& parameters = exchange.target().parameters;
+  const auto payload = from_json(parameters.empty() ? "" : parameters.begin()->second);
+  if (!payload) return bad_request(exchange, "payload: " + payload.error().text());
+  if (stream)
+    return streams.open(server, exchange, std::move(caller), via,
+                        addressed(exchange, *payload, {}));
+  ask(exchange, addressed(exchange, *payload, message_headers(exchange, "")), to_json);
+}
+
+void Routes::post(Exchange& exchange, const std::string& client, std::string_view body) const {
+  const Result<std::string> payload = from_json(body);
+  if (!payload) return bad_request(exchange, payload.error().text());
+  const Result<std::string> operation = operation_of(exchange, client);
+  if (!operation) return bad_request(exchange, operation.error().text());
+  const std::string headers = message_headers(exchange, *operation);
+  const Outgoing message = addressed(exchange, *payload, headers);
+  if (!lists(exchange, "Prefer", "respond-async")) return ask(exchange, message, to_json);
+  if (const Status told = via->tell(message); !told) return exchange.respond(problem(told));
+  exchange.respond({202, "", nullptr, {{"Preference-Applied", "respond-async"}}});
+}
+
+// The node's thread only copies the reply, and the server's renders it.
+void Routes::ask(Exchange& exchange, const Outgoing& message, Render render) const {
+  via->ask(message, options.call_timeout,
+           [waiting = exchange.shared_from_this(), mailbox = server.mailbox(),
+            reserved = Reservation(server.budget()), render](const ReplyView& reply) mutable {
+             if (!reserved.resize(reply.payload.size()))
+               return mailbox->post([waiting] { waiting->respond(reply_does_not_fit()); });
+             mailbox->post([to = std::move(waiting), held = std::move(reserved), render,
+                            status = reply.status(),
+                            payload = std::string(reply.ok() ? reply.payload : "")]() mutable {
+               held.release();
+               if (!status) return to->respond(problem(status));
+               Result<std::string> json = render(payload);
+               to->respond(json ? Response{200, std::move(*json), "application/json"}
+                                : problem(502, json.error()));
+             });
+           });
+}
+
+}  // namespace shardbus::http

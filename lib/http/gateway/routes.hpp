@@ -1,0 +1,30 @@
+// Turns requests into messages, and replies into responses. Nothing here waits.
+#pragma once
+
+#include "http/gateway/admission.hpp"
+#include "http/gateway/streams.hpp"
+
+namespace shardbus::http {
+
+// Threads: the server's.
+struct Routes {
+  void handle(Exchange& exchange) const;
+
+  const GatewayOptions& options;
+  const std::shared_ptr<Messenger> via;
+  Admission& admission;
+  Streams& streams;
+  Server& server;
+
+ private:
+  using Render = Result<std::string> (*)(std::string_view payload);
+
+  void session(Exchange& exchange) const;
+  void query(Exchange& exchange) const;
+  void call(Exchange& exchange) const;
+  void get(Exchange& exchange, Caller caller, bool stream) const;
+  void post(Exchange& exchange, const std::string& client, std::string_view body) const;
+  void ask(Exchange& exchange, const Outgoing& message, Render render) const;
+};
+
+}  // namespace shardbus::http

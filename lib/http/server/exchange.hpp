@@ -1,0 +1,99 @@
+// One request and its response, which may come later or be a stream of events.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "http/server/budget.hpp"
+#include "http/server/connection.hpp"
+#include "http/server/listener.hpp"
+#include "http/server/message.hpp"
+#include "shardbus/function.hpp"
+
+struct MHD_Response;
+
+namespace shardbus::http {
+
+class Server;
+
+// Supplies an event stream. It is destroyed when the stream ends, for whatever reason.
+class EventSource {
+ public:
+  virtual ~EventSource() = default;
+  // The last event has been written; `send` the next one when there is one.
+  virtual void pull() = 0;
+};
+
+// Threads: the server's, but any may hold and release it. Once the client is gone or has its
+// response, further responses are ignored.
+class Exchange : public std::enable_shared_from_this<Exchange> {
+ public:
+  using BodyHandler = UniqueFunction<void(Exchange&, std::string_view body)>;
+
+  Exchange(Server& server, Connection& connection, std::string_view target);
+
+  [[nodiscard]] const Target& target() const { return target_; }
+  // These three are for the request's handler and its body handler only.
+  [[nodiscard]] std::string_view method() const { return method_; }
+  [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
+  [[nodiscard]] std::string peer() const;
+
+  void read_body(BodyHandler then) { on_body_ = std::move(then); }
+  // For whichever response follows.
+  void add_header(const char* name, std::string value);
+  void respond(Response response);
+  void respond_with_file(Descriptor file, std::uint64_t size, const char* content_type);
+
+  // The response begins with the first event or heartbeat. Until then, `respond` can replace it.
+  void stream_from(std::shared_ptr<EventSource> source);
+  [[nodiscard]] bool is_streaming() const { return stage_ == Stage::streaming; }
+  // Once for each pull.
+  void send(std::shared_ptr<const std::string> event);
+  // Ends a stream that has begun, after the event that is being written.
+  void finish(std::string last_event);
+
+ private:
+  friend class Server;
+  enum class Stage : std::uint8_t { head, body, working, writing, streaming, over };
+
+  // These return false to close the connection.
+  bool on_head(std::string_view method);
+  bool on_data(std::string_view data);
+  bool on_complete();
+  bool on_deadline();
+  bool queue_response();
+  void on_stop();
+  void on_end();
+
+  [[nodiscard]] bool is_answered() const { return stage_ >= Stage::writing; }
+  void begin_response(int status, MHD_Response* response, const char* type, std::uint64_t size);
+  void interrupt(const Response& response);
+  void wake_stream();
+  ssize_t read_stream(char* into, std::size_t size);
+  void suspend();
+  void resume();
+
+  Server& server_;
+  Connection& connection_;  // both are valid until the stage is `over`
+  Target target_;
+  std::string_view method_;
+  Stage stage_ = Stage::head;
+  bool suspended_ = false;
+  BodyHandler on_body_;
+  std::string bytes_;  // the request's body, and then the response's
+  Reservation reserved_;
+  Headers headers_;
+  int status_ = 0;
+  MHD_Response* response_ = nullptr;  // until it is queued
+
+  std::shared_ptr<EventSource> source_;
+  std::shared_ptr<const std::string> event_;
+  std::size_t written_ = 0;  // of the event
+  bool heartbeat_due_ = false;
+  bool pulled_ = false;
+};
+
+}  // namespace shardbus::http

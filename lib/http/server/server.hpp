@@ -1,0 +1,115 @@
+// An HTTP server on one thread. libmicrohttpd speaks the protocol and does the I/O. This class adds
+// the limits that it lacks: deadlines that a trickle of bytes does not extend, and room for a new
+// client at the cost of an idle one.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <functional>
+#include <thread>
+
+#include "http/server/exchange.hpp"
+#include "http/server/mailbox.hpp"
+#include "http/server/tls.hpp"
+
+struct MHD_Daemon;
+
+namespace shardbus::http {
+
+// Why the server answers by itself. Only after the last two may the request have had an effect.
+enum class Refusal : std::uint8_t {
+  connections,
+  body_size,
+  slow,
+  request_memory,
+  stopping,
+  response_memory,
+  abandoned
+};
+
+struct ServerOptions {
+  const char* thread_name = "";
+  TlsFiles tls{};
+  bool keep_alive = true;
+  std::size_t connections = 0;
+  std::size_t connection_bytes = 0;  // for the head of a request, and for I/O
+  std::size_t body_bytes = 0;
+  std::size_t buffered_bytes = 0;
+  milliseconds request_timeout{};
+  milliseconds idle_timeout{};
+  milliseconds evict_after{};  // how long a connection is idle before a new one may replace it
+  std::function<void(Exchange&)> handle{};  // called when the head has arrived; must not block
+  std::function<Response(Refusal)> refuse{};
+};
+
+// Threads: the public functions are safe from any once `start` has returned.
+class Server {
+ public:
+  // Connections beyond the limit that wait for their refusal, and as many that are closing.
+  static constexpr std::size_t kSpareConnections = 64;
+  static constexpr int kStatusEnd = 600;
+
+  explicit Server(ServerOptions options);
+  // Answers the open requests, and gives their clients up to a second to read that.
+  ~Server();
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+
+  // Errors: exhausted, and those of check_tls.
+  Status start(Listener listener);
+  Status reload_tls() { return tls_.load(); }
+
+  [[nodiscard]] const std::string& url() const { return listener_.url; }
+  [[nodiscard]] const ServerOptions& options() const { return options_; }
+  [[nodiscard]] const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
+  [[nodiscard]] const std::shared_ptr<Budget>& budget() const { return budget_; }
+  [[nodiscard]] std::size_t connections() const { return admitted_; }
+  [[nodiscard]] std::uint64_t responses(int status) const { return responses_.at(status); }
+
+ private:
+  friend class Exchange;
+  struct Callbacks;
+  // Closing a socket with unread input would reset it, and the client would miss its refusal.
+  struct Closing {
+    Descriptor socket;
+    Clock::time_point deadline;
+  };
+
+  [[nodiscard]] Clock::time_point now() const { return now_; }
+  [[nodiscard]] bool is_stopping() const { return stop_by_ != Clock::time_point::max(); }
+  void count_response(int status) { ++responses_.at(status); }
+  // libmicrohttpd does not watch the socket of a suspended connection.
+  void notice_hangup(Connection& connection);
+
+  bool subscribe(int descriptor, std::uint32_t events, void* tag);
+  void unsubscribe(int descriptor);
+  void run();
+  void run_once();
+  void run_posted();
+  void accept_some();
+  bool make_room();
+  Connection& on_open(MHD_Connection* handle);
+  void on_idle(Connection& connection);
+  void on_close(Connection& connection);
+  void cut(Connection& connection);
+  void drain_closing();
+  void check_deadlines();
+  void begin_stop();
+
+  const ServerOptions options_;
+  TlsIdentity tls_;
+  const std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
+  const std::shared_ptr<Budget> budget_;
+  Listener listener_;
+  Descriptor events_;
+  MHD_Daemon* daemon_ = nullptr;
+  std::list<Connection> connections_;  // by `idle_since`
+  std::list<Closing> closing_;
+  bool accepting_ = true;
+  Clock::time_point now_{}, next_check_{}, stop_by_ = Clock::time_point::max();
+  std::atomic<std::size_t> admitted_{0};  // connections that are neither surplus nor cut
+  std::array<std::atomic<std::uint64_t>, kStatusEnd> responses_{};
+  std::thread thread_;
+};
+
+}  // namespace shardbus::http
