@@ -53,7 +53,7 @@ shardbus_package(library NAME libshardbus${soversion} SECTION libs SUMMARY "libr
 if(TARGET shardbus_http)
   list(APPEND libraries http)
   shardbus_package(http NAME libshardbus-http${soversion} SECTION libs SUMMARY "HTTP library"
-                   TEXT "This package contains the library for metrics, health checks and traces."
+                   TEXT "This package contains the library for the gateway, metrics and traces."
                    NEEDS library CONTROL triggers)
 endif()
 

@@ -63,3 +63,10 @@ shardbus_fuzz(access
               LIBRARY security/access_file.cpp security/certificate.cpp security/key_text.cpp
                       wire/text.cpp
               OPTIONS --define SHARDBUS_WITH_TOML --define NDEBUG)
+
+# libshardbus-http does not export these.
+set(gateway gateway/from_json.cpp gateway/origins.cpp gateway/query.cpp gateway/to_json.cpp
+    server/message.cpp text.cpp)
+list(TRANSFORM gateway PREPEND ../../lib/http/)
+shardbus_fuzz(gateway SOURCES ${gateway}
+              LIBRARY base/errors.cpp transport/endpoint.cpp transport/ip_address.cpp wire/text.cpp)

@@ -14,7 +14,7 @@ CACHE = ["ccache"] if shutil.which("ccache") else []
 
 def compile_source(args, source, folder):
     """Returns the object and the paths that the source includes."""
-    output = folder / (pathlib.Path(source).stem + ".o")
+    output = folder / ("-".join(pathlib.Path(source).parts[-2:]) + ".o")
     deps = output.with_suffix(".d")
     includes = [f"-I{path}" for path in args.include]
     defines = [f"-D{name}" for name in args.define]

@@ -37,7 +37,8 @@ def fixture_root(packages, tmp_path_factory):
             for package in files.values():
                 shutil.copyfile(package, root / "srv" / name / package.name)
         shutil.copytree(SOURCE / "tests/install/consumer", root / "srv/consumer")
-        run_online(root, f"apt-get update && {INSTALL} --download-only /srv/first/*.deb {TOOLS}")
+        run_online(root, f"apt-get update && {INSTALL} --download-only /srv/first/*.deb {TOOLS} "
+                         "ca-certificates")
         yield root
 
 

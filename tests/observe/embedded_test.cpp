@@ -8,6 +8,7 @@
 #include <future>
 #include <mutex>
 #include <set>
+#include <shardbus/gateway.hpp>
 #include <shardbus/http.hpp>
 #include <shardbus/shardbus.hpp>
 
@@ -214,14 +215,12 @@ TEST(Sampling, ASinkThatThrowsCostsOnlyItsSpan) {
   for (int i = 1; i <= 2; ++i) EXPECT_EQ(node.entity("hop", "a").ask<int>("add", Add{}).value(), i);
 }
 
-std::string get(const HttpEndpoint& endpoint, const std::string& path) {
-  const std::string url = endpoint.url();
+std::string round_trip(const std::string& url, const std::string& request) {
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(static_cast<std::uint16_t>(std::stoi(url.substr(url.rfind(':') + 1))));
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
-  const std::string request = "GET " + path + " HTTP/1.1\r\n\r\n";
   std::string response;
   std::array<char, 4096> buffer{};
   if (::connect(socket, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
@@ -231,6 +230,10 @@ std::string get(const HttpEndpoint& endpoint, const std::string& path) {
   }
   ::close(socket);
   return response;
+}
+
+std::string get(const HttpEndpoint& endpoint, const std::string& path) {
+  return round_trip(endpoint.url(), "GET " + path + " HTTP/1.1\r\n\r\n");
 }
 
 struct Gate {
@@ -260,6 +263,35 @@ TEST(Endpoint, AnswersWhileAHandlerBlocksTheNodeAndAfterItsEnd) {
   node.reset();
   for (const char* path : {"/healthz", "/readyz", "/metrics", "/api/traffic"})
     EXPECT_THAT(get(endpoint, path), StartsWith("HTTP/1.1 503")) << path;
+}
+
+TEST(EmbeddedGateway, EndsAWaitingCallAndMayOutliveItsNode) {
+  static std::promise<void> held_entered, held_released;
+  struct Held {
+    void handle(const Add&) {
+      held_entered.set_value();
+      held_released.get_future().wait();
+    }
+  };
+  const auto post = [](const std::string& url, const std::string& type) {
+    return round_trip(url, "POST /v1/" + type + "/a/add HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
+  };
+  NodeOptions pooled;
+  pooled.workers = 1;
+  std::optional<Node> node = start_hops(pooled);
+  node->host<Held>("held", {.shard_count = 1}, on<Add>("add")).check();
+  EXPECT_EQ(Gateway::check({.listen = "0.0.0.0:0"}).code(), Errc::invalid_argument);
+  const GatewayOptions options{.listen = "127.0.0.1:0", .call_timeout = kPatience};
+  std::optional<Gateway> gateway = Gateway::start(*node, options).value();
+  auto call = std::async(std::launch::async, post, gateway->url(), "held");
+  held_entered.get_future().wait();
+  gateway = Gateway::start(*node, options).value();
+  EXPECT_THAT(call.get(), HasSubstr(R"("code":"unknown_outcome")"));
+  held_released.set_value();
+  EXPECT_THAT(post(gateway->url(), "hop"), HasSubstr(" 200 OK"));
+  node.reset();
+  EXPECT_THAT(post(gateway->url(), "hop"), HasSubstr(R"("code":"stopped")"));
+  EXPECT_EQ(gateway->stats().responses, (std::map<int, std::uint64_t>{{200, 1}, {503, 1}}));
 }
 
 TEST(Traffic, ANodeSeesItsOwnHotKey) {

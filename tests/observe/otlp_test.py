@@ -1,9 +1,11 @@
 """Spans of shardbusd, decoded with the official OTLP definitions."""
 
 import contextlib
+import gzip
 import http.server
 import signal
 import socket
+import ssl
 import sys
 import threading
 import time
@@ -11,7 +13,8 @@ import time
 import pypi
 import pytest
 import shardbus
-from daemons import free_port
+from certificates import make_certificate
+from daemons import Daemon, environment, free_port, run_daemon
 from observed import cluster, scrape, worker
 from waiting import wait_until
 
@@ -29,22 +32,32 @@ def attributes(message):
 
 class Receiver(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
-        assert (self.path, self.headers["Content-Type"]) == ("/v1/traces", "application/x-protobuf")
+        assert self.path == self.server.path
+        assert self.headers["Content-Type"] == "application/x-protobuf"
+        self.server.requests.append((time.monotonic(), self.headers))
         body = self.rfile.read(int(self.headers["Content-Length"]))
+        if self.headers["Content-Encoding"] == "gzip":
+            body = gzip.decompress(body)
         for group in trace_service_pb2.ExportTraceServiceRequest.FromString(body).resource_spans:
             self.server.resources.append(attributes(group.resource))
             self.server.spans.extend(group.scope_spans[0].spans)
-        self.send_response(self.server.status)
+        status, answer = self.server.answers.pop(0) if self.server.answers else (200, b"")
+        self.send_response(status)
+        self.send_header("Retry-After", "2")
         self.end_headers()
+        self.wfile.write(answer)
 
     def log_message(self, *_):
         pass
 
 
 @contextlib.contextmanager
-def collector(port=0):
+def collector(port=0, answers=(), path="/v1/traces", tls=None):
     with http.server.ThreadingHTTPServer(("127.0.0.1", port), Receiver) as server:
-        server.spans, server.resources, server.status = [], [], 200
+        server.spans, server.resources, server.requests = [], [], []
+        server.answers, server.path = list(answers), path
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         server.url = f"http://localhost:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
@@ -92,21 +105,63 @@ def test_a_node_starts_traces_and_flushes_them_when_it_stops():
         assert "out of stock" in spans["a/fail"].status.message
 
 
-def test_export_resumes_after_a_refusing_or_failing_collector():
+def test_spans_wait_for_a_collector_that_is_down():
     port = free_port()
     url = f"http://127.0.0.1:{port}"
     with (cluster(1, "--otlp-endpoint", url, "--trace-one-in", "1") as (node,),
           shardbus.connect(node.address) as bus):
         bus.entity("kv", "x").ask("get")
         node.wait_for_log("otlp.failed")
-        with collector(port) as server:
-            server.status = 503
-            bus.entity("kv", "x").ask("get")
-            wait_until(lambda: scrape(node)("spans_dropped_total") == 2)
-            server.status = 200
-            bus.entity("kv", "x").ask("get")
+        with collector(port):
             node.wait_for_log("otlp.recovered")
+        wait_until(lambda: scrape(node)("spans_exported_total") == 1)
+        assert scrape(node)("spans_dropped_total") == 0
+
+
+def test_a_busy_collector_is_asked_again_and_a_refusal_is_final():
+    partial = trace_service_pb2.ExportTraceServiceResponse(
+        partial_success={"rejected_spans": 1, "error_message": "too old"}).SerializeToString()
+    with (collector(answers=[(503, b""), (200, b"{}"), (200, partial), (400, b"")]) as server,
+          cluster(1, "--otlp-endpoint", server.url, "--trace-one-in", "1") as (node,),
+          shardbus.connect(node.address) as bus):
+        for requests in (2, 3, 4):
+            bus.entity("kv", "x").ask("get")
+            wait_until(lambda wanted=requests: len(server.spans) == wanted)
+        wait_until(lambda: scrape(node)("spans_dropped_total") == 2)
         assert scrape(node)("spans_exported_total") == 1
+        assert server.spans[0] == server.spans[1]
+        assert server.requests[1][0] - server.requests[0][0] >= 2
+        assert "too old" in node.wait_for_line("otlp.rejected")
+
+
+@pytest.mark.parametrize("variable, given, path", [("ENDPOINT", "/base/", "/base/v1/traces"),
+                                                   ("TRACES_ENDPOINT", "", "/")])
+def test_the_standard_variables_are_honoured(tmp_path, variable, given, path):
+    certificate, key = make_certificate(tmp_path)
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=certificate)
+    tls.load_cert_chain(certificate, key)
+    tls.verify_mode = ssl.CERT_REQUIRED
+    with collector(path=path, tls=tls) as server:
+        settings = {variable: server.url.replace("http", "https") + given, "COMPRESSION": "gzip",
+                    "HEADERS": "api-key=general", "TRACES_HEADERS": "a=b, api-key = x%20y%3D",
+                    "CERTIFICATE": certificate, "CLIENT_CERTIFICATE": certificate,
+                    "CLIENT_KEY": key}
+        env = environment(OTEL_SERVICE_NAME="shop", **{
+            f"OTEL_EXPORTER_OTLP_{name}": str(value) for name, value in settings.items()})
+        with (Daemon("--trace-one-in", "1", env=env) as node,
+              shardbus.connect(node.ready().address) as bus):
+            bus.entity("kv", "x").ask("get")
+            wait_until(lambda: server.spans)
+        headers = server.requests[0][1]
+        assert (headers["api-key"], headers["Content-Encoding"]) == ("x y=", "gzip")
+        assert server.resources[0]["service.name"] == "shop"
+
+
+def test_an_unusable_variable_is_only_a_warning():
+    done = run_daemon("--check-config", env=environment(
+        OTEL_EXPORTER_OTLP_ENDPOINT="localhost:4317", OTEL_EXPORTER_OTLP_HEADERS="secret"))
+    assert (done.returncode, done.stderr.count("is ignored")) == (0, 2)
+    assert "secret" not in done.stderr
 
 
 @pytest.mark.full

@@ -30,7 +30,8 @@ ingress.bind-address = "127.0.0.1:{ingress}"
 RESTATE_PARTITIONS = 2
 
 
-def start_restate(cluster, _window):
+def launch_restate(cluster):
+    """Gives the command that enters its network, and the port of its ingress."""
     fabric, admin, ingress, service = free_ports(4)
     shutil.rmtree(cluster.folder / "data", ignore_errors=True)
     (cluster.folder / "restate.toml").write_text(RESTATE_CONFIG.format(
@@ -40,11 +41,16 @@ def start_restate(cluster, _window):
     # It looks for a newer release even with telemetry off, so its network has only a loopback.
     cluster.node("unshare", "--map-root-user", "--net", "sh", "-c",
                  'ip link set lo up && echo ready && exec "$0" -c restate.toml >&2', server)
-    peer = ("nsenter", "--target", cluster.processes[0].pid, "--user", "--net",
-            "--preserve-credentials", "env", "RESTATE_LOGGING=ERROR", "NODE_ENV=production",
-            "node", "peer.mjs")
+    enter = ("nsenter", "--target", str(cluster.processes[0].pid), "--user", "--net",
+             "--preserve-credentials")
+    peer = (*enter, "env", "RESTATE_LOGGING=ERROR", "NODE_ENV=production", "node", "peer.mjs")
     cluster.node(*peer, "node", service)
     cluster.client(*peer, "client", ingress, admin, service)
+    return enter, ingress
+
+
+def start_restate(cluster, _window):
+    launch_restate(cluster)
     return f"1 server, {RESTATE_PARTITIONS} partitions, Node.js service"
 
 
@@ -122,13 +128,15 @@ class OwnOnPostgres(OwnOnSqlite):
 
 BENCH = "shardbusctl bench durable --no-baseline --json"
 
+# The packages' only install script reports the download.
+RESTATE = Peer("restate", ("node", "npm", "unshare", "nsenter", "ip"),
+               "install Node.js 20 or newer, util-linux and iproute2",
+               ("npm install --ignore-scripts --no-audit --no-fund",),
+               lambda: version_in(pinned("restate/package.json"), "restate-server"), start_restate,
+               layout="durable", warm_up_s=10, warm_up_asks=5000)
+
 DURABLE_SYSTEMS = (
     OwnOnPostgres("shardbus", "durable", BENCH, "3 nodes, PostgreSQL"),
     OwnOnSqlite("shardbus-sqlite", "durable", BENCH, "1 node, SQLite"),
-    # The packages' only install script reports the download.
-    Peer("restate", ("node", "npm", "unshare", "nsenter", "ip"),
-         "install Node.js 20 or newer, util-linux and iproute2",
-         ("npm install --ignore-scripts --no-audit --no-fund",),
-         lambda: version_in(pinned("restate/package.json"), "restate-server"), start_restate,
-         layout="durable", warm_up_s=10, warm_up_asks=5000),
+    RESTATE,
 )
