@@ -166,8 +166,6 @@ def test_both_ports_have_tls_and_reload_it(tmp_path):
             check()
             node.post("counter/a/add", ONE)
             assert (next(values), next(values)) == (0, 1)
-            node.terminate()
-            assert node.wait() == 0
 
 
 @pytest.mark.parametrize("flags, words", [

@@ -168,6 +168,22 @@ def test_a_worker_outage_is_not_a_wrong_name():
         assert settled("walet/a/balance").status == 404
 
 
+@pytest.mark.full
+def test_a_stream_that_cannot_begin_gets_a_status():
+    with Served() as node:
+        with node.worker():
+            node.post("wallet/a/add", ONE)
+        assert refusal(node.get("wallet/a/balance", EVENTS)) == (503, "no_such_type")
+        assert refusal(node.get("walet/a/balance", EVENTS)) == (404, "no_such_type")
+
+
+def test_a_stream_does_not_delay_a_graceful_stop():
+    with Served("--leave-timeout=1h") as node, node.watch("counter/a/get") as values:
+        assert next(values) == 0
+        node.terminate()
+        assert node.wait(PATIENCE * SLOWER / 2) == 0  # sooner than the watch's own poll ends
+
+
 def test_a_stop_ends_waiting_calls_and_streams():
     with (Served("--leave-timeout=1s") as node, node.worker() as worker,
           node.watch("counter/a/get") as values, node.connect() as waiting,

@@ -5,6 +5,8 @@ import json
 import os
 import resource
 import select
+import socket
+import struct
 
 import pytest
 from daemons import SLOWER
@@ -50,6 +52,7 @@ def test_unfinished_bodies_stay_within_the_memory_limit():
         with contextlib.ExitStack() as stack:
             senders = [stack.enter_context(node.connect()) for _ in range(60)]
             for one in senders:
+                one.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                 one.sendall(head("POST", ECHO, f"Content-Length: {MIB}") + b" " * (MIB - 1))
             refused = wait_until(
                 lambda: len(ready := select.select(senders, [], [], 0)[0]) >= 55 and ready)

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <system_error>
 
 #include "transport/ip_address.hpp"
@@ -73,6 +74,9 @@ struct Server::Callbacks {
       static_cast<Server*>(self)->on_idle(*connection);
   }
 
+  // parse_target decodes instead. Recent releases would refuse an id with %00.
+  static std::size_t keep_escapes(void*, MHD_Connection*, char* text) { return std::strlen(text); }
+
   // libmicrohttpd insists on a source of certificates, but on_open gives each session its own.
   static int no_certificate(gnutls_session_t, const gnutls_datum_t*, int,
                             const gnutls_pk_algorithm_t*, int, gnutls_pcert_st**, unsigned*,
@@ -108,6 +112,7 @@ Status Server::start(Listener listener) {
       MHD_OPTION_NOTIFY_CONNECTION, &Callbacks::on_connection, this,
       MHD_OPTION_URI_LOG_CALLBACK, &Callbacks::on_target, this,
       MHD_OPTION_NOTIFY_COMPLETED, &Callbacks::on_done, this,
+      MHD_OPTION_UNESCAPE_CALLBACK, &Callbacks::keep_escapes, this,
       MHD_OPTION_CONNECTION_LIMIT, static_cast<unsigned>(options_.connections + kSpareConnections),
       MHD_OPTION_CONNECTION_MEMORY_LIMIT, options_.connection_bytes,
       MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
