@@ -7,9 +7,10 @@ const (
 
 // changes is what one turn of a durable entity commits.
 type changes struct {
-	state            []byte
+	state, view      []byte
 	events           [][]byte
 	erase            bool
+	reindex          bool // the node has asked for the view
 	tells, reminders []any
 	reserved         int // bytes
 }
@@ -24,17 +25,27 @@ func (c *changes) reserve(size int) *Error {
 	return nil
 }
 
+func (c *changes) needView() bool {
+	return !c.erase && (c.state != nil || len(c.events) > 0 || c.reindex)
+}
+
 func (c *changes) pack(version int) ([]byte, error) {
-	if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
+	elements := 7
+	if c.view != nil {
+		elements++
+	} else if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
 		return nil, nil
 	}
-	w := newWriter(rules{}).array(7, version, c.state).array(len(c.events))
+	w := newWriter(rules{}).array(elements, version, c.state).array(len(c.events))
 	for _, event := range c.events {
 		w.EncodeBytes(event)
 	}
 	w.EncodeBool(c.erase)
 	w.array(len(c.tells), c.tells...).array(len(c.reminders), c.reminders...)
-	data := w.array(0).finish()
+	if w.array(0); c.view != nil {
+		w.EncodeBytes(c.view)
+	}
+	data := w.finish()
 	if len(data) > maxChangesBytes { // reservations leave out headers
 		return nil, changesTooLarge(len(data))
 	}

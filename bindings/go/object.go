@@ -40,6 +40,18 @@ func (o *object) save() ([]byte, error) {
 	return data, nil
 }
 
+// addView writes the portable forms, because SQL and the other languages read views.
+func (o *object) addView(c *changes) (err error) {
+	view := o.kind.view(o.state)
+	if isNil(reflect.ValueOf(view)) { // the portable form of a nil map is an empty one
+		view = nil
+	}
+	if c.view, err = encode(view, true); err != nil {
+		return fmt.Errorf("cannot encode the view: %w", err)
+	}
+	return nil
+}
+
 // recover rebuilds a durable entity from the node's recovery record.
 func (o *object) recover(record []byte) error {
 	var p parser

@@ -158,6 +158,16 @@ func (p *peer) transmit(m *message) bool {
 	return true
 }
 
+// awaitsReplies leaves out watches, which any node can continue.
+func (p *peer) awaitsReplies() bool {
+	for _, ask := range p.asks {
+		if ask.typeName != watchType {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *peer) answered(a answer) {
 	correlation, _ := a.correlation.(uint64)
 	if ask := p.asks[correlation]; ask != nil {

@@ -51,14 +51,21 @@ func (r Ref) Tell(ctx context.Context, method string, payload any) error {
 func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, error) {
 	var reply, none R
 	data, err := to.ask(ctx, method, payload)
+	if err == nil {
+		err = decodeReply(data, &reply, to.typeName, method)
+	}
 	if err != nil {
 		return none, err
 	}
-	if err := decodePayload(data, &reply); err != nil {
-		return none, fail(ErrDecodeFailed, "the reply of %s.%s is not a %T: %v",
-			to.typeName, method, none, err).because(err)
-	}
 	return reply, nil
+}
+
+func decodeReply[R any](data []byte, reply *R, typeName, method string) *Error {
+	if err := decodePayload(data, reply); err != nil {
+		return fail(ErrDecodeFailed, "the reply of %s.%s is not a %v: %v",
+			typeName, method, typeOf[R](), err).because(err)
+	}
+	return nil
 }
 
 func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Error) {

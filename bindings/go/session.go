@@ -144,7 +144,7 @@ func (s *session) watch(now time.Time) {
 		s.lose("the node is silent")
 	}
 	if s.open() && !s.takesCalls() && (now.Sub(s.goodbyeAt) >= goodbyePatience ||
-		len(s.peer.asks) == 0 && tells.settled == tells.sent) {
+		!s.peer.awaitsReplies() && tells.settled == tells.sent) {
 		s.lose("the node is shutting down")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 var goexitText = []byte("the handler called runtime.Goexit")
@@ -104,6 +106,9 @@ func (t *turn) seal(saves bool) error {
 	err := t.spoiled
 	if err == nil && saves {
 		err = t.guard("saving", func() error { return t.owner.commit(&t.changes) })
+	}
+	if err == nil && t.owner.kind.view != nil && t.changes.needView() {
+		err = t.guard("View", func() error { return t.owner.addView(&t.changes) })
 	}
 	if err == nil {
 		t.outcome = outcomeDone
@@ -287,6 +292,10 @@ func (t *turn) undo(cause error) {
 // call returns the answer, whether the handler ran, and the error that undoes the turn.
 func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	k := t.owner.kind
+	if k.view != nil && call.method == "$view" {
+		t.changes.reindex = true
+		return answer{payload: []byte{msgpcode.Nil}}, false, nil
+	}
 	handler, known := k.handlers[call.method]
 	if !known {
 		return answer{err: fail(ErrNoSuchMethod, "%s", call.method)}, false, nil

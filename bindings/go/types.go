@@ -86,6 +86,9 @@ type Type[S any] struct {
 	// reverse, an array as a struct or a longer array, a record whose "$type" is not the name of its
 	// struct, and a moved state with a key that its struct lacks.
 	StrictState bool
+	// View returns the small struct or map that Query finds for a durable entity, or nil for none.
+	// It is committed with each change, and must change nothing itself.
+	View func(state *S) any
 
 	handlers       map[string]handler
 	events         *eventCodec
@@ -175,6 +178,7 @@ type kind struct {
 	events                         *eventCodec
 	upgradeState, upgradeEvent     Upgrade
 	newState                       func(id string) any
+	view                           func(state any) any
 	onActivate, onDeactivate       func(context.Context, *turn) error
 }
 
@@ -222,6 +226,10 @@ func (t *Type[S]) compile() (*kind, *Error) {
 			state = own.New(id)
 		}
 		return &state
+	}
+	if own.View != nil {
+		k.view = func(state any) any { return own.View(state.(*S)) }
+		k.behaviour["view"] = true
 	}
 	if own.OnActivate != nil {
 		k.onActivate = func(ctx context.Context, turn *turn) error {
@@ -282,6 +290,8 @@ func (t *Type[S]) validate(problem error) *Error {
 		text = fmt.Sprintf("Persistence is %d; use one of the Persist constants", t.Persistence)
 	case t.Persistence == PersistEvents && t.events == nil:
 		text = "PersistEvents needs a function for its events; call Apply"
+	case t.Persistence == PersistNone && t.View != nil:
+		text = "View needs a durable type; set Persistence"
 	default:
 		return nil
 	}

@@ -80,7 +80,7 @@ type welcome struct {
 	batch, frame, id, payload    int
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
-	calls, workers               bool
+	calls, workers, views        bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -339,6 +339,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		transfer:  features["transfer"],
 		calls:     features["calls"],
 		workers:   features["workers"],
+		views:     features["views"],
 	}
 }
 

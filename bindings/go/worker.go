@@ -211,19 +211,23 @@ func (c catalog) announce(hello map[string]any, config Config, addresses int) {
 		return
 	}
 	types, behaviours := []any{}, map[string]any{}
+	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers"}
 	for name, k := range c {
 		types, behaviours[name] = append(types, k.hosted), k.behaviour
+		if k.view != nil && !listed(features, "views") {
+			features = append(features, "views")
+		}
 	}
 	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
 	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
-	hello["features"] = []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers"}
+	hello["features"] = features
 	hello["process"] = describeProcess(config, addresses)
 }
 
 func (c catalog) check(w welcome, config Config) *Error {
 	for name, k := range c {
 		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls ||
-			(k.needsWorkers || config.MaxPause > 0) && !w.workers {
+			(k.needsWorkers || config.MaxPause > 0) && !w.workers || k.view != nil && !w.views {
 			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",
 				w.node, name)
 		}

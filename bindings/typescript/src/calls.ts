@@ -5,7 +5,7 @@ import { errorFromBody } from "./rejected.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
 import { Condition, onAbort } from "./waiting.js";
-import { encode, type Envelope, GREETED, type Headers, Kind } from "./wire.js";
+import { encode, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE } from "./wire.js";
 
 export const MAX_QUEUED = 65_536;
 export const MAX_QUEUED_BYTES = 256 << 20;
@@ -43,6 +43,7 @@ export class Calls {
   #session?: Session; // unless it takes no new messages
   #queuedBytes = 0;
   #numbers = 0;
+  #polls = 0; // the open asks of watches, which any node can continue
   #stopped?: ShardbusError;
 
   constructor(private readonly warn: Warn) {}
@@ -117,7 +118,7 @@ export class Calls {
   async nodeLeaves(session: Session): Promise<void> {
     this.#session = undefined;
     await this.#changed.until(() => session.state === "ended"
-      || !this.#open.size && this.#tells.settled === this.#tells.sent, GOODBYE_MS);
+      || this.#open.size === this.#polls && this.#tells.settled === this.#tells.sent, GOODBYE_MS);
     session.leave(new ShardbusError("unreachable", `${session.endpoint} is shutting down`));
   }
 
@@ -164,6 +165,7 @@ export class Calls {
     else if (call.isAsk) {
       this.#dequeue(call);
       this.#open.add(call);
+      if (type === WATCH_TYPE) this.#polls++;
       call.sentOn = session;
     } else {
       this.#tells.sent++;
@@ -206,6 +208,7 @@ export class Calls {
 
   #forget(call: Call): void {
     if (!this.#open.delete(call.number)) this.#dequeue(call);
+    else if (call.message.type === WATCH_TYPE) this.#polls--;
     clearTimeout(call.timer);
     call.unlisten?.();
   }

@@ -32,6 +32,7 @@ export class Changes {
   readonly reminders: EffectBody[] = [];
   readonly effects: EffectBody[] = [];
   erase = false;
+  view?: Uint8Array;
   #bytes = 0;
   readonly #ignored = new Set<{ error: unknown }>();
 
@@ -54,9 +55,12 @@ export class Changes {
   }
 
   encode(version: number, state: Uint8Array | null): Uint8Array | null {
-    const { events, erase, tells, reminders } = this;
-    if (!state && !erase && !events.length && !tells.length && !reminders.length) return null;
-    const data = encode([version, state, events, erase, tells, reminders, []],
+    const { events, erase, tells, reminders, view } = this;
+    if (!state && !erase && !events.length && !tells.length && !reminders.length && !view) {
+      return null;
+    }
+    const fields = [version, state, events, erase, tells, reminders, []];
+    const data = encode(view ? [...fields, view] : fields,
       { ignoreUndefined: true, initialBufferSize: 256 });
     if (data.length > MAX_BYTES) throw tooLarge(data.length);
     return data;

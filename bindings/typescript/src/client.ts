@@ -5,6 +5,8 @@ import { type AnyMethods, type EntityId, EntityRef, type Route } from "./entity-
 import type { EntityType } from "./entity-type.js";
 import { ClosedError } from "./errors.js";
 import { escaping } from "./log.js";
+import { type PageOptions, query, type QueryOptions, type Row, storedIds } from "./queries.js";
+import { Reads } from "./reads.js";
 import { completePolicy, type RetryPolicy } from "./retry.js";
 import type { Session } from "./session.js";
 import { Kind } from "./wire.js";
@@ -24,7 +26,7 @@ export interface WaitOptions {
 export class Client implements AsyncDisposable {
   readonly #calls: Calls;
   readonly #dialer: Dialer;
-  readonly #route: Route;
+  readonly #route: Route & { reads: Reads };
   #closing?: Promise<void>;
 
   /** Resolves once one of the nodes, tried in order, has completed the handshake. */
@@ -48,6 +50,7 @@ export class Client implements AsyncDisposable {
       closed: (why) => calls.closed(why),
     });
     this.#route = {
+      reads: new Reads(calls, this.#dialer),
       retry: typeof options.retry === "object" ? completePolicy(options.retry) : options.retry,
       ask: (message, timeoutMs, signal) => calls.submit(message, true, timeoutMs, signal),
       tell: (message, timeoutMs, signal) => calls.submit(message, false, timeoutMs, signal),
@@ -60,6 +63,18 @@ export class Client implements AsyncDisposable {
     return new EntityRef(this.#route, type, id);
   }
 
+  /** Yields the views of a type that has a `storedView`. It fetches one page at a time. */
+  query<View = Record<string, unknown>>(
+    type: string | EntityType<unknown, View>, options: QueryOptions = {},
+  ): AsyncGenerator<Row<View>, void> {
+    return query(this.#route.reads, type, options);
+  }
+
+  /** Yields the ids of a durable type's stored entities: as strings, unless they are not UTF-8. */
+  storedIds(type: string | EntityType, options: PageOptions = {}): AsyncGenerator<EntityId, void> {
+    return storedIds(this.#route.reads, type, options);
+  }
+
   /**
    * Waits until a node has accepted every earlier tell, not until they are handled. Rejects with
    * an UndeliveredError if some are pending at the timeout or were lost since the last flush, and
@@ -69,7 +84,7 @@ export class Client implements AsyncDisposable {
     await this.#calls.flush(check.duration("timeoutMs", timeoutMs), signal);
   }
 
-  /** Flushes and disconnects, also if the flush rejects. Asks that are still open fail. */
+  /** Flushes and disconnects, also if the flush rejects. Open asks and watches fail. */
   close(options?: WaitOptions): Promise<void> {
     this.#calls.stop();
     return this.#closing ??= this.flush(options).finally(() => {

@@ -34,6 +34,8 @@ export interface ConnectOptions {
 
 /** Keeps one session open, trying the addresses in turn. */
 export class Dialer {
+  /** Set while every address refuses for a reason that a retry does not cure. */
+  refusal?: ShardbusError;
   readonly #addresses: Address[];
   readonly #hello: object;
   readonly #stopped = new AbortController();
@@ -109,9 +111,12 @@ export class Dialer {
         }
         pause = Math.max(pause, retryAfterMs ?? 0);
       }
-      if ([...this.#failures.values()].every(({ retry }) => retry === "no")) {
-        this.#started?.(this.#whyNot());
-      }
+      const errors = [...this.#failures.values()];
+      const refused = errors.every(({ retry }) => retry === "no");
+      if (refused) this.#started?.(this.#whyNot());
+      // A node that has stopped may start again.
+      this.refusal = refused && errors.length === this.#addresses.length
+        && errors.every(({ code }) => code !== "stopped") ? this.#whyNot() : undefined;
       pause = Math.max(pause, backoff * (0.5 + Math.random() / 2));
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }
@@ -182,6 +187,7 @@ export class Dialer {
         this.events.opened(session);
         this.#hadSession = true;
         this.#failures.clear();
+        this.refusal = undefined;
         this.#started?.();
       },
     });

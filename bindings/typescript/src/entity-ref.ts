@@ -1,9 +1,11 @@
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
+import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
 import { read, type Rules, rulesFor, write } from "./values.js";
+import { Watch, type WatchOptions } from "./watch.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
 
 /** A string stands for its UTF-8. At most 256 bytes. */
@@ -43,6 +45,8 @@ type Reply<Method> = Method extends (payload: never) => infer Result
 
 /** Where a reference sends its messages: to a client's session, or through a handler's turn. */
 export interface Route {
+  /** Only a client has it. */
+  readonly reads?: Reads;
   readonly retry?: RetryPolicy | boolean;
   readonly trace?: Trace;
   /** On the clock of `performance.now`. */
@@ -126,6 +130,22 @@ export class EntityRef<Methods = AnyMethods> {
     return sent;
   }
 
+  /**
+   * Follows the result of a read-only method; nothing is sent before the first read. Throws for a
+   * bad argument, and for a handler's reference.
+   */
+  watch<Name extends keyof Methods & string>(
+    method: Name, ...rest: Arguments<Methods[Name], WatchOptions>): Watch<Reply<Methods[Name]>>;
+  watch(method: string, payload?: unknown, options: WatchOptions = {}): Watch<unknown> {
+    const { reads } = this.#route;
+    if (!reads) {
+      throw new ShardbusError("invalid_argument",
+        `a handler's reference cannot watch ${this.type}.${method}; use that of a Client`);
+    }
+    return new Watch(reads, this.#message(method, payload, {}),
+      this.#replyRules(method, options.replyShape), options.signal);
+  }
+
   /** Starts the entity. Resolves to true if it was not active. */
   activate(options?: AskOptions): Promise<boolean> {
     return this.#ask("$activate", null, options) as Promise<boolean>;
@@ -146,12 +166,15 @@ export class EntityRef<Methods = AnyMethods> {
       timeoutMs = Math.min(timeoutMs, Math.floor(route.deadline - performance.now()));
       if (timeoutMs <= 0) throw new ShardbusError("expired", "this handler's caller has given up");
     }
-    const rules = options.replyShape === undefined ? this.#replies?.get(method)
-      : rulesFor("reply", "sent", options.replyShape);
+    const rules = this.#replyRules(method, options.replyShape);
     return read(await (retry && !this.type.startsWith("$") // those are not deduplicated
       ? retrying((again, left) => route.ask(again, left, signal), message,
         retry === true ? {} : retry, timeoutMs, signal)
       : route.ask(message, timeoutMs, signal)), rules);
+  }
+
+  #replyRules(method: string, shape: unknown): Rules | undefined {
+    return shape === undefined ? this.#replies?.get(method) : rulesFor("reply", "sent", shape);
   }
 
   #message(method: string, payload: unknown, options: TellOptions): Message {

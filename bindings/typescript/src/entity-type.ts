@@ -16,7 +16,7 @@ export type DeactivationReason = (typeof REASONS)[number];
 export type Handlers<State, Event> =
   Record<string, (context: Context<State, Event>, payload: never) => unknown>;
 
-export interface Definition<State, Event, Writes, Reads> {
+export interface Definition<State, Event, Writes, Reads, View = unknown> {
   /** Returns the state of a new entity. */
   state?: () => State;
   /** An entity runs one of these at a time, even while it awaits. The result is the reply. */
@@ -36,6 +36,11 @@ export interface Definition<State, Event, Writes, Reads> {
                   reason: DeactivationReason) => unknown;
   /** A handler that runs when one of this durable entity's tells or reminders is given up. */
   onDeadLetter?: (context: Context<NoInfer<State>, NoInfer<Event>>, letter: DeadLetter) => unknown;
+  /**
+   * Returns the small object that `Client.query` finds for a durable entity, or null for none. It
+   * is committed with each change, and must change nothing itself.
+   */
+  storedView?: (state: NoInfer<State>) => View | null;
 
   /** Declares the state, or what `save` returns, with `shape`. Default: the initial state. */
   stateShape?: unknown;
@@ -44,6 +49,8 @@ export interface Definition<State, Event, Writes, Reads> {
   /** Declare the payloads and replies of methods, by name. Others arrive as plain data. */
   payloadShapes?: Record<string, unknown>;
   replyShapes?: Record<string, unknown>;
+  /** Declares the stored view. Without it, a query gives plain data, with dates as text. */
+  viewShape?: unknown;
   /**
    * Treats the initial state as a shape: an added field gets its default, and a removed or retyped
    * one is refused. Also checks at each write that `load` restores the state. Default: false.
@@ -98,9 +105,10 @@ export type MethodsOf<Table> = {
 };
 
 /** The result of `defineEntity`. Pass it to a worker to host it, or to `entity` for typed calls. */
-export class EntityType<Methods = unknown> {
-  /** Exists only for the type checker. */
+export class EntityType<Methods = unknown, View = unknown> {
+  /** These two exist only for the type checker. */
   declare readonly methods?: Methods;
+  declare readonly view?: View;
   readonly shards: number;
   readonly durable: boolean;
   readonly version: number;
@@ -110,6 +118,7 @@ export class EntityType<Methods = unknown> {
   readonly codec: Codec;
   readonly payloads: ReadonlyMap<string, Rules>;
   readonly replies: ReadonlyMap<string, Rules>;
+  readonly viewRules: Rules;
   /** The type's entry under `behaviours` in HELLO. */
   readonly behaviour: object;
   /** Its entry under `types`. */
@@ -129,6 +138,9 @@ export class EntityType<Methods = unknown> {
     if (this.durable && !definition.state || persistence === "events" && !definition.apply) {
       throw check.invalid("persistence", persistence, "define state, and apply for events");
     }
+    if (definition.storedView && !this.durable) {
+      throw check.invalid("persistence", persistence, "storedView needs state or events");
+    }
     this.#addHandlers(definition.handlers, false);
     this.#addHandlers(definition.queries, true);
     const hookShape = this.#addDeadLetterHook();
@@ -145,6 +157,8 @@ export class EntityType<Methods = unknown> {
     this.codec = new Codec(definition, this.version, this.durable);
     this.payloads = this.#rulesByMethod("payload", { ...definition.payloadShapes, ...hookShape });
     this.replies = this.#rulesByMethod("reply", definition.replyShapes);
+    this.viewRules = rulesFor("view", "sent", definition.viewShape);
+    if (definition.storedView) this.needs.push("views");
     if (this.durable || definition.remember) this.needs.push("durable");
     if (definition.maxConcurrency) this.needs.push("calls");
     if (redelivery.length || hookShape) this.needs.push("workers");
@@ -232,6 +246,7 @@ function behaviourOf(given: AnyDefinition, coalesced: Set<string>): object {
     mailbox_messages: count("mailboxMessages", 1),
     max_concurrency: check.integer("maxConcurrency", given.maxConcurrency ?? 0, 0, 1e6),
     remember: Boolean(given.remember),
+    view: given.storedView ? true : undefined,
     singletons: given.singletons?.map((id) => check.bytes("a singleton's id", id, 256)),
     methods: Object.keys(given.queries ?? {}).map((name) => [name, 1, 0, coalesced.has(name)]),
   };
@@ -242,8 +257,9 @@ export function defineEntity<
   State = undefined, Event = never,
   Writes extends Handlers<State, Event> = Handlers<State, Event>,
   Reads extends Handlers<State, Event> = Handlers<State, Event>,
->(name: string, definition: Definition<State, Event, Writes, Reads>):
-    EntityType<MethodsOf<Known<Writes> & Known<Reads>>> {
+  View = unknown,
+>(name: string, definition: Definition<State, Event, Writes, Reads, View>):
+    EntityType<MethodsOf<Known<Writes> & Known<Reads>>, View> {
   return new EntityType(name, definition as unknown as AnyDefinition);
 }
 

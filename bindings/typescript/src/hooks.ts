@@ -5,7 +5,7 @@ import { invalid } from "./checks.js";
 import type { AnyDefinition } from "./entity-type.js";
 
 const HOOKS = ["state", "apply", "save", "load", "upgradeState", "upgradeEvent", "onActivate",
-  "onDeactivate", "onDeadLetter"] as const;
+  "onDeactivate", "onDeadLetter", "storedView"] as const;
 /** Stored data is lost or unchecked if one of these is ignored. */
 const NAMES: readonly (keyof AnyDefinition)[] = [...HOOKS, "persistence", "version", "strictState",
   "stateShape", "eventShape", "payloadShapes", "replyShapes", "redelivery", "methodRedelivery"];

@@ -10,10 +10,12 @@ export {
 } from "./entity-type.js";
 export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
 export type { Caller } from "./provenance.js";
+export type { Comparison, PageOptions, QueryOptions, Row } from "./queries.js";
 export type { Redelivery } from "./redelivery.js";
 export { Rejected } from "./rejected.js";
 export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
 export { TrackedMap as Map } from "./tracked-map.js";
 export { pack, unpack } from "./values.js";
+export type { Watch, WatchOptions } from "./watch.js";
 export { Worker } from "./worker.js";

@@ -3,7 +3,7 @@
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import type { Patcher } from "./patcher.js";
-import { unpack } from "./values.js";
+import { unpack, write } from "./values.js";
 
 type Stored = [revision: number, stateRevision: number, stateVersion: number,
   state: Uint8Array | null, events: [version: number, event: Uint8Array][]];
@@ -66,6 +66,17 @@ export class Journal {
     if (!state || this.#stored && Buffer.compare(state, this.#stored) === 0) return null;
     this.revision++;
     return this.#stored = state;
+  }
+
+  /** Returns undefined for a type without a view. */
+  packView(): Uint8Array | undefined {
+    const { definition, viewRules } = this.type;
+    if (!definition.storedView) return undefined;
+    const view = synchronous("storedView", definition.storedView(this.state));
+    if (view === undefined) { // a forgotten return must not delete rows
+      throw new TypeError("storedView returned nothing; return an object, or null for no row");
+    }
+    return view === null ? write(null) : write(view, viewRules);
   }
 
   /** Whether the state is known to be the stored one, after a turn without events. */

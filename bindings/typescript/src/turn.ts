@@ -35,6 +35,7 @@ export class Turn {
   /** A failure that must undo a durable turn even if nothing is thrown. */
   spoiled?: { error: unknown };
   journal!: Journal;
+  #reindexes = false;
   readonly #received = performance.now();
   readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
   readonly #refusedTells: ShardbusError[] = [];
@@ -124,12 +125,17 @@ export class Turn {
   }
 
   async #invoke(calls: Call[]): Promise<Report> {
-    const { durable, handlers } = this.activation.type;
+    const { durable, handlers, definition } = this.activation.type;
     let report = DONE;
     let refused: ShardbusError | undefined;
     let ran = false;
     for (const call of calls) {
       const [correlation, method, timeLeftMs, headers] = call;
+      if (method === "$view" && definition.storedView) {
+        this.#reindexes = true;
+        this.#answer(correlation, write(null));
+        continue;
+      }
       const argument = this.#admit(call);
       if (!argument) continue;
       try {
@@ -229,6 +235,9 @@ export class Turn {
     changes.checkTells();
     const state = saves && !changes.erase
       ? this.journal.saveIfNeeded(changes.events, activation.host.session.welcome.features) : null;
+    if (!changes.erase && (state || changes.events.length || this.#reindexes)) {
+      changes.view = this.journal.packView();
+    }
     const data = changes.encode(activation.type.version, state);
     for (const body of changes.effects) {
       if (body[0] !== Effect.passivate || !changes.erase) activation.effect(body);

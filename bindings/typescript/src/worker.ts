@@ -53,8 +53,9 @@ export class Worker implements AsyncDisposable {
     this.#warn = escaping(options.warn);
     this.#calls = new Calls(this.#warn);
     this.#maxPauseMs = check.duration("maxPauseMs", options.maxPauseMs ?? 0, 0);
+    const views = types.some(({ needs }) => needs.includes("views"));
     const hello = {
-      role: "worker", features: FEATURES, credit: WINDOW,
+      role: "worker", features: views ? [...FEATURES, "views"] : FEATURES, credit: WINDOW,
       process: describeProcess(parseAddresses(addresses).length, this.#maxPauseMs),
       types: types.map(({ hosted }) => hosted),
       behaviours: Object.fromEntries(types.map(({ name, behaviour }) => [name, behaviour])),

@@ -21,6 +21,11 @@ record Call(Message message, long deadline, boolean repeat, CompletableFuture<?>
     return done == null;
   }
 
+  /** False for a tell, and for the poll of a watch, which retains no credit at the node. */
+  boolean isOrdinaryAsk() {
+    return !isTell() && !message.type().equals(Wire.WATCH_TYPE);
+  }
+
   void fail(ErrorCode code, String text) {
     done.accept(null, new ShardbusException(code, text));
   }

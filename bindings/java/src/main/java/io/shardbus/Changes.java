@@ -17,6 +17,8 @@ final class Changes {
   final List<Object[]> reminders = new ArrayList<>();
   final List<byte[]> effects = new ArrayList<>();
   byte[] state;
+  byte[] view;
+  boolean reindex; // the node has asked for the view
   boolean erase;
   boolean passivate;
   private final Map<Turn.Request, byte[]> replies = new IdentityHashMap<>(2);
@@ -72,6 +74,10 @@ final class Changes {
     return failure != null || needsRecovery;
   }
 
+  boolean needView() {
+    return !isUndone() && !erase && (state != null || !events.isEmpty() || reindex);
+  }
+
   Report report(Turn turn, Definition<?> type, Welcome node) {
     boolean rollsBack = isUndone() && type.durable;
     boolean failed = failure != null || needsRecovery && !node.hasCalls();
@@ -99,6 +105,9 @@ final class Changes {
   }
 
   private byte[] encode(int version) {
+    if (view != null) {
+      return Wire.array(version, state, events, erase, tells, reminders, List.of(), view);
+    }
     boolean empty =
         state == null && !erase && events.isEmpty() && tells.isEmpty() && reminders.isEmpty();
     return empty ? null : Wire.array(version, state, events, erase, tells, reminders, List.of());

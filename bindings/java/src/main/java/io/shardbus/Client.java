@@ -1,6 +1,10 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.core.type.TypeReference;
+import java.lang.reflect.Type;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /** A connection for calling entities. It reconnects by itself; share one between threads. */
 public final class Client extends Caller {
@@ -23,7 +27,33 @@ public final class Client extends Caller {
   }
 
   /**
-   * Sends the pending tells and disconnects. Open asks fail.
+   * Returns the views of a type that has a {@link EntityType#view}. The stream fetches a page when
+   * it needs one, which blocks for up to the client's timeout, and throws a {@link
+   * ShardbusException} if that fails. It need not be closed.
+   */
+  public <V> Stream<ViewRow<V>> query(ViewQuery query, Class<V> viewType) {
+    return rows(query, Objects.requireNonNull(viewType));
+  }
+
+  /** As {@link #query(ViewQuery, Class)}, for a generic type. */
+  public <V> Stream<ViewRow<V>> query(ViewQuery query, TypeReference<V> viewType) {
+    return rows(query, viewType.getType());
+  }
+
+  /** Returns the stored entities of a durable type, active or not. It pages like a query. */
+  public Stream<EntityAddress> storedIds(String type) {
+    return new Pager(link, "stored_ids", ViewQuery.of(type).request).items("ids")
+        .map(id -> new EntityAddress(type, id.bytes()));
+  }
+
+  private <V> Stream<ViewRow<V>> rows(ViewQuery query, Type viewType) {
+    return new Pager(link, "query", query.request).items("rows")
+        .map(row -> new ViewRow<V>(new EntityAddress(query.type, row.at(0).bytes()),
+            link.codec.decode(link.codec.encode(row.at(1).value()), viewType)));
+  }
+
+  /**
+   * Sends the pending tells and disconnects. Open asks and watches fail.
    *
    * @throws ShardbusException once it is closed, if tells were lost or refused since the last flush
    */

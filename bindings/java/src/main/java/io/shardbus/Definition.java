@@ -37,6 +37,7 @@ final class Definition<E> {
   Class<?> stateType;
   Function<E, ?> save;
   BiConsumer<E, Object> load;
+  Function<E, ?> view;
   Class<?> eventType;
   BiConsumer<E, Object> apply;
   EntityType.Upgrade upgradeState;

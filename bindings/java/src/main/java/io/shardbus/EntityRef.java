@@ -21,6 +21,9 @@ import java.util.concurrent.CompletableFuture;
 public final class EntityRef {
   private record Settings(long timeoutMs, RetryPolicy retry, byte[] operation, Trace trace) {}
 
+  // The most that a poll adds to the watched payload: a type, a method, a cursor and their headers.
+  private static final int POLL_BYTES = Wire.TYPE_BYTES + Wire.METHOD_BYTES + 64 + 12;
+
   private final Link link;
   private final Context sender; // null outside handlers
   private final String type;
@@ -138,6 +141,30 @@ public final class EntityRef {
   /** As {@link #ask(String, Object, Class)}, for a generic reply type. */
   public <R> CompletableFuture<R> ask(String method, Object payload, TypeReference<R> replyType) {
     return send(method, payload, replyType.getType());
+  }
+
+  /**
+   * Follows the result of a read-only method; nothing is sent before the first read. The settings
+   * of this reference, such as its timeout, do not apply.
+   *
+   * @throws ShardbusException TOO_LARGE, or INVALID_ARGUMENT, also for a handler's reference
+   */
+  public <R> Watch<R> watch(String method, Object payload, Class<R> valueType) {
+    return follow(method, payload, valueType);
+  }
+
+  /** As {@link #watch(String, Object, Class)}, for a generic type. */
+  public <R> Watch<R> watch(String method, Object payload, TypeReference<R> valueType) {
+    return follow(method, payload, valueType.getType());
+  }
+
+  private <R> Watch<R> follow(String method, Object payload, Type valueType) {
+    Checks.text("the method", method, 0, Wire.METHOD_BYTES);
+    Checks.require(sender == null,
+        "a handler's reference cannot watch " + type + "." + method + "; use that of a Client");
+    byte[] packed = link.codec.encode(payload, link.payloadLimit() - POLL_BYTES);
+    return new Watch<>(
+        link, new Message(type, id, method, Map.of(), packed), Objects.requireNonNull(valueType));
   }
 
   /** Starts the entity. The result is true if it was not active. */

@@ -106,6 +106,15 @@ public final class EntityType<E> {
   }
 
   /**
+   * Declares the small record or map that {@link Client#query} finds for a durable entity; null
+   * means none. It is committed with each change. The function must change nothing.
+   */
+  public EntityType<E> view(Function<E, ?> view) {
+    edit().view = Objects.requireNonNull(view);
+    return option("view", true);
+  }
+
+  /**
    * Also refuses what is dropped by default: an unknown key in a moved state, a stored key that an
    * annotation ignores, the content of a transient field, and the class of an event's container.
    */
@@ -282,6 +291,8 @@ public final class EntityType<E> {
         Definition.LISTED_METHODS);
     Checks.require(definition.durable || !definition.hasDeadLetterHook(),
         definition.name + " has onDeadLetter; make it durable");
+    Checks.require(definition.durable || definition.view == null,
+        definition.name + " has a view; make it durable");
     sealed = true;
     return definition;
   }

@@ -1,6 +1,7 @@
 package io.shardbus;
 
 import java.lang.System.Logger.Level;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -49,10 +50,19 @@ final class Host implements Role {
   public Map<String, Object> hello() {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
+    List<String> features = new ArrayList<>(
+        List.of("lifecycle", "durable", "transfer", "pressure", "calls", "workers"));
+    if (hasViews()) {
+      features.add("views");
+    }
     return Map.of("role", "worker", "behaviours", behaviours, "process", process,
         "types", types.values().stream().map(Definition::hosted).toList(),
         "credit", List.of(InboundCredit.WINDOW_COUNT, InboundCredit.WINDOW_BYTES),
-        "features", List.of("lifecycle", "durable", "transfer", "pressure", "calls", "workers"));
+        "features", features);
+  }
+
+  private boolean hasViews() {
+    return types.values().stream().anyMatch(type -> type.view != null);
   }
 
   @Override
@@ -61,7 +71,8 @@ final class Host implements Role {
     boolean limits = types.values().stream().anyMatch(type -> type.maxConcurrency > 0);
     boolean deploys = maxPauseMs > 0 || types.values().stream()
         .anyMatch(type -> type.hasDeadLetterHook() || !type.redelivery.isEmpty());
-    String feature = deploys ? "workers" : limits ? "calls" : stores ? "durable" : "lifecycle";
+    String feature = hasViews() ? "views"
+        : deploys ? "workers" : limits ? "calls" : stores ? "durable" : "lifecycle";
     if (!welcome.features().contains(feature)) {
       throw new ShardbusException(ErrorCode.CONFIG_MISMATCH,
           "node " + welcome.node() + " lacks the " + feature + " feature; upgrade it");

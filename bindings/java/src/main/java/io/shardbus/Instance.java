@@ -109,6 +109,7 @@ final class Instance<E> {
           if (hasHook && type.durable) {
             context.end();
             journal.commit(context.changes);
+            addView(object, context.changes);
           }
           entity = object;
           state = null;
@@ -147,12 +148,26 @@ final class Instance<E> {
       if (any && type.durable && !type.onlyReads(turn)) {
         journal.commit(context.changes);
       }
+      addView(entity, context.changes);
       return null;
     });
   }
 
+  private void addView(E object, Changes changes) {
+    if (type.view != null && changes.needView()) {
+      byte[] view = link.codec.encode(type.view.apply(object));
+      changes.reserve(view.length);
+      changes.view = view;
+    }
+  }
+
   /** Completes with whether a handler ran. */
   private CompletableFuture<Boolean> handle(Turn.Request request, Context context) {
+    if (type.view != null && request.method().equals("$view")) {
+      context.changes.reindex = true;
+      context.changes.reply(request, link.codec.encode(null));
+      return CompletableFuture.completedFuture(false);
+    }
     Definition.Method<E> method = type.methods.get(request.method());
     Object payload;
     try {
@@ -223,6 +238,7 @@ final class Instance<E> {
             context.changes.fail(failure);
           } else if (type.durable && hasHook) {
             journal.commit(context.changes);
+            addView(entity, context.changes);
           } else if (!type.durable && turn.reason == StopReason.MOVED) {
             context.changes.state = checkSize(entity == null ? state : journal.saveForMove(), turn);
           }

@@ -102,6 +102,16 @@ final class Link {
     return stopping;
   }
 
+  /** Returns why waiting for a session is of no use, or null. A stopped node may start again. */
+  ShardbusException lastingObstacle() {
+    if (stopping) {
+      return stopped();
+    }
+    ShardbusException refusal = connector.allRefuse() ? connector.error() : null;
+    return refusal == null || refusal.code() == ErrorCode.STOPPED
+        || refusal.code().retry() != ErrorCode.Retry.NO ? null : refusal;
+  }
+
   /** Runs the task on the I/O thread, in order. False: the link has stopped. */
   boolean execute(Runnable task) {
     boolean first;

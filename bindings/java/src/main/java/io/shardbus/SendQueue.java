@@ -39,7 +39,7 @@ final class SendQueue {
     if (call.isTell()) {
       tells.accept();
     }
-    if (call.isTell() || limit == null || limit.admit(call)) {
+    if (limit == null || !call.isOrdinaryAsk() || limit.admit(call)) {
       waiting.add(call);
     }
   }
@@ -49,8 +49,9 @@ final class SendQueue {
     waiting.add(action);
   }
 
+  /** Leaves out watches, which any node can continue. */
   boolean hasOpenAsks() {
-    return !sent.isEmpty();
+    return sent.values().stream().anyMatch(Call::isOrdinaryAsk);
   }
 
   long nextDeadline() {
@@ -216,7 +217,7 @@ final class SendQueue {
   }
 
   private Call end(Call call) {
-    if (limit != null && !call.isTell()) {
+    if (limit != null && call.isOrdinaryAsk()) {
       limit.release(call);
     }
     return call;

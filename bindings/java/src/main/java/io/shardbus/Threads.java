@@ -91,6 +91,22 @@ final class Threads {
     return future.isDone();
   }
 
+  /** Waits where nothing checked may be thrown. An interrupt cancels the future, and stays set. */
+  static <T> T result(CompletableFuture<T> future) {
+    try {
+      return future.get();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      if (!future.cancel(false)) {
+        return result(future); // it is done, so this does not wait
+      }
+      throw new ShardbusException(ErrorCode.CANCELLED, "the thread was interrupted", e);
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof RuntimeException cause ? cause
+          : new CompletionException(e.getCause());
+    }
+  }
+
   static Throwable unwrap(Throwable error) {
     boolean wraps = error instanceof CompletionException || error instanceof ExecutionException;
     return wraps && error.getCause() != null ? unwrap(error.getCause()) : error;

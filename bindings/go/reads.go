@@ -1,0 +1,39 @@
+package shardbus
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	readPause = 100 * time.Millisecond
+	pollTime  = 30 * time.Second
+)
+
+// read sends an ask of a watch or query, and repeats it after transient errors until ctx ends.
+// Those asks change nothing, so a repeat needs no operation id.
+func (p *peer) read(ctx context.Context, m message) ([]byte, *Error) {
+	for {
+		reply, err := p.readOnce(ctx, m)
+		if err == nil {
+			return reply, nil
+		}
+		if p.isClosed() {
+			return nil, errClosed()
+		}
+		// If a node has stopped, another may be up.
+		transient := err.Code == ErrStopped || err.Code.Retryable() && err.Code != ErrNoSuchType
+		if !transient || !sleep(ctx, readPause) {
+			return nil, err
+		}
+	}
+}
+
+func (p *peer) readOnce(ctx context.Context, m message) ([]byte, *Error) {
+	if m.typeName == watchType {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, pollTime)
+		defer cancel()
+	}
+	return p.ask(ctx, &m)
+}
