@@ -79,7 +79,7 @@ def test_a_watch_survives_passivation_and_shows_no_rolled_back_value(node):
         meter.ask("add", 11)
         with pytest.raises(shardbus.Rejected) as error:
             watch.next(timeout=PATIENCE)
-        assert (error.value.name, error.value.details) == ("unlucky", {"at": 13})
+        assert (error.value.reason, error.value.details) == ("unlucky", {"at": 13})
 
 
 @pytest.mark.parametrize("words, text", [
