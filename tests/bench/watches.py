@@ -42,9 +42,9 @@ async def lone_watcher(bus, changes):
 
     meter, replies, values = bus.entity("meter", "lone"), [], []
     async with meter.watch("get") as watch:
-        await anext(watch)
+        await watch.next()
         for _ in range(changes):
-            value = asyncio.create_task(arrival(anext(watch)))
+            value = asyncio.create_task(arrival(watch.next()))
             await asyncio.sleep(0.005)
             began = time.perf_counter()
             replies.append(await arrival(meter.ask("add")) - began)
@@ -57,10 +57,10 @@ async def crowd(bus, node, options, readers):
     name = f"read by {readers}"
     meter = bus.entity("meter", name)
     watches = [meter.watch("get") for _ in range(options.watchers)]
-    await asyncio.gather(*map(anext, watches))
+    await asyncio.gather(*(watch.next() for watch in watches))
 
     async def reach_the_end(watch):
-        while await anext(watch) < options.changes:
+        while await watch.next() < options.changes:
             pass
 
     executions, memory = await meter.ask("executions"), node.daemon.memory()

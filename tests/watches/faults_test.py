@@ -67,7 +67,8 @@ async def run(cluster, server, watchers):
     await until(lambda: tasks[0].done() and set(seen) == {total}, tasks)
     for task in tasks:
         task.cancel()
-    await asyncio.gather(*(bus.close() for bus in buses))
+    for bus in buses:
+        bus.close()
     return total
 
 
