@@ -1,37 +1,16 @@
 """The header `$keep`, which lets a node forget an operation id that a retry policy generated."""
 
-import io
 import math
 import time
 
-import msgpack
 import pytest
-from proxy import Proxy
-from raw_peer import ASK, TELL
 from runners import LANGUAGES, PATIENCE, embeds_node
 from scripts import Entity, Runners, Stage, step, unique, unpacked
+from tap import Tap
 from waiting import wait_until
 
 TIMEOUT_MS = 600_000
 ADD, GET = step("add", amount=5), step("get")
-ID, HEADERS = 4, 10  # positions in an envelope
-
-
-class Tap(Proxy):
-    """Records the envelopes between a node and one client or worker."""
-
-    def __init__(self, node):
-        self.envelopes = []
-        super().__init__(int(node.address.rpartition(":")[2]), edit=self._record)
-        self.place = {"addresses": [self.address], "timeout_ms": 60000}
-
-    def _record(self, body):
-        self.envelopes += msgpack.Unpacker(io.BytesIO(body), strict_map_key=False)
-        return [body]
-
-    def headers_for(self, entity):
-        return [one[HEADERS] or {} for one in self.envelopes
-                if one[0] in (ASK, TELL) and one[ID] in (entity.id, entity.id.encode())]
 
 
 @pytest.fixture(scope="module", params=[name for name in LANGUAGES if not embeds_node(name)])

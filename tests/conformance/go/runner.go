@@ -35,6 +35,7 @@ type command struct {
 	MaxPauseMs                         int `json:"max_pause_ms"`
 	DeadlineMs                         int `json:"deadline_ms"`
 	deployment
+	reading
 }
 
 type object = map[string]any
@@ -160,6 +161,8 @@ func (c *command) run(result object) error {
 		types := testTypes()
 		if c.Values {
 			types = valueTypes()
+		} else if c.Tallies != "" {
+			types = tallyTypes(c.Tallies, c.Views)
 		} else if c.Scripted != "" {
 			types = scriptedTypes(c.Scripted, c.deployment)
 		}
@@ -195,6 +198,8 @@ func (c *command) run(result object) error {
 	case "open":
 		close(gate(c.Name))
 		return nil
+	case "read":
+		return c.read(ctx, result)
 	case "tell":
 		return c.tell(result)
 	case "load":

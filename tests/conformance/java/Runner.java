@@ -90,7 +90,8 @@ final class Runner {
     String worker = command.path("worker").asText();
     String name = command.path("name").asText();
     switch (command.get("do").asText()) {
-      case "connect" -> clients.put(client, Client.connect(options(command)));
+      case "connect" ->
+          clients.put(client, Client.connect(options(command).timeout(timeout(command))));
       case "close" -> clients.get(client).close();
       case "host" -> workers.put(worker, Worker.start(options(command), types(command)));
       case "stop" -> workers.get(worker).close(deadline(command));
@@ -102,6 +103,7 @@ final class Runner {
       case "cancel" -> result.set("results", JSON.valueToTree(groups.get(name).stream()
           .map(ask -> ask.cancel(true) ? Map.of("error", "cancelled") : Map.of()).toList()));
       case "open" -> Scripted.gate(name).countDown();
+      case "read" -> result.putPOJO("items", Reads.run(command, clients.get(client)));
       case "tell" -> tell(command, result);
       case "load" -> result.put("seconds", load(command));
       case "bare" -> result.put("seconds", Rates.bare(command.get("address").asText(),
@@ -195,6 +197,9 @@ final class Runner {
   }
 
   private static EntityType<?>[] types(JsonNode command) {
+    if (command.has("tallies")) {
+      return Tally.types(command.get("tallies").asText(), command.path("views").asBoolean());
+    }
     if (command.has("scripted")) {
       return Scripted.types(command.get("scripted").asText(), command);
     }

@@ -5,10 +5,11 @@ import { Decoder, Encoder } from "@msgpack/msgpack";
 import { Client, pack, Rejected, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
+import { type Reading, readActions, tallyTypes } from "./reads.js";
 import { type Deployment, gate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
 
-interface Command extends Deployment {
+interface Command extends Deployment, Reading {
   n: number; do: keyof typeof ACTIONS; client: string; worker: string; timeout_ms: number;
   addresses: string[]; address: string; name?: string; client_key?: string; server_key?: string;
   type: string; id?: string; id_hex: string; method: string; payload?: string;
@@ -73,6 +74,8 @@ const ACTIONS = {
     controller.abort();
     return { results: await Promise.all(results) };
   },
+  read: (command: Command): unknown =>
+    readActions[command.action](command, clients.get(command.client)!),
   open: (command: Command) => gate(command.name!).open(),
   async tell(command: Command) {
     const [entity, payload, options] = [entityOf(command), payloadOf(command), optionsOf(command)];
@@ -116,6 +119,7 @@ const ACTIONS = {
   },
   async host(command: Command) {
     const types = command.scripted ? scriptedTypes(command.scripted, command)
+      : command.tallies ? tallyTypes(command.tallies, command.views)
       : command.values ? [showcase, account] : TYPES;
     workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));
   },
