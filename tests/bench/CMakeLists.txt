@@ -24,6 +24,12 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SHARDBUS_PROFILE_GUIDED)  # as it
   set_tests_properties(bench.instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
+add_executable(bench_views views_bench.cpp)
+target_link_libraries(bench_views PRIVATE shardbus::shardbus shardbus_flags)
+shardbus_command_test(bench views FULL BUSY NEEDS bench_views
+                      COMMAND ${SHARDBUS_PYTHON} ../support/postgres.py $<TARGET_FILE:bench_views>
+                              2000 30000)
+
 # What an idle entity takes. In a sanitizer's build every allocation is larger.
 add_executable(bench_memory memory_bench.cpp)
 target_link_libraries(bench_memory PRIVATE bench_planes)

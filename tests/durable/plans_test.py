@@ -17,6 +17,7 @@ FILL = {
     "operations": f"{ID}, 'op', 9e15, 0, 0, ''",
     "outbox": f"{ID}, 1, 0, 0, '', '', '', '', '', ''",
     "dead_letters": f"{ID}, 0, 0, '', 0, 0, '', '', '', '', ''",
+    "view_rows": f"{ID}, '{{}}'",
     "remembered": f"n / 100, {ID}",
 }
 KEY = f"ARRAY[(0, 100, {ONE}, 'op')::shardbus.named]"
@@ -48,6 +49,11 @@ CALLS = [
     f"remove_events('\\x00', {NUMBERED})",
     f"write_outbox('\\x00', {NUMBERED}, NULL)",
     f"write_reminders('\\x00', {KEY}, NULL)",
+    *(f"write_view(100, {ONE}, '{view}')" for view in ("", "{}")),
+    *(f"write_views('\\x00', ARRAY[(0, 100, {ONE}, '{view}')::shardbus.view_write])"
+      for view in ("", "{}")),
+    f"scan_views(100, '8', {PAGE}, 1000000)",
+    f"scan_ids(100, '8', {PAGE})",
     "remove_expired(1, 4000, 0)",
     find_due(100, 0),
     *(find_due(101, until, first) for until in (0, 50, 2**60) for first in ("", "8")),

@@ -59,6 +59,10 @@ inline EntityWrite put(std::string id, std::uint64_t revision, std::string data)
 inline EntityWrite append(std::string id, std::uint64_t revision, std::string data) {
   return {std::move(id), revision - 1, revision, {}, 0, {{revision, 1, std::move(data)}}};
 }
+inline EntityWrite with_view(EntityWrite write, std::string view) {
+  write.view = std::move(view);
+  return write;
+}
 inline EntityWrite erase_at(std::string id, std::uint64_t revision) {
   return {std::move(id), revision - 1, revision, State{revision}, revision};
 }
@@ -148,6 +152,16 @@ struct Caller {
   }
   std::uint64_t remove_dead_letters(std::uint64_t to) const {
     return call<std::uint64_t>(&Store::remove_dead_letters, to).get();
+  }
+  // Each id followed by its view, from all pages.
+  std::vector<std::string> scan(bool views = true, std::uint32_t limit = 2) const {
+    std::vector<std::string> all;
+    ScanPage page;
+    do {
+      page = call<ScanPage>(&Store::scan, Scan{type, views, page.next, limit}).get();
+      for (const ScanPage::Entry& entry : page.entries) all.push_back(entry.id + entry.view);
+    } while (!page.next.empty());
+    return all;
   }
   auto summary() const { return call<std::vector<TypeSummary>>(&Store::summarize).get(); }
 };

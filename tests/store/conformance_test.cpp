@@ -599,5 +599,52 @@ TEST_P(Conformance, FullSize_AMillionEventsOfOneEntity) {
   EXPECT_EQ(a.summary().at(0).events, 0);
 }
 
+TEST_P(Conformance, AViewIsWrittenKeptAndRemovedWithItsCommit) {
+  const Fence fence = a.own(0);
+  a.write(fence, put("x", 1, "v"));
+  a.write(fence, with_view(put("x", 2, "v"), "{1}"));
+  a.write(fence, with_view(append("x", 3, "e"), "{2}"));
+  a.write(fence, put("x", 4, "v"));
+  EXPECT_EQ(b.load("x").view, "{2}");
+  a.commit({{fence, {with_view({"x", 4, 4}, "{3}"), with_view(put("y", 1, "v"), "{4}")}}});
+  EXPECT_EQ(b.scan(), (Ids{"x{3}", "y{4}"}));
+  a.write(fence, with_view(put("x", 5, "v"), ""));
+  a.write(fence, with_view(erase_at("y", 2), ""));
+  EXPECT_EQ(b.scan(), Ids{});
+  EXPECT_EQ(b.load("x").view, "");
+}
+
+TEST_P(Conformance, ARefusedShardChangesNoView) {
+  const Fence lost = a.own(0), behind = a.own(1), good = a.own(2);
+  a.write(lost, with_view(put("l", 1, "v"), "{}"));
+  a.write(behind, with_view(put("b", 1, "v"), "{}"));
+  b.own(0, a.key);
+  EXPECT_EQ(a.write(lost, with_view(put("l", 2, "v"), "{1}")), stale);
+  EXPECT_EQ(a.commit({{lost, {with_view(put("l", 2, "v"), ""), with_view(put("n", 1, "v"), "{}")}},
+                      {behind, {with_view({"b", 7, 7}, "{1}")}},
+                      {good, {with_view(put("g", 1, "v"), "{1}")}}}),
+            (Outcomes{stale, conflict, committed}));
+  EXPECT_EQ(b.scan(), (Ids{"b{}", "g{1}", "l{}"}));
+}
+
+TEST_P(Conformance, AScanGivesTheStoredIdsInByteOrder) {
+  EXPECT_EQ(b.scan(false), Ids{});
+  const Fence fence = a.own(0);
+  const Ids ids{"", "\0"s, "\0\0"s, "B", "a", "\xff"};
+  for (const std::string& id : ids)
+    a.write(fence, id == "a" ? append(id, 1, "e") : put(id, 1, "v"));
+  for (const char* id : {"C", "D", "E"}) a.write(fence, erase_at(id, 1));
+  for (const std::uint32_t limit : {1U, 2U, 100U}) EXPECT_EQ(b.scan(false, limit), ids);
+}
+
+TEST_P(Conformance, AScanOfLargeViewsHasShortPages) {
+  ShardCommit shard{a.own(0)};
+  for (int i = 0; i < 40; ++i)
+    shard.writes.push_back(with_view(put(std::to_string(i), 1, "v"), std::string(65536, 'v')));
+  a.commit({shard});
+  EXPECT_EQ(b.call<ScanPage>(&Store::scan, Scan{"cart"}).get().entries.size(), 16);
+  EXPECT_EQ(b.scan(true, 1000).size(), 40);
+}
+
 }  // namespace
 }  // namespace shardbus::store::test

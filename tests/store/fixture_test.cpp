@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "shardbus/store_backup.hpp"
 #include "store/caller.hpp"
 #include "store/databases.hpp"
 
@@ -10,6 +11,7 @@ namespace shardbus::store::test {
 namespace {
 
 constexpr std::int64_t kYear2200 = 7'258'118'400'000;
+constexpr const char* kFixtureView = R"({"items":3})";
 
 void write_fixture(Caller node) {
   node.type = "counter";
@@ -27,7 +29,8 @@ void write_fixture(Caller node) {
                                .operations = {{"op", 42, Errc::ok, "reply"}},
                                .outbox = {message},
                                .reminders = {{"expire", kYear2200, 1000, "clear", "\xc0"}},
-                               .dead_letters = {{message, Errc::no_such_method, "no take"}}};
+                               .dead_letters = {{message, Errc::no_such_method, "no take"}},
+                               .view = kFixtureView};
   node.commit({{carts, {everything, erase_at("erased", 2)}, true}});
   node.store->remember_store()->write({{"cart", 7, "\0\xff"s}}).check();
   node.repartition({"cart", "", 2, 4, "map"});
@@ -66,15 +69,17 @@ void check_version_2(const std::string& url) {
 }
 
 void adopt(const std::string& url, std::uint32_t version) {
+  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 4;
   {
     const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
     EXPECT_EQ(tool.store->describe().schema, version);
     EXPECT_EQ(tool.state("\0\xff"s), "snapshot");
     EXPECT_EQ(tool.summary().size(), 2);
+    EXPECT_EQ(tool.load("\0\xff"s).view, version == newest ? kFixtureView : "");
   }
   check_fixture(url);
   if (version >= 2) check_version_2(url);
-  EXPECT_EQ(open_url(url)->describe().schema, url.starts_with("sqlite") ? 2 : 3);
+  EXPECT_EQ(open_url(url)->describe().schema, newest);
 }
 
 std::string load_postgresql(std::uint32_t version) {
@@ -85,7 +90,7 @@ std::string load_postgresql(std::uint32_t version) {
 }
 
 class Fixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2));
+INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3));
 
 TEST_P(Fixtures, MV44_SqliteIsAdopted) {
   const TemporaryFolder folder;
@@ -93,7 +98,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
                                        std::to_string(GetParam()) + ".db"));
   adopt("sqlite:" + folder / "old", GetParam());
   EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"), std::to_string(GetParam()))
-      << "a release of version 1 opens the file until it has a map";
+      << "an older release opens the file until it has a map or a view";
   open_url("sqlite:" + folder / "new");
   const std::string schema =
       "SELECT group_concat(sql) FROM (SELECT * FROM sqlite_master ORDER BY 2)";
@@ -102,7 +107,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
 }
 
 class ServerFixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4));
 
 TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
@@ -137,7 +142,7 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
       "shardbus.writers IN ROW EXCLUSIVE MODE");
   std::vector<std::future<std::shared_ptr<Store>>> opening(6);
   for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
-  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 3);
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 4);
   writer("COMMIT");
 
   EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");
@@ -149,11 +154,40 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
   EXPECT_EQ(old_acquire("3"), "1");
 }
 
+TEST(Fixture, AWriteOfAnOlderNodeRemovesTheView) {
+  const std::string url = server("new_database");
+  Caller node{open_url(url)};
+  const Fence fence = node.own(0);
+  for (const char* id : {"a", "b", "c", "d"}) node.write(fence, with_view(put(id, 1, "v"), "{}"));
+  const Psql old_node(url);
+  const std::string epoch = std::to_string(fence.epoch);
+  const std::string fences = R"('{"(0,1,0,)" + epoch + ")\"}'";
+  old_node("CALL shardbus.commit_one(9000, 'shardbus', 9, 1, 1, 1, 0, " + epoch +
+           ", 'a', 1, 2, 1, NULL, 'w', NULL, NULL, 0, 0, '', NULL)");
+  old_node("CALL shardbus.commit(9000, 'shardbus', 9, 2, 1, " + fences +
+           ", NULL, '{\"(0,1,b,1,2,1,2,1,,)\"}', '{\"(0,1,d,1,,,,,,)\"}', NULL, NULL, NULL, NULL, "
+           "NULL, NULL, NULL, NULL, NULL, NULL)");
+  old_node("CALL shardbus.commit(9000, 'shardbus', 9, 3, 1, " + fences +
+           ", NULL, NULL, NULL, NULL, '{\"(0,1,c,2,1,1,,e)\"}', NULL, NULL, NULL, NULL, NULL, "
+           "NULL, NULL, 0, 1, NULL)");
+  EXPECT_THAT(node.scan(), testing::ElementsAre("d{}"));
+}
+
+TEST(Fixture, ABackupOfFormat2IsRestored) {
+  const TemporaryFolder folder;
+  for (const std::string& url : {"sqlite:" + folder / "new", server("new_database")}) {
+    const StoreOptions options{.url = url, .timeout = 60s};
+    EXPECT_EQ(restore_store(SHARDBUS_STORE_TESTS "/fixtures/backup-v2.sbb", options).value().format,
+              2);
+    EXPECT_THAT(Caller{open_url(url)}.scan(), testing::ElementsAre("\0\xff"s + kFixtureView));
+  }
+}
+
 TEST(Fixture, CanBeWrittenByThisRelease) {
   const TemporaryFolder folder;
   const std::string url = "sqlite:" + folder / "new";
   write_fixture({open_url(url)});
-  adopt(url, 2);
+  adopt(url, 3);
   if (const char* kept = std::getenv("SHARDBUS_WRITE_FIXTURE")) write_fixture({open_url(kept)});
 }
 

@@ -1,0 +1,3 @@
+# Views and queries, with real nodes, workers and databases.
+
+shardbus_python_test(views all REST *_test.py NEEDS shardbusd shardbusctl COST 20)
