@@ -174,12 +174,17 @@ def test_other_queries_are_refused(node, path, status):
 
 @pytest.mark.parametrize("request_bytes, status", [
     (b"POST /api/status HTTP/1.1\r\nContent-Length: 99999999\r\n\r\nabc", b"405"),
-    (b"GET /\xff\x00 nonsense\r\n\r\n", b"400"),
+    (b"GET /\xff nonsense\r\n\r\n", b"400"),
     (b"GET /healthz HTTP/1.1\r\n" + b"X-Pad: x\r\n" * 100_000, b"431"),
     (b"GET /healthz HTTP/1.1\r\nRange: bytes=" + b"0-," * 2500 + b"0-\r\n\r\n", b"200"),
     (b"HEAD /healthz HTTP/1.0\r\n\r\n", b"200")], ids=range(5))
 def test_odd_requests_get_a_status(node, request_bytes, status):
     assert exchange(node, request_bytes).split()[1] == status
+
+
+def test_binary_junk_is_refused(node):
+    # From 1.0 on, libmicrohttpd closes without an answer.
+    assert exchange(node, b"\xff\x00 nonsense\r\n\r\n")[:12] in (b"HTTP/1.1 400", b"")
 
 
 def test_metrics_are_compressed_on_request(node):
