@@ -38,6 +38,21 @@ enum class DowningPolicy : std::uint8_t {
   lease_majority
 };
 
+// `advise` only shows decisions, in `shardbusctl plan` and the log; `act` also carries them out.
+enum class AutopilotMode : std::uint8_t { off, advise, act };
+
+// Lets the cluster divide, merge and move its shards by itself (bin/docs/autopilot.md). Give all
+// nodes the same settings: those of the node that decides apply.
+struct AutopilotOptions {
+  AutopilotMode mode = AutopilotMode::off;
+  // How far above the mean a node or a database may be; 5..1000.
+  std::uint32_t threshold_percent = 25;
+  // The budget; 1..600. A minute's changes may be made at once.
+  std::uint32_t changes_per_minute = 30;
+  // How long shards must stay cool before they are merged; 1'000..86'400'000.
+  milliseconds merge_after{60'000};
+};
+
 struct NodeOptions {
   std::string cluster = "shardbus";  // 1..64 bytes; nodes of another cluster are refused
   // Node id, 1..64 bytes of [A-Za-z0-9._:-]; empty: host and port of the listen address.
@@ -115,6 +130,7 @@ struct NodeOptions {
   // Whether a thread that calls the node may run handlers and callbacks itself, which saves a
   // thread switch. Turn it off if you call from an event loop.
   bool run_on_caller = true;
+  AutopilotOptions autopilot{};
 };
 
 struct ClientOptions {
