@@ -57,6 +57,12 @@ struct StoreOptions {
   std::chrono::milliseconds operation_retention = std::chrono::hours(24);
   // Used instead of `url`. Several nodes of one process may share it.
   std::shared_ptr<Store> custom{};
+  // Each PostgreSQL database has a circuit breaker. It opens after so many failed attempts to
+  // connect in a row, and calls then fail at once; 1..1000.
+  std::uint32_t breaker_failures = 1;
+  // The wait between attempts starts at the first, and doubles up to the second; each 1..600'000.
+  std::chrono::milliseconds breaker_backoff{25};
+  std::chrono::milliseconds breaker_backoff_max{800};
 };
 
 // When the file store of remembered ids calls fsync.

@@ -7,6 +7,13 @@ namespace shardbus::store {
 
 class History;
 
+// See StoreOptions::breaker_failures.
+struct BreakerOptions {
+  std::uint32_t failures = StoreOptions().breaker_failures;
+  milliseconds backoff = StoreOptions().breaker_backoff;
+  milliseconds backoff_max = StoreOptions().breaker_backoff_max;
+};
+
 struct DriverOptions {
   std::string target;    // StoreUrl::target
   std::string location;  // the URL without its password
@@ -19,6 +26,7 @@ struct DriverOptions {
   std::shared_ptr<History> history{};
   std::string identity{};  // a server with another one is kept out of that history
   std::string lineage{};   // replaces the identity in Timeline::database
+  BreakerOptions breaker{};
 };
 
 std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);

@@ -41,13 +41,18 @@ DriverOptions checked_options(const StoreOptions& options, const StoreUrl& url,
   check_store_range("timeout (ms)", options.timeout.count(), 100, 600'000);
   check_store_range("operation_retention (ms)", options.operation_retention.count(), 1000,
                     milliseconds(std::chrono::days(366)).count());
-  return {.target = url.target,
-          .location = redact_store_url(options.url),
-          .cluster = cluster,
-          .connections = options.connections,
-          .timeout = options.timeout,
-          .operation_retention = options.operation_retention,
-          .read_only = access == StoreAccess::read_only};
+  check_store_range("breaker_failures", options.breaker_failures, 1, 1000);
+  check_store_range("breaker_backoff (ms)", options.breaker_backoff.count(), 1, 600'000);
+  check_store_range("breaker_backoff_max (ms)", options.breaker_backoff_max.count(), 1, 600'000);
+  return {
+      .target = url.target,
+      .location = redact_store_url(options.url),
+      .cluster = cluster,
+      .connections = options.connections,
+      .timeout = options.timeout,
+      .operation_retention = options.operation_retention,
+      .read_only = access == StoreAccess::read_only,
+      .breaker = {options.breaker_failures, options.breaker_backoff, options.breaker_backoff_max}};
 }
 
 DriverOptions server_options(const StoreOptions& options, const std::string& cluster) {

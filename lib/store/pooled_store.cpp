@@ -52,7 +52,7 @@ class LaneQueues {
 class PooledStore final : public SessionStore {
  public:
   PooledStore(std::unique_ptr<SessionSource> source, const PoolOptions& options)
-      : pool_(std::move(source), options.timeout, options.log),
+      : pool_(std::move(source), options),
         queues_(std::make_shared<LaneQueues>(options)),
         history_(options.history),
         database_(

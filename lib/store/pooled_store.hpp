@@ -1,6 +1,7 @@
 // A Store that runs its calls on a fixed set of threads, with a pool of sessions.
 #pragma once
 
+#include "store/drivers.hpp"
 #include "store/history.hpp"
 #include "store/session_store.hpp"
 
@@ -30,6 +31,7 @@ struct PoolOptions {
   LogSink log{};
   std::shared_ptr<History> history{};  // null: the database cannot fail over
   std::string lineage{};               // see DriverOptions
+  BreakerOptions breaker{};
 };
 
 // Connects once, and throws ResultError if that fails.

@@ -1,17 +1,12 @@
 #include "store/session_pool.hpp"
 
 namespace shardbus::store {
-namespace {
 
-constexpr milliseconds kFirstBackoff{25};
-constexpr milliseconds kLongestBackoff{800};
-
-}  // namespace
-
-SessionPool::SessionPool(std::unique_ptr<SessionSource> source, milliseconds timeout, LogSink log)
+SessionPool::SessionPool(std::unique_ptr<SessionSource> source, const PoolOptions& options)
     : source_(std::move(source)),
-      timeout_(timeout),
-      log_(std::move(log)),
+      timeout_(options.timeout),
+      breaker_(options.breaker),
+      log_(options.log),
       idle_{source_->connect()} {}
 
 Status SessionPool::run(Call& call, bool may_repeat) {
@@ -53,7 +48,7 @@ Result<std::shared_ptr<Session>> SessionPool::borrow() {
     if (now >= next_attempt_) {
       connect(lock);
     } else {
-      // The server takes no more connections, but those that we have still work.
+      // The breaker is still closed, or the connections that we have still work.
       changed_.wait_until(lock, std::min(deadline, next_attempt_));
     }
   }
@@ -74,7 +69,9 @@ void SessionPool::connect(Lock& lock) {
   }
   lock.lock();
   --connecting_;
-  backoff_ = session ? milliseconds(0) : std::clamp(backoff_ * 2, kFirstBackoff, kLongestBackoff);
+  backoff_ = session ? milliseconds(0)
+                     : std::min(std::max(backoff_ * 2, breaker_.backoff), breaker_.backoff_max);
+  failures_ = session ? 0 : failures_ + 1;
   next_attempt_ = Clock::now() + backoff_;
   if (session) {
     idle_.push_back(std::move(session));
@@ -82,7 +79,7 @@ void SessionPool::connect(Lock& lock) {
     last_error_ = problem;
   }
   changed_.notify_all();
-  const bool available = lent_ > 0 || !idle_.empty();
+  const bool available = lent_ > 0 || !idle_.empty() || failures_ < breaker_.failures;
   if (std::exchange(available_, available) == available || closed_ || !log_) return;
   lock.unlock();
   if (available) {

@@ -13,7 +13,7 @@ class SessionPool {
  public:
   using Clock = std::chrono::steady_clock;
 
-  SessionPool(std::unique_ptr<SessionSource> source, milliseconds timeout, LogSink log);
+  SessionPool(std::unique_ptr<SessionSource> source, const PoolOptions& options);
 
   // While the breaker is open this fails at once, except for one attempt after each backoff.
   Status run(Call& call, bool may_repeat = true);
@@ -29,12 +29,14 @@ class SessionPool {
 
   std::unique_ptr<SessionSource> source_;
   milliseconds timeout_;
+  BreakerOptions breaker_;
   LogSink log_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::shared_ptr<Session>> idle_;
   std::uint32_t lent_ = 0;
   std::uint32_t connecting_ = 0;
+  std::uint64_t failures_ = 0;  // to connect, in a row
   milliseconds backoff_{0};
   Clock::time_point next_attempt_{};
   std::string last_error_;

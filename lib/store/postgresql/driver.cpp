@@ -154,6 +154,7 @@ std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log) {
   pool.lanes.push_back({1, {CallKind::scan}});
   pool.history = options.history ? options.history : std::make_shared<History>();
   pool.lineage = options.lineage;
+  pool.breaker = options.breaker;
   return open_pooled(
       std::make_unique<postgresql::ServerSource>(std::move(options), std::move(log), pool.history),
       pool);
