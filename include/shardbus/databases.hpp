@@ -2,6 +2,7 @@
 // moves that change it. bin/docs/databases.md is the operator's guide.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 
@@ -9,15 +10,27 @@
 
 namespace shardbus::store {
 
+// Such as region=eu. Keys and values have 1 to 32 of a-z, 0-9, '.', '-' and '_'; at most 16 tags.
+using Tags = std::map<std::string, std::string>;
+
 // A database is known by its position in Directory::databases. The first is StoreOptions::url.
 struct Database {
   std::string name;
   std::string url{};       // has no password, except the first in the result of read_directory
   std::string identity{};  // see Description
+  Tags tags{};
+  std::uint32_t connections = 0;  // of each node, 3..64; 0: its StoreOptions::connections
 
   // A removed database keeps its position, with empty fields.
   [[nodiscard]] bool removed() const { return name.empty(); }
   bool operator==(const Database&) const = default;
+};
+
+// What it does not mention stays as it is.
+struct DatabaseChange {
+  Tags tag{};
+  std::vector<std::string> untag{};  // keys
+  std::optional<std::uint32_t> connections{};
 };
 
 // The directory contains these numbers.
@@ -41,7 +54,15 @@ struct SHARDBUS_EXPORT Directory {
   // The database of each root shard. Other types are in the first database.
   std::map<std::string, std::vector<std::uint32_t>, std::less<>> types{};
   std::map<std::string, Move, std::less<>> moves{};  // by type
+  // A type that is listed has rows only in databases with all of these tags.
+  std::map<std::string, Tags, std::less<>> confined{};
 
+  [[nodiscard]] bool allows(std::string_view type, std::uint32_t database) const {
+    const auto needs = confined.find(type);
+    const Database& one = databases.at(database);
+    return !one.removed() &&
+           (needs == confined.end() || std::ranges::includes(one.tags, needs->second));
+  }
   [[nodiscard]] std::uint32_t home(std::string_view type, std::uint32_t shard) const;
   [[nodiscard]] std::uint32_t home_of(std::string_view type, std::string_view id) const;
   bool operator==(const Directory&) const = default;
@@ -137,6 +158,10 @@ class SHARDBUS_EXPORT DatabaseAdmin {
   // Takes a database that has no shards, kept copies or dead letters out of the directory, and
   // deletes nothing in it. `lost`: it need not answer, and its copies and letters are given up.
   virtual void remove(const std::string& name, bool lost);
+  // These two refuse if a confined type would then have shards or kept copies in a database that
+  // lacks its tags. No `tags` lifts the confinement.
+  virtual void configure(const std::string& name, const store::DatabaseChange& change);
+  virtual void confine(const std::string& type, const store::Tags& tags);
 };
 
 // `options.url` is the first database; its first call connects. Errors: invalid_argument.

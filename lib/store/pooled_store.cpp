@@ -62,12 +62,16 @@ class PooledStore final : public SessionStore {
     closing_.set_value();
     pool_.close();
     for (CallQueue& queue : queues_->all()) queue.close();
+    set_width(UINT32_MAX);
     for (std::thread& thread : threads_) thread.join();
   }
 
   // Not in the constructor: if a thread cannot start, the destructor must end the others.
   void start(const PoolOptions& options) {
-    for (std::size_t lane = 0; lane < options.lanes.size(); ++lane) {
+    widen(options.lanes.front().threads);
+    for (std::size_t lane = 1; lane < options.lanes.size(); ++lane) {
+      const bool scans = options.lanes[lane].kinds == std::vector{CallKind::scan};
+      (scans ? extra_ : reserved_) += options.lanes[lane].threads;
       for (std::uint32_t i = 0; i < options.lanes[lane].threads; ++i) {
         threads_.push_back(transport::start_thread("sb-store", [this, lane] {
           while (const auto call = queues_->all()[lane].pop()) call->finish(pool_.run(*call));
@@ -110,6 +114,39 @@ class PooledStore final : public SessionStore {
  private:
   void submit(std::shared_ptr<Call> call) override { queues_->push(std::move(call)); }
 
+  // One call at a time. Only the first lane changes.
+  void resize(std::uint32_t connections) override {
+    const std::uint32_t width = std::max(connections, reserved_ + 1) - reserved_;
+    if (width == width_) return;
+    try {
+      widen(width);
+    } catch (const std::system_error&) {
+      return;  // The process has no more threads now; the next call tries again.
+    }
+    pool_.keep_at_most(width + reserved_ + extra_);
+  }
+
+  // Threads beyond the width rest after their next call.
+  void widen(std::uint32_t width) {
+    for (; started_ < width; ++started_) {
+      threads_.push_back(transport::start_thread("sb-store", [this, index = started_] {
+        while (const auto call = queues_->all().front().pop()) {
+          call->finish(pool_.run(*call));
+          if (index < width_) continue;
+          std::unique_lock lock(width_mutex_);
+          width_changed_.wait(lock, [&] { return index < width_; });
+        }
+      }));
+    }
+    set_width(width);
+  }
+
+  void set_width(std::uint32_t width) {
+    const std::lock_guard lock(width_mutex_);
+    width_ = width;
+    width_changed_.notify_all();
+  }
+
   // This also keeps the health of an idle store current.
   void keep_pruning() {
     milliseconds pause = kPruneInterval;
@@ -134,6 +171,12 @@ class PooledStore final : public SessionStore {
   std::uint64_t database_;
   std::promise<void> closing_;
   std::future<void> closed_ = closing_.get_future();
+  std::mutex width_mutex_;
+  std::condition_variable width_changed_;
+  std::atomic<std::uint32_t> width_{0};  // how many threads of the first lane take calls
+  std::uint32_t started_ = 0;            // how many it has
+  std::uint32_t reserved_ = 0;           // threads of other lanes that count towards the pool size
+  std::uint32_t extra_ = 0;              // and those that do not
   std::vector<std::thread> threads_;
 };
 

@@ -21,7 +21,7 @@ Status SessionPool::run(Call& call, bool may_repeat) {
   --lent_;
   if (!status) last_error_ = status.text();
   if (session) {
-    idle_.push_back(std::move(session));
+    if (lent_ + idle_.size() < kept_max_) idle_.push_back(std::move(session));
   } else {
     idle_.clear();  // They are probably dead too, and finding out could take a timeout each.
   }
@@ -88,6 +88,12 @@ void SessionPool::connect(Lock& lock) {
     log_(LogLevel::warn, "store.disconnected", "error=" + problem);
   }
   lock.lock();
+}
+
+void SessionPool::keep_at_most(std::uint32_t sessions) {
+  const Lock lock(mutex_);
+  kept_max_ = sessions;
+  while (!idle_.empty() && lent_ + idle_.size() > sessions) idle_.pop_back();
 }
 
 void SessionPool::close() {

@@ -17,6 +17,8 @@ class SessionPool {
 
   // While the breaker is open this fails at once, except for one attempt after each backoff.
   Status run(Call& call, bool may_repeat = true);
+  // Closes the sessions beyond this number as they become idle.
+  void keep_at_most(std::uint32_t sessions);
   void close();
   [[nodiscard]] Health health() const;
   [[nodiscard]] Description describe() const { return source_->describe(); }
@@ -35,6 +37,7 @@ class SessionPool {
   std::condition_variable changed_;
   std::vector<std::shared_ptr<Session>> idle_;
   std::uint32_t lent_ = 0;
+  std::uint32_t kept_max_ = UINT32_MAX;
   std::uint32_t connecting_ = 0;
   std::uint64_t failures_ = 0;  // to connect, in a row
   milliseconds backoff_{0};

@@ -71,6 +71,8 @@ class SessionStore : public Store {
   void scan(Scan range, Done<ScanPage> done) override;
 
   virtual void submit(std::shared_ptr<Call> call) = 0;
+  // Changes the size of the connection pool, if there is one, without disturbing any call.
+  virtual void resize(std::uint32_t /*connections*/) {}
 };
 
 }  // namespace shardbus::store

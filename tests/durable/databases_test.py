@@ -402,7 +402,7 @@ def test_a_stored_split_is_completed_while_another_database_is_down(start, sever
         several.second.server.start()
 
 
-@pytest.mark.parametrize("version, numbers", [(1, [0, 1]), (2, [0, 2])])
+@pytest.mark.parametrize("version, numbers", [(1, [0, 1]), (2, [0, 2]), (3, [0, 1])])
 def test_a_directory_of_each_format_is_read(start, several, version, numbers):
     start(1).close()
     content = (pathlib.Path(__file__).parent / f"fixtures/directory-v{version}.hex").read_text()
@@ -413,5 +413,10 @@ def test_a_directory_of_each_format_is_read(start, several, version, numbers):
     assert several.placement("odd") == {"first": "2-3", "second": "0-1"}
     assert several.store("databases")["moves"] == [
         {"type": "odd", "to": "second", "shards": "0-1", "phase": "moved"}]
-    sql(several.first, r"UPDATE shardbus.directory SET content = '\x81a6666f726d617403'")
-    assert "format 3" in several.refusal("databases")
+    if version == 3:
+        listed = several.store("databases")
+        assert listed["confined"] == [{"type": "odd", "tags": {"region": "eu"}}]
+        assert [(one["tags"], one["connections"]) for one in listed["databases"]] == [
+            ({"region": "eu"}, None), ({"region": "eu"}, 8)]
+    sql(several.first, r"UPDATE shardbus.directory SET content = '\x81a6666f726d617404'")
+    assert "format 4" in several.refusal("databases")

@@ -20,6 +20,8 @@ struct DatabaseArguments {
   std::optional<std::string> shards;
   bool resume = false, rollback = false, drop = false, lost = false;
   shardbus::store::MoveOptions options;
+  std::vector<std::string> tags;
+  shardbus::store::DatabaseChange change;
 };
 
 void add_first_database(CLI::App& command, DatabaseArguments& given) {
@@ -131,6 +133,65 @@ void add_database_removal(CLI::App& store, const Globals& globals,
   });
 }
 
+shardbus::store::Tags parse_tags(const std::vector<std::string>& words) {
+  shardbus::store::Tags tags;
+  for (const std::string& word : words) {
+    const std::size_t equals = word.find('=');
+    if (equals == std::string::npos)
+      fail(Exit::usage, "--tag: '" + word + "' has no value; write it like region=eu");
+    if (!tags.emplace(word.substr(0, equals), word.substr(equals + 1)).second)
+      fail(Exit::usage, "--tag: '" + word + "' repeats a key; give each key one value");
+  }
+  return tags;
+}
+
+CLI::Option* add_tag_option(CLI::App& command, DatabaseArguments& given) {
+  return command.add_option("--tag", given.tags, "Such as region=eu. Repeatable.")
+      ->type_name("TAG")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+}
+
+void add_database_settings(CLI::App& store, const Globals& globals,
+                           const std::shared_ptr<DatabaseArguments>& given) {
+  CLI::App& set = add_command(store, "set", "Change the tags or the pool size of a database.");
+  add_first_database(set, *given);
+  set.add_option("NAME", given->name, "Its name in the directory.")->required();
+  add_tag_option(set, *given);
+  set.add_option("--untag", given->change.untag, "Remove the tag with this key. Repeatable.")
+      ->type_name("KEY")
+      ->allow_extra_args(false);
+  set.add_option_function<std::uint32_t>(
+      "--connections", [given](std::uint32_t size) { given->change.connections = size; },
+      "Of each node, 3 to 64; 0: the node's own setting.");
+  set.callback([&globals, given] {
+    given->change.tag = parse_tags(given->tags);
+    if (given->tags.empty() && given->change.untag.empty() && !given->change.connections)
+      fail(Exit::usage, "give --tag, --untag or --connections");
+    with_admin(globals, *given, [&](shardbus::DatabaseAdmin& admin) {
+      admin.configure(given->name, given->change);
+    });
+    print(globals, {{"set", given->name}},
+          [&](const Json&) { return given->name + " has these settings\n"; });
+  });
+
+  CLI::App& confine = add_command(store, "confine", "Keep a type in databases with given tags.");
+  add_first_database(confine, *given);
+  confine.add_option("TYPE", given->type, "Entity type.")->required();
+  CLI::Option* tag = add_tag_option(confine, *given);
+  const CLI::Option* anywhere =
+      confine.add_flag("--anywhere")->description("Lift the confinement.")->excludes(tag);
+  confine.callback([&globals, given, anywhere] {
+    const auto tags = parse_tags(given->tags);
+    if (tags.empty() && anywhere->count() == 0) fail(Exit::usage, "give --tag or --anywhere");
+    with_admin(globals, *given,
+               [&](shardbus::DatabaseAdmin& admin) { admin.confine(given->type, tags); });
+    print(globals, {{"type", given->type}, {"tags", tags}}, [&](const Json&) {
+      return printable(given->type) + (tags.empty() ? " may use any database\n" : " is confined\n");
+    });
+  });
+}
+
 }  // namespace
 
 void add_database_commands(CLI::App& store, const Globals& globals) {
@@ -155,6 +216,7 @@ void add_database_commands(CLI::App& store, const Globals& globals) {
     });
   });
 
+  add_database_settings(store, globals, given);
   add_database_removal(store, globals, given);
   add_database_move(store, globals, given);
 }

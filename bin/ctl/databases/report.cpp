@@ -30,6 +30,17 @@ std::optional<std::uint32_t> shard_number_in(std::string_view text) {
   return valid ? std::optional(number) : std::nullopt;
 }
 
+std::string render_tagged(Json records) {
+  for (Json& record : records) {
+    if (!record.contains("tags")) continue;
+    std::string text;
+    for (const auto& [key, value] : record["tags"].items())
+      text.append(text.empty() ? "" : ",").append(key).append("=").append(value.get<std::string>());
+    record["tags"] = text.empty() ? Json() : Json(text);
+  }
+  return render_records(records);
+}
+
 }  // namespace
 
 std::vector<std::uint32_t> parse_shard_list(std::string_view text) {
@@ -55,11 +66,17 @@ Json directory_json(const shardbus::store::Directory& directory) {
   Json all = {{"version", directory.version},
               {"databases", Json::array()},
               {"placement", Json::array()},
-              {"moves", Json::array()}};
+              {"moves", Json::array()},
+              {"confined", Json::array()}};
   for (std::size_t number = 0; number < directory.databases.size(); ++number) {
     const shardbus::store::Database& one = directory.databases[number];
     if (one.removed()) continue;
-    all["databases"].push_back({{"number", number}, {"name", one.name}, {"url", one.url}});
+    all["databases"].push_back(
+        {{"number", number},
+         {"name", one.name},
+         {"url", one.url},
+         {"tags", one.tags},
+         {"connections", one.connections == 0 ? Json() : Json(one.connections)}});
   }
   for (const auto& [type, homes] : directory.types) {
     std::map<std::uint32_t, std::vector<std::uint32_t>> shards;
@@ -71,6 +88,8 @@ Json directory_json(const shardbus::store::Directory& directory) {
                                   {"shards", shard_list_text(roots)}});
     }
   }
+  for (const auto& [type, tags] : directory.confined)
+    all["confined"].push_back({{"type", type}, {"tags", tags}});
   for (const auto& [type, move] : directory.moves) {
     std::vector<std::uint32_t> roots;
     for (const auto& [root, from] : move.from) roots.push_back(root);
@@ -84,9 +103,9 @@ Json directory_json(const shardbus::store::Directory& directory) {
 
 std::string render_directory(const Json& directory) {
   std::string text = "directory version " + directory.at("version").dump() + "\n\n" +
-                     render_records(directory.at("databases"));
-  for (const char* part : {"placement", "moves"}) {
-    if (!directory.at(part).empty()) text += "\n" + render_records(directory.at(part));
+                     render_tagged(directory.at("databases"));
+  for (const char* part : {"placement", "moves", "confined"}) {
+    if (!directory.at(part).empty()) text += "\n" + render_tagged(directory.at(part));
   }
   return text;
 }

@@ -3,6 +3,7 @@
 
 #include "store/databases/removal.hpp"
 #include "store/databases/routed.hpp"
+#include "store/databases/settings.hpp"
 #include "store/databases/survivors.hpp"
 #include "store/databases/transfer.hpp"
 #include "store/url.hpp"
@@ -11,6 +12,8 @@ namespace shardbus::store::databases {
 namespace {
 
 using Progress = DatabaseAdmin::Progress;
+
+constexpr const char* kMoveFirst = "first move the shards away and use --drop-source";
 
 [[noreturn]] void refuse_command(const std::string& why) {
   fail(Errc::invalid_argument, why);
@@ -140,7 +143,7 @@ class Admin final : public DatabaseAdmin {
       databases.push_back(database);
       mark_as_added(db, fleet.cluster(), fleet.directory());
     } else if (known->identity == database.identity) {
-      *known = database;
+      known->url = database.url;
     } else {
       refuse_command("'" + name + "' already names another database, added as " + known->url +
                      "; choose another name, or if it is lost, use `store restore --database` or "
@@ -175,6 +178,7 @@ class Admin final : public DatabaseAdmin {
     for (const std::uint32_t database : databases_of(move)) fleet->at(database);
     directory.types[type] = homes;
     directory.moves[type] = move;
+    require_confinement(directory, type, "choose another, or change that with `store confine`");
     carry_out(std::move(fleet), type, options, progress);
   }
 
@@ -206,6 +210,30 @@ class Admin final : public DatabaseAdmin {
   void remove(const std::string& name, bool lost) override {
     Fleet fleet(options_);
     remove_database(fleet, database_named(fleet.directory(), name), lost);
+    copy_directory_to_all(fleet);
+  }
+
+  void configure(const std::string& name, const DatabaseChange& change) override {
+    Fleet fleet(options_);
+    Directory& directory = fleet.directory();
+    const Directory before = directory;
+    if (directory.version == 0) require_known_cluster(fleet.at(0), fleet.cluster());
+    change_database(directory.databases[database_named(directory, name)], change);
+    for (const auto& [type, tags] : directory.confined)
+      require_confinement(directory, type, kMoveFirst);
+    if (directory != before) fleet.save();
+    copy_directory_to_all(fleet);
+  }
+
+  void confine(const std::string& type, const Tags& tags) override {
+    check_tags(tags);
+    Fleet fleet(options_);
+    Directory& directory = fleet.directory();
+    const Directory before = directory;
+    if (directory.confined.erase(type) == 0) homes_of_type(fleet, type);  // refuses a typo
+    if (!tags.empty()) directory.confined[type] = tags;
+    require_confinement(directory, type, kMoveFirst);
+    if (directory != before) fleet.save();
     copy_directory_to_all(fleet);
   }
 

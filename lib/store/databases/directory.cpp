@@ -21,3 +21,14 @@ void shardbus::DatabaseAdmin::remove(const std::string& name, bool /*lost*/) {
   throw ResultError(
       Status(Errc::invalid_argument, "this DatabaseAdmin cannot remove '" + name + "'"));
 }
+
+void shardbus::DatabaseAdmin::configure(const std::string& name,
+                                        const store::DatabaseChange& /*change*/) {
+  throw ResultError(
+      Status(Errc::invalid_argument, "this DatabaseAdmin cannot configure '" + name + "'"));
+}
+
+void shardbus::DatabaseAdmin::confine(const std::string& type, const store::Tags& /*tags*/) {
+  throw ResultError(
+      Status(Errc::invalid_argument, "this DatabaseAdmin cannot confine '" + type + "'"));
+}

@@ -1,14 +1,15 @@
 #include "store/databases/directory_table.hpp"
 
 #include "shardbus/codec.hpp"
+#include "store/databases/settings.hpp"
 #include "store/url.hpp"
 
 namespace shardbus::store::databases {
 namespace {
 
-// Format 2 may list removed databases. It is written only then, so that other directories stay
-// readable for releases that know format 1.
-constexpr std::uint32_t kDirectoryFormat = 2;
+// Format 2 may list removed databases. Format 3 may have tags and pool sizes, which an older tool
+// would ignore and erase. Each is written only then, so that older releases can read the others.
+constexpr std::uint32_t kDirectoryFormat = 3;
 
 struct DirectoryHeader {
   std::uint32_t format = 0;
@@ -17,7 +18,9 @@ struct DirectoryHeader {
 
 struct StoredDatabase {
   std::string name, url, identity;
-  MSGPACK_DEFINE_MAP(name, url, identity)
+  Tags tags;
+  std::uint32_t connections = 0;
+  MSGPACK_DEFINE_MAP(name, url, identity, tags, connections)
 };
 
 struct StoredMove {
@@ -32,14 +35,18 @@ struct StoredDirectory {
   std::vector<StoredDatabase> databases;
   std::map<std::string, std::vector<std::uint32_t>> types;
   std::map<std::string, StoredMove> moves;
-  MSGPACK_DEFINE_MAP(format, databases, types, moves)
+  std::map<std::string, Tags> confined;
+  MSGPACK_DEFINE_MAP(format, databases, types, moves, confined)
 };
 
 std::string encode_directory(const Directory& directory) {
   StoredDirectory stored;
   if (std::ranges::any_of(directory.databases, &Database::removed)) stored.format = 2;
-  for (const Database& one : directory.databases)
-    stored.databases.push_back({one.name, one.url, one.identity});
+  for (const Database& one : directory.databases) {
+    stored.databases.push_back({one.name, one.url, one.identity, one.tags, one.connections});
+    if (!one.tags.empty() || one.connections != 0 || !directory.confined.empty()) stored.format = 3;
+  }
+  stored.confined.insert(directory.confined.begin(), directory.confined.end());
   stored.types.insert(directory.types.begin(), directory.types.end());
   for (const auto& [type, move] : directory.moves)
     stored.moves[type] = {static_cast<std::uint8_t>(move.phase), move.to, move.from};
@@ -51,6 +58,7 @@ bool is_consistent(const StoredDirectory& stored) {
     return number < stored.databases.size() && !stored.databases[number].name.empty();
   };
   bool valid = exists(0) && stored.databases.size() <= kDatabasesMax;
+  for (const StoredDatabase& one : stored.databases) valid = valid && is_pool_size(one.connections);
   for (const auto& [type, homes] : stored.types)
     valid = valid && !homes.empty() && std::ranges::all_of(homes, exists);
   for (const auto& [type, move] : stored.moves) {
@@ -74,7 +82,8 @@ Directory decode_directory(std::uint64_t version, std::string_view content) {
     fail(Errc::store_corrupt, "the table shardbus.directory is damaged; restore its row");
   Directory directory{version};
   for (const StoredDatabase& one : stored->databases)
-    directory.databases.push_back({one.name, one.url, one.identity});
+    directory.databases.push_back({one.name, one.url, one.identity, one.tags, one.connections});
+  directory.confined.insert(stored->confined.begin(), stored->confined.end());
   directory.types.insert(stored->types.begin(), stored->types.end());
   for (const auto& [type, move] : stored->moves)
     directory.moves[type] = {static_cast<MovePhase>(move.phase), move.to, move.from};

@@ -61,6 +61,10 @@ void Pools::connect(const std::vector<Database>& databases) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   slots_.resize(std::max(slots_.size(), databases.size()));
+  for (std::size_t number = 0; number < databases.size() && !options_.read_only; ++number) {
+    const std::uint32_t size = databases[number].connections;
+    if (slots_[number].store) slots_[number].store->resize(size == 0 ? options_.connections : size);
+  }
   for (std::uint32_t number = 1; number < databases.size(); ++number) {
     Slot& slot = slots_[number];
     slot.removed = databases[number].removed();

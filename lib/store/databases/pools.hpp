@@ -17,7 +17,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
   Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log);
 
   // Starts opening those that are not open at their URL, and closing those that were removed
-  // or that a restore has replaced.
+  // or that a restore has replaced. Gives the open ones their pool size.
   void connect(const std::vector<Database>& databases);
   // Until each of those attempts has ended, or the limit.
   void await(milliseconds limit);

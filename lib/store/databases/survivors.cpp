@@ -172,6 +172,7 @@ Directory Survivors::rebuild_directory() {
   Directory directory{std::max(newest_.version, static_cast<std::uint64_t>(unix_now_ms())),
                       databases()};
   directory.databases.front().url = first_.location;
+  directory.confined = newest_.confined;
   for (const std::uint32_t number : numbers_) add_shards_of(number, directory);
   if (newest_.version == 1) return directory;  // Nothing has kept its moves up to date.
   for (const auto& [type, move] : newest_.moves) {
