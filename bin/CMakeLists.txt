@@ -98,4 +98,5 @@ set_target_properties(shardbusd shardbusctl PROPERTIES INSTALL_RPATH "${program_
 install(TARGETS shardbusd shardbusctl)
 
 # Several databases: `store databases`, `store add`, `store remove` and `store move`.
-target_sources(shardbusctl PRIVATE ctl/databases/commands.cpp ctl/databases/report.cpp)
+target_sources(shardbusctl PRIVATE ctl/databases/commands.cpp ctl/databases/report.cpp
+               ctl/databases/plan.cpp)

@@ -9,6 +9,7 @@
 
 #include "ctl/commands.hpp"
 #include "ctl/coordinator.hpp"
+#include "ctl/databases/plan.hpp"
 #include "ctl/move_watch.hpp"
 #include "ctl/plan_load.hpp"
 #include "ctl/render.hpp"
@@ -418,7 +419,9 @@ void add_plan(CLI::App& app, const Globals& globals) {
       const Json maps = ask_coordinator(session, "partitions", {{"type", nullptr}}).at("types");
       advise_on_hot_shards(plan, traffic ? &*traffic : nullptr, maps);
     }
-    print(globals, plan, &render_plan);
+    add_database_plan(session, plan);
+    print(globals, plan,
+          [](const Json& all) { return render_plan(all) + render_database_plan(all); });
   });
 }
 
@@ -506,7 +509,8 @@ void add_history(CLI::App& app, const Globals& globals) {
     }
     Session session(globals);
     if (query.contains("type")) (void)existing(session, {query["type"], number.value_or(0)});
-    print(globals, session.ask_node("", "history", query), &render_history);
+    print(globals, with_database_history(session, query, session.ask_node("", "history", query)),
+          &render_history);
   });
 }
 

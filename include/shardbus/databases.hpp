@@ -41,6 +41,8 @@ struct Move {
   MovePhase phase = MovePhase::moving;
   std::uint32_t to = 0;
   std::map<std::uint32_t, std::uint32_t> from{};  // by root shard
+  std::string cause{};       // why the autopilot began it; empty: an operator did
+  std::int64_t time_ms = 0;  // when it began, in Unix time; 0: unknown
 
   [[nodiscard]] bool finished() const {
     return phase == MovePhase::moved || phase == MovePhase::rolled_back;
@@ -75,6 +77,9 @@ struct MoveOptions {
   bool dry_run = false;        // counts, and changes nothing
   std::uint32_t batch = 2000;  // rows; 2..50'000
   milliseconds rest{0};        // after each batch of the copy and of the verification
+  // Fails with config_mismatch unless the directory still has this version.
+  std::optional<std::uint64_t> version{};
+  std::string cause{};  // see Move; the autopilot resumes a move that has one
 };
 
 // Of the shards that go from one database to another. They are cut over together.

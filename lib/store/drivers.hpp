@@ -1,6 +1,8 @@
 // The entry points of the SQL drivers, which exist only if they were built. All throw ResultError.
 #pragma once
 
+#include <stop_token>
+
 #include "shardbus/store.hpp"
 
 namespace shardbus::store {
@@ -27,6 +29,10 @@ struct DriverOptions {
   std::string identity{};  // a server with another one is kept out of that history
   std::string lineage{};   // replaces the identity in Timeline::database
   BreakerOptions breaker{};
+  // For a tool's connections inside a node. The descriptor becomes readable with the request.
+  std::stop_token stop{};
+  int stop_descriptor = -1;
+  bool refuses_pooler = false;
 };
 
 std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);

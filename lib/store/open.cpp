@@ -3,6 +3,7 @@
 #include "shardbus/store_backup.hpp"
 #include "shardbus/store_repair.hpp"
 #include "store/databases/routed.hpp"
+#include "store/databases/surveyor.hpp"
 #include "store/drivers.hpp"
 #include "store/memory_store.hpp"
 #include "store/url.hpp"
@@ -72,6 +73,19 @@ std::shared_ptr<Store> open_memory(const DriverOptions& options) {
 }
 
 }  // namespace
+
+std::unique_ptr<databases::Surveyor> databases::open_surveyor(const StoreOptions& options,
+                                                              const std::string& cluster,
+                                                              const std::stop_token& stop) {
+  DriverOptions server = server_options(options, cluster);
+  server.stop = stop;
+#ifdef SHARDBUS_WITH_POSTGRESQL
+  return make_surveyor(std::move(server));
+#else
+  return nullptr;  // The URL was refused above.
+#endif
+}
+
 }  // namespace shardbus::store
 
 namespace shardbus {

@@ -5,7 +5,7 @@ endif()
 
 shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* COST 150
               SOURCES backup_test.cpp conformance_test.cpp databases.cpp fixture_test.cpp
-                      history_test.cpp
+                      history_test.cpp balancer_test.cpp
                       memory_test.cpp postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp)
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
                            SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")

@@ -11,17 +11,6 @@ namespace {
 
 using shardbus::store::MoveProgress;
 
-// The inverse of parse_shard_list, for ascending numbers.
-std::string shard_list_text(const std::vector<std::uint32_t>& shards) {
-  std::string text;
-  for (std::size_t first = 0, last = 0; first < shards.size(); first = ++last) {
-    while (last + 1 < shards.size() && shards[last + 1] == shards[last] + 1) ++last;
-    text += (first == 0 ? "" : ",") + std::to_string(shards[first]);
-    if (last > first) text += "-" + std::to_string(shards[last]);
-  }
-  return text;
-}
-
 std::optional<std::uint32_t> shard_number_in(std::string_view text) {
   std::uint32_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -32,6 +21,7 @@ std::optional<std::uint32_t> shard_number_in(std::string_view text) {
 
 std::string render_tagged(Json records) {
   for (Json& record : records) {
+    if (record.contains("phase")) record.emplace("cause", "operator");
     if (!record.contains("tags")) continue;
     std::string text;
     for (const auto& [key, value] : record["tags"].items())
@@ -42,6 +32,16 @@ std::string render_tagged(Json records) {
 }
 
 }  // namespace
+
+std::string shard_list_text(const std::vector<std::uint32_t>& shards) {
+  std::string text;
+  for (std::size_t first = 0, last = 0; first < shards.size(); first = ++last) {
+    while (last + 1 < shards.size() && shards[last + 1] == shards[last] + 1) ++last;
+    text += (first == 0 ? "" : ",") + std::to_string(shards[first]);
+    if (last > first) text += "-" + std::to_string(shards[last]);
+  }
+  return text;
+}
 
 std::vector<std::uint32_t> parse_shard_list(std::string_view text) {
   std::vector<std::uint32_t> shards;
@@ -97,6 +97,7 @@ Json directory_json(const shardbus::store::Directory& directory) {
                             {"to", directory.databases[move.to].name},
                             {"shards", shard_list_text(roots)},
                             {"phase", kPhases.at(static_cast<std::size_t>(move.phase))}});
+    if (!move.cause.empty()) all["moves"].back()["cause"] = move.cause;
   }
   return all;
 }

@@ -28,5 +28,7 @@ class MoveReport {
 
 // Reads a list such as 0-15,32. Errors end the command.
 std::vector<std::uint32_t> parse_shard_list(std::string_view text);
+// Its inverse, for ascending numbers.
+std::string shard_list_text(const std::vector<std::uint32_t>& shards);
 
 }  // namespace shardbusctl

@@ -9,6 +9,7 @@
 
 #include "runtime/node/admin.hpp"
 #include "runtime/node/admin_orders.hpp"
+#include "runtime/node/database_pilot.hpp"
 #include "transport/now.hpp"
 #include "transport/threads.hpp"
 
@@ -85,6 +86,7 @@ void ControlLoop::join() {
   pulsing_ = false;
   wakeup_.signal();
   if (thread_.joinable()) thread_.join();
+  options_.databases.reset();
 }
 
 void ControlLoop::keep_pulse() {
@@ -174,11 +176,13 @@ void ControlLoop::loop() {
     const std::shared_ptr<const ClusterView> current = view();
     history_.observe(now, current);
     readiness_.update(current);
+    steer_databases(*current);
     // It may have stood still since, and that is for the next round to judge.
     link_.watch(now);
     if (caught_up(now)) judged_ = now;
     options_.each_round(now);
   }
+  if (options_.databases) options_.databases->set_role(DatabasePilot::Role::none);
   former_members_.close();
   seeds_.close();
   gossip_.close();
@@ -311,7 +315,24 @@ void ControlLoop::answer_history(const AdminCall& call) {
   });
 }
 
+void ControlLoop::steer_databases(const ClusterView& view) {
+  using Role = DatabasePilot::Role;
+  if (!options_.databases) return;
+  if (view.status.authority == Authority::none || view.status.leaving)
+    return options_.databases->set_role(Role::none);
+  options_.databases->set_role(view.table->orders.suspended ? Role::suspended : Role::deciding);
+}
+
+void ControlLoop::answer_database_plan(const AdminCall& call) {
+  link_.run(
+      [to = ReplyAddress{call.asker.value, call.slot},
+       report = options_.databases ? options_.databases->report() : "\xc0"](DataPlane& plane) {
+        plane.answer(to, {Errc::ok, {}, report});
+      });
+}
+
 void ControlLoop::take(AdminCall& input) {
+  if (input.method == "database_plan") return answer_database_plan(input);
   if (AdminHistory::answers(input.method)) return answer_history(input);
   if (AdminStore::answers(input.method)) return admin_store_.answer(std::move(input));
   if (AdminViews::answers(input.method)) return admin_views_.answer(std::move(input));

@@ -33,13 +33,16 @@
 
 namespace shardbus::runtime {
 
+class DatabasePilot;
+
 struct ControlOptions {
   control::ControlConfig control;  // self: the first incarnation
   std::vector<std::string> seeds;  // without this node's own address
   bool may_bootstrap = false;
   bool death_proof = true;
   std::function<void(Time)> each_round = [](Time) {};
-  std::shared_ptr<Store> store;  // for lease-majority; may be null
+  std::shared_ptr<Store> store;              // for lease-majority; may be null
+  std::shared_ptr<DatabasePilot> databases;  // may be null; ends with `join`
 };
 
 class ControlLoop final : public DataListener, private DriverPort {
@@ -135,6 +138,8 @@ class ControlLoop final : public DataListener, private DriverPort {
   [[nodiscard]] std::string waits_for() const;
   void down(const AdminCall& call);
   void answer_history(const AdminCall& call);
+  void answer_database_plan(const AdminCall& call);
+  void steer_databases(const ClusterView& view);
   bool refuse_outside(const AdminCall& call);
   [[nodiscard]] std::string with_names(const std::string& text) const;
   void read_seeds();

@@ -11,6 +11,7 @@
 #include "base/model/features.hpp"
 #include "core/delivery/refusals.hpp"
 #include "core/placement/planners.hpp"
+#include "runtime/node/database_pilot.hpp"
 #include "runtime/shared/user_code.hpp"
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
@@ -182,6 +183,7 @@ Status NodeCore::open() {
   control.control.failure = failure::config_for(options_.failure_timeout, options_.stable_after);
   control.store = options_.store.custom;
   control.death_proof = options_.death_proof;
+  control.databases = DatabasePilot::start(options_, log_);
   control.each_round = [this](Time now) {
     if (memory_.poll(now)) link_->post([] {});  // a pass, to withhold or renew credit
   };

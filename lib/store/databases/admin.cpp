@@ -163,7 +163,7 @@ class Admin final : public DatabaseAdmin {
                                " has kept its source; use --drop-source first"
                          : "a move of " + type + " is unfinished; use --resume or --rollback");
     }
-    Move move{MovePhase::moving, database_named(directory, to)};
+    Move move{MovePhase::moving, database_named(directory, to), {}, options.cause, unix_now_ms()};
     const std::vector<std::uint32_t> homes = homes_of_type(*fleet, type);
     const auto count = static_cast<std::uint32_t>(homes.size());
     for (std::size_t i = 0; i < (shards.empty() ? count : shards.size()); ++i) {
@@ -249,7 +249,10 @@ class Admin final : public DatabaseAdmin {
       refuse_command("the batch is " + std::to_string(options.batch) + " rows; use 2 to 50000");
     if (options.rest < milliseconds(0) || options.rest > std::chrono::minutes(1))
       refuse_command("the rest is " + std::to_string(options.rest.count()) + " ms; use 0 to 60000");
-    return std::make_unique<Fleet>(options_with(options.dry_run));
+    auto fleet = std::make_unique<Fleet>(options_with(options.dry_run));
+    if (options.version && *options.version != fleet->directory().version)
+      fail(Errc::config_mismatch, "another command changed the directory of databases");
+    return fleet;
   }
 
   static Pacer pacer_for(Fleet& fleet, const Leg& leg, const MoveOptions& options,

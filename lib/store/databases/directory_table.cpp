@@ -27,7 +27,10 @@ struct StoredMove {
   std::uint8_t phase = 0;
   std::uint32_t to = 0;
   std::map<std::uint32_t, std::uint32_t> from;
-  MSGPACK_DEFINE_MAP(phase, to, from)
+  // Optional in every format: an older tool that erases them only makes the move an operator's.
+  std::string cause;
+  std::int64_t time_ms = 0;
+  MSGPACK_DEFINE_MAP(phase, to, from, cause, time_ms)
 };
 
 struct StoredDirectory {
@@ -49,7 +52,8 @@ std::string encode_directory(const Directory& directory) {
   stored.confined.insert(directory.confined.begin(), directory.confined.end());
   stored.types.insert(directory.types.begin(), directory.types.end());
   for (const auto& [type, move] : directory.moves)
-    stored.moves[type] = {static_cast<std::uint8_t>(move.phase), move.to, move.from};
+    stored.moves[type] = {static_cast<std::uint8_t>(move.phase), move.to, move.from, move.cause,
+                          move.time_ms};
   return std::string(pack(stored));
 }
 
@@ -86,7 +90,8 @@ Directory decode_directory(std::uint64_t version, std::string_view content) {
   directory.confined.insert(stored->confined.begin(), stored->confined.end());
   directory.types.insert(stored->types.begin(), stored->types.end());
   for (const auto& [type, move] : stored->moves)
-    directory.moves[type] = {static_cast<MovePhase>(move.phase), move.to, move.from};
+    directory.moves[type] = {static_cast<MovePhase>(move.phase), move.to, move.from, move.cause,
+                             move.time_ms};
   return directory;
 }
 

@@ -106,7 +106,15 @@ bool roll_back_if_locked(Connection& db) {
 }
 
 std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
-  auto db = postgresql::Hosts(options).connect_to_newest();
+  postgresql::Hosts hosts(options, options.stop_descriptor);
+  const std::stop_callback interrupt(options.stop, [&hosts] { hosts.interrupt(); });
+  auto db = hosts.connect_to_newest();
+  // There the lock would exclude nobody, and the settings would reach other clients.
+  if (options.refuses_pooler &&
+      db->query("SELECT WHERE pg_backend_pid() <> $1::bigint", {db->server_process()}).next()) {
+    fail(Errc::config_mismatch,
+         options.location + " is a connection pooler; use `store move` with the server's own URL");
+  }
   db->script(kToolSettings);
   return db;
 }
@@ -121,7 +129,7 @@ void lock_for_tool(Connection& db, const DriverOptions& options) {
     if (!roll_back_if_locked(db)) throw;
     fail(Errc::config_mismatch,
          "another `store move`, `add`, `remove` or `restore` is working on " + options.location +
-             "; wait for it, or stop it");
+             ", or the autopilot is; wait for it, or stop it");
   }
 }
 

@@ -72,6 +72,8 @@ class Connection {
   [[nodiscard]] std::string host() const {
     return std::string(PQhost(handle_.get())) + ":" + PQport(handle_.get());
   }
+  // As announced at the login. A pooler makes one up.
+  [[nodiscard]] int server_process() const { return PQbackendPID(handle_.get()); }
   void close() { handle_.reset(); }
   // The SQLSTATE of the last statement; empty unless the server refused it.
   [[nodiscard]] const std::string& error_state() const { return state_; }

@@ -1,0 +1,1 @@
+shardbus_module(core_databases SOURCES balancer.cpp)
