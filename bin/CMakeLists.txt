@@ -55,7 +55,8 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
                ctl/bench/durable/audit.cpp ctl/bench/durable/command.cpp
                ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/redeliver.cpp
-               ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp)
+               ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp
+               ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
 # Hot keys: `spread`, `keys` and `bench hotkey`.

@@ -48,6 +48,12 @@ SHARDBUS_EXPORT Result<BackupInfo> backup_store(const StoreOptions& options,
                                                 const std::string& cluster, const std::string& path,
                                                 const BackupProgress& progress = {});
 
+// The same into an open, blocking descriptor such as a pipe, which stays the caller's. After an
+// error, what was written is no valid archive. Ignore SIGPIPE to get an error if the reader ends.
+SHARDBUS_EXPORT Result<BackupInfo> stream_backup(const StoreOptions& options,
+                                                 const std::string& cluster, int descriptor,
+                                                 const BackupProgress& progress = {});
+
 // Reads and checks a whole archive. Errors: store_unavailable (it cannot be read), store_corrupt,
 // version_mismatch (a newer format).
 SHARDBUS_EXPORT Result<BackupInfo> verify_backup(const std::string& path,

@@ -32,7 +32,9 @@ def test_each_file_is_in_its_package(packages):
         DEVELOPMENT: headers | {f"{LIBDIR}/{name}" for name in (
             "libshardbus.so", "libshardbus-http.so", "libshardbus.a", "pkgconfig/shardbus.pc",
             "cmake/shardbus/shardbusConfig.cmake")},
-        PROGRAMS: {"/usr/bin/shardbusd", "/usr/bin/shardbusctl", f"/{UNIT}", f"/{CONFIG}"},
+        PROGRAMS: {"/usr/bin/shardbusd", "/usr/bin/shardbusctl", f"/{UNIT}", f"/{CONFIG}",
+                   "/usr/lib/systemd/system/shardbus-backup.service",
+                   "/usr/lib/systemd/system/shardbus-backup.timer"},
     }
     assert packages.keys() == expected.keys()
     seen = set()

@@ -1,13 +1,18 @@
 #include "ctl/store/backup.hpp"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <csignal>
 #include <nlohmann/json.hpp>
 #include <shardbus/store_backup.hpp>
 
+#include "ctl/commands.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
+#include "ctl/store/archive_input.hpp"
+#include "ctl/store/backup_folder.hpp"
 #include "ctl/store/render.hpp"
 
 namespace shardbusctl {
@@ -20,6 +25,7 @@ struct BackupArguments {
   std::string file, url, cluster;
   bool shards = false;
   shardbus::LostDatabase lost;
+  Retention retention;
 };
 
 constexpr std::array<std::pair<const char*, std::uint64_t ShardInventory::*>, 8> kInventoryFields{{
@@ -83,7 +89,7 @@ std::string lost_messages_warning(const std::string& name) {
 }
 
 void show_backup(const Globals& globals, const BackupArguments& given,
-                 const shardbus::Result<BackupInfo>& info) {
+                 const shardbus::Result<BackupInfo>& info, const Json& more = Json::object()) {
   if (!info) fail_on_store(info.error());
   Json result = {{"file", id_json(given.file)},       {"format", info->format},
                  {"cluster", id_json(info->cluster)}, {"time_ms", info->time_ms},
@@ -96,6 +102,7 @@ void show_backup(const Globals& globals, const BackupArguments& given,
     result["restored_database"] = given.lost.name;
     result["warning"] = lost_messages_warning(given.lost.name);
   }
+  result.update(more);
   print(globals, result, &render_backup);
   if (info->damaged > 0 && !globals.json) {
     print_progress("warning: " + std::to_string(info->damaged) +
@@ -110,7 +117,7 @@ shardbus::StoreOptions backup_options(const Globals& globals, const BackupArgume
 }
 
 std::string check_archive_name(const std::string& name) {
-  if (name.empty() || name == "-") return "name a file; pipes are not supported";
+  if (name.empty()) return "name a file, or - for a pipe";
   // Without this, a password could become the name of a file.
   const bool url = name.starts_with("sqlite:") || name.find("://") != std::string::npos;
   return url ? "this is a URL; name the archive here, and the database with --store" : "";
@@ -119,7 +126,7 @@ std::string check_archive_name(const std::string& name) {
 CLI::App& add_archive_command(CLI::App& store, const std::string& name, const std::string& help,
                               BackupArguments& given) {
   CLI::App& command = add_command(store, name, help);
-  command.add_option("FILE", given.file, "The archive.")
+  command.add_option("FILE", given.file, "The archive; -: a pipe.")
       ->required()
       ->check(CLI::Validator(&check_archive_name, ""));
   command.add_flag("--shards", given.shards)->description("List each shard, with its checksum.");
@@ -145,12 +152,57 @@ const CLI::Option* add_lost_options(CLI::App& restore, shardbus::LostDatabase& l
 }
 
 void restore_lost(const Globals& globals, const BackupArguments& given) {
-  show_backup(globals, given,
-              shardbus::restore_database(given.file, backup_options(globals, given), given.lost,
-                                         given.cluster, watch_backup(globals)));
+  show_backup(globals, given, with_archive(given.file, [&](const std::string& path) {
+                return shardbus::restore_database(path, backup_options(globals, given), given.lost,
+                                                  given.cluster, watch_backup(globals));
+              }));
   if (globals.json) return;
   print_progress("restored; `store databases` shows its shards");
   print_progress("warning: " + lost_messages_warning(given.lost.name));
+}
+
+// CLI11 would read 010 as 8, which must not decide what is removed.
+std::string as_archive_count(std::string& text) {
+  const bool digits = !text.empty() && text.size() <= 6 &&
+                      text.find_first_not_of("0123456789") == std::string::npos;
+  if (!digits || std::stoul(text) == 0) return "'" + text + "' is not a number from 1 to 999999";
+  text = std::to_string(std::stoul(text));
+  return "";
+}
+
+void run_folder_backup(const Globals& globals, const BackupArguments& given) {
+  const FolderBackup done = back_up_into(given.file, backup_options(globals, given), given.cluster,
+                                         given.retention, watch_backup(globals));
+  show_backup(globals, given, done.info,
+              {{"file", id_json(done.path)}, {"pruned", done.pruned}, {"warnings", done.warnings}});
+  if (globals.json) return;
+  print_progress("wrote and verified " + printable(done.path));
+  for (const std::string& file : done.pruned) print_progress("pruned " + file);
+  for (const std::string& warning : done.warnings) print_progress("warning: " + warning);
+}
+
+void run_piped_backup(const Globals& globals, const BackupArguments& given) {
+  if (::isatty(STDOUT_FILENO) != 0)
+    fail(Exit::usage, "stdout is a terminal; pipe the archive on, or name a file");
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  const auto info = shardbus::stream_backup(backup_options(globals, given), given.cluster,
+                                            STDOUT_FILENO, watch_backup(globals));
+  // The inventory must not follow the archive into the pipe.
+  if (::dup2(STDERR_FILENO, STDOUT_FILENO) < 0) fail_on_file("write", "stderr");
+  show_backup(globals, given, info);
+}
+
+void run_backup(const Globals& globals, const BackupArguments& given) {
+  std::error_code absent;
+  const bool piped = given.file == "-";
+  if (!piped && (given.file.ends_with('/') || std::filesystem::is_directory(given.file, absent)))
+    return run_folder_backup(globals, given);
+  if (given.retention.prunes())
+    fail(Exit::usage, "--keep and --keep-for need a folder; end its name with / to create it");
+  if (piped) return run_piped_backup(globals, given);
+  show_backup(globals, given,
+              shardbus::backup_store(backup_options(globals, given), given.cluster, given.file,
+                                     watch_backup(globals)));
 }
 
 }  // namespace
@@ -170,16 +222,27 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
       ->required()
       ->type_name("URL");
   backup.add_option("--cluster", out->cluster, "Whose data to write.")->capture_default_str();
-  backup.callback([&globals, out] {
-    show_backup(globals, *out,
-                shardbus::backup_store(backup_options(globals, *out), out->cluster, out->file,
-                                       watch_backup(globals)));
+  backup.get_option("FILE")->description(
+      "The archive, a folder with a catalogue, or - for a pipe.");
+  backup.add_option("--keep", out->retention.count, "In a folder, keep this many of the newest.")
+      ->transform(CLI::Validator(&as_archive_count, ""));
+  add_duration(backup, "--keep-for", out->retention.age, "")
+      ->description("In a folder, keep those that are younger than this.");
+  backup.callback([&globals, out] { run_backup(globals, *out); });
+
+  CLI::App& list = add_command(store, "backups", "List the catalogue of a folder of backups.");
+  list.add_option("FOLDER", out->file, "As given to `store backup`.")->required();
+  list.callback([&globals, out] {
+    print(globals, list_backups(out->file),
+          [](const Json& all) { return render_stored_records(all.at("archives")); });
   });
 
   auto in = std::make_shared<BackupArguments>();
   add_archive_command(store, "verify", "Check a backup and list it, without a database.", *in)
       .callback([&globals, in] {
-        show_backup(globals, *in, shardbus::verify_backup(in->file, watch_backup(globals)));
+        show_backup(globals, *in, with_archive(in->file, [&](const std::string& path) {
+                      return shardbus::verify_backup(path, watch_backup(globals));
+                    }));
       });
 
   CLI::App& restore =
@@ -191,9 +254,10 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
   const CLI::Option* database = add_lost_options(restore, in->lost);
   restore.callback([&globals, in, database] {
     if (database->count() > 0) return restore_lost(globals, *in);
-    show_backup(globals, *in,
-                shardbus::restore_store(in->file, backup_options(globals, *in), in->cluster,
-                                        watch_backup(globals)));
+    show_backup(globals, *in, with_archive(in->file, [&](const std::string& path) {
+                  return shardbus::restore_store(path, backup_options(globals, *in), in->cluster,
+                                                 watch_backup(globals));
+                }));
     if (!globals.json) print_progress("restored; start the nodes with this --store");
   });
 }

@@ -24,6 +24,8 @@ std::string word_of(std::uint64_t value) {
 }
 
 [[noreturn]] void file_error(const std::string& action, const std::string& path, int error) {
+  if (error == EPIPE)
+    fail(Errc::store_unavailable, "the reader of the pipe ended early; see its error");
   const bool full = error == ENOSPC || error == EDQUOT || error == EFBIG;
   fail(Errc::store_unavailable,
        "cannot " + action + " " + path + ": " + std::generic_category().message(error) +
@@ -65,7 +67,11 @@ BlockWriter::BlockWriter(std::string path, BackupProgress progress)
   if (descriptor_ < 0) file_error("create", path_, errno);
 }
 
+BlockWriter::BlockWriter(int descriptor, BackupProgress progress)
+    : path_("the output"), progress_(std::move(progress)), descriptor_(descriptor) {}
+
 BlockWriter::~BlockWriter() {
+  if (temporary_.empty()) return;
   ::close(descriptor_);
   ::unlink(temporary_.c_str());
 }
@@ -99,6 +105,7 @@ void BlockWriter::add(std::string_view block) {
 }
 
 std::uint64_t BlockWriter::publish() {
+  if (temporary_.empty()) return size_;
   if (::fsync(descriptor_) != 0) file_error("write", path_, errno);
   // Unlike rename, link never replaces a file. Some file systems lack it.
   if (::link(temporary_.c_str(), path_.c_str()) != 0) {

@@ -13,6 +13,8 @@ inline constexpr std::uint32_t kFormat = 2;
 class BlockWriter {
  public:
   BlockWriter(std::string path, BackupProgress progress);
+  // Writes straight to a descriptor, which it does not own.
+  BlockWriter(int descriptor, BackupProgress progress);
   ~BlockWriter();
   BlockWriter(const BlockWriter&) = delete;
   BlockWriter& operator=(const BlockWriter&) = delete;
@@ -27,7 +29,7 @@ class BlockWriter {
   void write(std::string_view bytes);
 
   std::string path_;
-  std::string temporary_;
+  std::string temporary_;  // empty for a descriptor
   BackupProgress progress_;
   int descriptor_ = -1;
   std::uint64_t size_ = 0;

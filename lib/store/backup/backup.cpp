@@ -69,6 +69,19 @@ Whereabouts locate_databases(const std::string& url, const std::string& cluster)
   return whereabouts;
 }
 
+template <class Target>
+Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
+                              const std::string& cluster, const BackupProgress& progress) {
+  try {
+    BlockWriter file(target, progress);
+    const auto locate = [&] { return locate_databases(options.url, cluster); };
+    return write_backup(options, cluster, locate, file);
+  } catch (const ResultError& error) {
+    if (error.status().code() != Errc::unknown_outcome) return error.status();
+    return Status(Errc::store_unavailable, error.status().text());
+  }
+}
+
 }  // namespace
 
 BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
@@ -97,14 +110,12 @@ namespace shardbus {
 
 Result<BackupInfo> backup_store(const StoreOptions& options, const std::string& cluster,
                                 const std::string& path, const BackupProgress& progress) {
-  try {
-    store::backup::BlockWriter file(path, progress);
-    const auto locate = [&] { return store::backup::locate_databases(options.url, cluster); };
-    return store::backup::write_backup(options, cluster, locate, file);
-  } catch (const ResultError& error) {
-    if (error.status().code() != Errc::unknown_outcome) return error.status();
-    return Status(Errc::store_unavailable, error.status().text());
-  }
+  return store::backup::back_up_to(path, options, cluster, progress);
+}
+
+Result<BackupInfo> stream_backup(const StoreOptions& options, const std::string& cluster,
+                                 int descriptor, const BackupProgress& progress) {
+  return store::backup::back_up_to(descriptor, options, cluster, progress);
 }
 
 Result<BackupInfo> verify_backup(const std::string& path, const BackupProgress& progress) {
