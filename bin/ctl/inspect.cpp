@@ -108,6 +108,8 @@ void print_event(const Globals& globals, const shardbus::ClusterEvent& event) {
   Json fields = {{"node", event.node}};
   if (event.kind.starts_with("shard.")) {
     fields = {{"type", event.type}, {"shard", event.shard}, {"from", event.from}, {"to", event.to}};
+  } else if (event.kind.starts_with("remember.")) {
+    fields["reason"] = event.reason;
   } else if (event.kind.starts_with("entity.")) {
     fields.update({{"type", event.type},
                    {"id", globals.json ? id_json(event.id) : Json(shell_word(event.id))},
@@ -166,6 +168,8 @@ void add_events(CLI::App& app, const Globals& globals) {
       "Follow membership changes and shard moves, or list the stored events of TYPE ID.");
   command.add_flag("--entities", given->topics.entities)
       ->description("Also activations and deactivations on all nodes.");
+  command.add_flag("--remember", given->topics.remember)
+      ->description("Also failures and recoveries of the store of remembered ids.");
   command.add_option("--count", given->count, "Stop after this many events.")
       ->check(CLI::Range(1, 1'000'000'000));
   add_duration(command, "--for", given->duration, "")->description("Stop after this long.");

@@ -27,6 +27,7 @@ struct ClusterEvent {
 struct EventTopics {
   bool cluster = true;    // members, the coordinator and shard moves
   bool entities = false;  // activations and deactivations on all nodes
+  bool remember = false;  // failures and recoveries of each node's store of remembered ids
 };
 
 struct ClusterEvents {

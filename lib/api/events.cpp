@@ -19,28 +19,32 @@ class EventSubscription::Impl {
   ClusterEvents poll() {
     ClusterEvents out;
     std::vector<detail::AdminMember> members;
-    if (topics_.entities) members = admin_.members();
+    if (topics_.entities || topics_.remember) members = admin_.members();
     if (topics_.cluster) read("", cluster_, out);
-    for (const detail::AdminMember& member : members) read_entities(member, out);
+    for (const detail::AdminMember& member : members) {
+      if (topics_.entities) read_member(member, "entities", out);
+      if (topics_.remember) read_member(member, "remember", out);
+    }
     // A node that is gone took its last events with it.
     const auto gone = [&](const auto& entry) {
-      return std::ranges::count(members, entry.first, &detail::AdminMember::name) == 0;
+      return std::ranges::count(members, entry.first.first, &detail::AdminMember::name) == 0;
     };
-    if (std::erase_if(entities_, gone) > 0) out.missed = true;
+    if (std::erase_if(members_, gone) > 0) out.missed = true;
     subscribed_ = true;
     return out;
   }
 
  private:
   struct Cursor {
-    std::string topic = "entities";
+    std::string topic;
     std::optional<std::uint64_t> stream{};
     std::uint64_t after = 0;
     MSGPACK_DEFINE_MAP(topic, stream, after)
   };
 
-  void read_entities(const detail::AdminMember& member, ClusterEvents& out) {
-    const auto [cursor, added] = entities_.try_emplace(member.name);
+  void read_member(const detail::AdminMember& member, const std::string& topic,
+                   ClusterEvents& out) {
+    const auto [cursor, added] = members_.try_emplace({member.name, topic}, Cursor{topic});
     out.missed = out.missed || added;
     if (!member.reachable) return;
     try {
@@ -67,7 +71,7 @@ class EventSubscription::Impl {
   detail::AdminClient admin_;
   EventTopics topics_;
   Cursor cluster_{"cluster"};
-  std::map<std::string, Cursor> entities_;  // by node
+  std::map<std::pair<std::string, std::string>, Cursor> members_;  // by node and topic
   bool subscribed_ = false;
 };
 
@@ -89,8 +93,9 @@ Result<ClusterEvents> EventSubscription::next(milliseconds wait) {
 }
 
 Result<EventSubscription> ClusterControl::subscribe(EventTopics topics) const {
-  if (!topics.cluster && !topics.entities)
-    return Status(Errc::invalid_argument, "no topic is selected; set cluster or entities");
+  if (!topics.cluster && !topics.entities && !topics.remember)
+    return Status(Errc::invalid_argument,
+                  "no topic is selected; set cluster, entities or remember");
   return detail::as_result([&] {
     auto impl =
         std::make_unique<EventSubscription::Impl>(detail::AdminClient(via_, timeout_), topics);

@@ -1,13 +1,15 @@
 """Brokers whose store of remembered ids is damaged, missing or down."""
 
+import json
 import pathlib
 import shutil
+import subprocess
 import uuid
 import zlib
 
 import pytest
 import shardbus
-from daemons import run_daemon
+from daemons import BIN, PATIENCE, environment, run_daemon
 from durable_cluster import Cluster
 from raw_peer import wait_until
 from rooms import Room
@@ -154,3 +156,30 @@ def test_ids_that_can_be_written_but_not_read(database, mode, policy):
         assert ("cannot be read" in refusal()) == (policy == "fail-closed")
         database.sql("ALTER FUNCTION shardbus.hidden RENAME TO list_remembered", url)
         wait_until(lambda: not refusal(), "the entity starts")
+
+
+def test_an_outage_fails_the_flush_and_reaches_subscribers(files, tmp_path):
+    with Cluster(files) as cluster:
+        control = cluster.start().bus.control()
+        assert starts(cluster, "old")
+        control.flush_remembered()
+        subscription = control.subscribe(cluster=False, remember=True)
+        with subprocess.Popen([BIN / "shardbusctl", "--node", cluster.node.address, "--json",
+                               "events", "--remember", "--for", f"{PATIENCE}s"],
+                              stdout=subprocess.PIPE, env=environment()) as follower:
+            printed = map(json.loads, follower.stdout)
+            assert next(printed)["kind"] == "subscribed"
+            (tmp_path / "ids").rename(tmp_path / "away")
+            assert starts(cluster, "new")
+            reason = next(one["reason"] for one in printed if one["kind"] == "remember.failed")
+            follower.kill()
+        with pytest.raises(shardbus.StoreUnavailable):
+            control.flush_remembered()
+        [failed] = subscription.next(PATIENCE).events
+        assert (failed.kind, failed.node, failed.reason) == ("remember.failed", "n0", reason)
+        assert str(tmp_path) in reason
+        (tmp_path / "away").rename(tmp_path / "ids")
+        assert [one.kind for one in subscription.next(PATIENCE).events] == ["remember.recovered"]
+        assert starts(cluster, "last")
+        control.flush_remembered("n0")
+        cluster.restart().wait_active("counter", [b"old", b"new", b"last"])

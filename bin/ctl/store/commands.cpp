@@ -176,7 +176,8 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
 
 void add_stored_events(CLI::App& events, const Globals& globals, std::function<void()> follow) {
   auto given = std::make_shared<StoreArguments>();
-  auto* type = add_entity_key(events, *given)->excludes("--entities", "--count", "--for");
+  auto* type =
+      add_entity_key(events, *given)->excludes("--entities", "--remember", "--count", "--for");
   add_source(events, given->source);
   add_paging(events, *given, "revision");
   for (const char* flag : {"--hex", "--store", "--after", "--limit", "--all"})

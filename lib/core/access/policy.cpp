@@ -9,9 +9,10 @@ namespace {
 // Retries and split keys need these, and they tell no more than the routing table does.
 constexpr std::array kForEveryClient{"where", "deduplicates"};
 // A method that is in neither list needs `admin`, so a new one is closed by default.
-constexpr std::array kMonitoring{
-    "status",  "members", "shards",  "owners",       "load",        "plan",    "moves",
-    "history", "stats",   "metrics", "store_status", "store_types", "workers", "database_plan"};
+constexpr std::array kMonitoring{"status",  "members",       "shards",          "owners",
+                                 "load",    "plan",          "moves",           "history",
+                                 "stats",   "metrics",       "store_status",    "store_types",
+                                 "workers", "database_plan", "flush_remembered"};
 constexpr std::array kAudited{"down",
                               "order",
                               "repartition",

@@ -318,6 +318,13 @@ Status AdminAnswers::where(const EntityName& entity) {
   return {};
 }
 
+void answer_when_remembered(DataPlane& plane, const ReplyAddress& to) {
+  const auto done = [&plane, to](const Status& written) {
+    plane.answer(to, {written.code(), written.text(), written ? "\xc0" : ""});
+  };
+  plane.parts().storage == nullptr ? done({}) : plane.parts().storage->flush(done);
+}
+
 }  // namespace
 
 void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCounters& link,
@@ -349,6 +356,8 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return answer_result(plane, to, admin_entities(call.payload, plane));
   } else if (call.method == "move_faults") {
     return answer_result(plane, to, admin_move_faults(call.payload, plane));
+  } else if (call.method == "flush_remembered") {
+    return answer_when_remembered(plane, to);
   } else if (call.method == "stats") {
     return answer_result(plane, to, admin_stats(plane));
   } else if (call.method == "workers") {
@@ -366,6 +375,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
         to,
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, down, order, plan, "
+         "database_plan, flush_remembered, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});

@@ -29,7 +29,8 @@ struct SinceArguments {
 void write_event(AdminWriter& out, const ClusterEvent& event, const std::string& self) {
   const bool shard = event.kind.starts_with("shard.");
   const bool entity = event.kind.starts_with("entity.");
-  out.map(shard || entity ? 6 : 3);
+  const bool remember = event.kind.starts_with("remember.");
+  out.map(shard || entity ? 6 : (remember ? 4 : 3));
   out.entry("kind", event.kind);
   out.entry("time_ms", event.time_ms);
   if (shard) {
@@ -43,6 +44,9 @@ void write_event(AdminWriter& out, const ClusterEvent& event, const std::string&
     out.value(std::string_view("id"));
     out.bytes(event.id);
     out.entry("reason", event.reason);
+  } else if (remember) {
+    out.entry("node", self);
+    out.entry("reason", event.reason);
   } else {
     out.entry("node", event.node);
   }
@@ -54,6 +58,7 @@ void AdminHistory::observe(Time now, std::shared_ptr<const ClusterView> view) {
   const control::ControlStatus& status = view->status;
   if (view_ != nullptr && view_->status.self.key != status.self.key) {
     cluster_.restart();
+    remember_.restart();
     traced_until_ = {};
   } else if (view_ != nullptr) {
     record_changes(*view_, *view, cluster_);
@@ -82,12 +87,14 @@ Result<std::string> AdminHistory::events(Time now, std::string_view payload) {
   const auto given = unpack<EventsArguments>(payload);
   if (!given) return given.error();
   const bool entities = given->topic == "entities";
-  if (!entities && given->topic != "cluster") {
-    return Status(Errc::invalid_argument,
-                  "topic is '" + given->topic.substr(0, 80) + "'; allowed: cluster, entities");
+  const bool remember = given->topic == "remember";
+  if (!entities && !remember && given->topic != "cluster") {
+    return Status(Errc::invalid_argument, "topic is '" + given->topic.substr(0, 80) +
+                                              "'; allowed: cluster, entities, remember");
   }
   if (entities && std::exchange(traced_until_, now + kTraceLease) <= now) entities_.restart();
-  const auto page = (entities ? entities_ : cluster_).read(given->stream, given->after.value_or(0));
+  const auto page = (entities ? entities_ : (remember ? remember_ : cluster_))
+                        .read(given->stream, given->after.value_or(0));
   const std::string& self = view_->status.self.name;
   AdminWriter out;
   out.map(6);

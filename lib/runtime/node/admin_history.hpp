@@ -12,7 +12,7 @@
 
 namespace shardbus::runtime {
 
-// Threads: the control thread, except `on_entity`.
+// Threads: the control thread, except `on_entity` and `on_remember`.
 class AdminHistory {
  public:
   struct Hosting {
@@ -24,6 +24,7 @@ class AdminHistory {
   void observe(Time now, std::shared_ptr<const ClusterView> view);
   // From any thread.
   void on_entity(ClusterEvent event) { entities_.add(std::move(event)); }
+  void on_remember(ClusterEvent event) { remember_.add(std::move(event)); }
 
   [[nodiscard]] static bool answers(std::string_view method) {
     return method == "events" || method == "deduplicates";
@@ -42,6 +43,7 @@ class AdminHistory {
   std::shared_ptr<const ClusterView> view_;
   observe::EventJournal cluster_;
   observe::EventJournal entities_;
+  observe::EventJournal remember_;
   Time traced_until_{};
   bool members_known_ = false;   // the features of all of them
   bool has_old_member_ = false;  // one lacks the lifecycle feature

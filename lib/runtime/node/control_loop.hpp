@@ -80,6 +80,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void on_busy(const BusyReport& report) override;
   void on_admin(AdminCall call) override;
   void on_entity_event(const ClusterEvent& event) override { history_.on_entity(event); }
+  void on_remember_event(const ClusterEvent& event) override { history_.on_remember(event); }
   void log(LogLevel level, std::string_view event, std::string text) override;
   [[nodiscard]] bool awake(Time now) const override {
     return now - judged_.load(std::memory_order_relaxed) < unjudged_max_;

@@ -2,6 +2,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/shared/user_code.hpp"
+#include "wire/text.hpp"
 
 namespace shardbus::runtime {
 
@@ -143,6 +144,7 @@ void RememberRuntime::on_round(Round round) {
   report(round.written, write_failure_);
   if (!round.written) write_at_ = context_.now + kRetryDelay;
   if (!round.loads.empty()) report(round.loads.back().outcome, load_failure_);
+  announce_health();
   bool failed = false;
   for (Load& load : round.loads) {
     if (load.outcome) {
@@ -190,7 +192,21 @@ void RememberRuntime::report(const Status& outcome, std::string& failure) {
   context_.listener->log(LogLevel::error, "remember.failed", policy + " error=" + failure);
 }
 
+void RememberRuntime::announce_health() {
+  constexpr std::size_t kReasonBytesMax = 400;  // so that a page of events fits a frame
+  const std::string_view failure = write_failure_.empty() ? load_failure_ : write_failure_;
+  if (failing_ != failure.empty()) return;
+  failing_ = !failure.empty();
+  std::string scratch;
+  context_.listener->on_remember_event(
+      {.kind = failing_ ? "remember.failed" : "remember.recovered",
+       .reason = std::string(wire::clean_text(failure.substr(0, kReasonBytesMax), scratch))});
+}
+
 void RememberRuntime::flush(UniqueFunction<void(Status)> done) {
+  constexpr std::size_t kFlushesMax = 4096;
+  if (flushes_.size() >= kFlushesMax)
+    return done({Errc::overloaded, "too many flushes wait for the store of remembered ids"});
   unwritten() == 0 ? done(Status()) : flushes_.push_back(std::move(done));
 }
 

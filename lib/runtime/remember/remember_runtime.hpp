@@ -66,6 +66,7 @@ class RememberRuntime final : public RememberPort {
   void on_round(Round round);
   void on_loaded(const Load& load);
   void report(const Status& outcome, std::string& failure);
+  void announce_health();
 
   DataContext& context_;
   EntityRuntime& entities_;
@@ -79,6 +80,7 @@ class RememberRuntime final : public RememberPort {
   std::string write_failure_, load_failure_;  // of the last attempts
   Time write_at_{}, load_at_{};
   std::size_t writing_ = 0;
+  bool failing_ = false;  // as last announced
   bool busy_ = false;
   bool closing_ = false;
 };

@@ -56,6 +56,7 @@ class DataListener {
   virtual void log(LogLevel level, std::string_view event, std::string text) = 0;
   // An activation or deactivation, while ClusterCommands::trace_entities_until asks for them.
   virtual void on_entity_event(const ClusterEvent& /*event*/) {}
+  virtual void on_remember_event(const ClusterEvent& /*event*/) {}
   // The answer to ClusterCommands::report_busy.
   virtual void on_busy(const BusyReport& /*report*/) {}
   // Whether the control loop has looked at the clock lately. If not, this process may have stood

@@ -80,12 +80,23 @@ class AsyncControl:
         names = [node] if node else [one["name"] for one in await self._admin.members()]
         return [await self._node_stats(name) for name in names]
 
-    async def subscribe(self, *, cluster: bool = True,
-                        entities: bool = False) -> AsyncEventSubscription:
-        """Reports membership changes and shard moves, entity starts and stops, or both."""
-        if not cluster and not entities:
+    async def flush_remembered(self, node: str | None = None) -> None:
+        """Waits until the node, or every member, has stored its changes to remembered ids.
+
+        Raises StoreUnavailable if a write fails; the node keeps trying.
+        """
+        for name in [node] if node else [one["name"] for one in await self._admin.members()]:
+            await self._admin.ask(name, "flush_remembered")
+
+    async def subscribe(self, *, cluster: bool = True, entities: bool = False,
+                        remember: bool = False) -> AsyncEventSubscription:
+        """Reports membership changes and shard moves, entity starts and stops, or both.
+
+        `remember` adds the failures and recoveries of each node's store of remembered ids.
+        """
+        if not cluster and not entities and not remember:
             raise InvalidArgument("no topic is selected; pass cluster=True or entities=True")
-        subscription = AsyncEventSubscription(self._admin, cluster, entities)
+        subscription = AsyncEventSubscription(self._admin, cluster, entities, remember)
         await subscription.next(0)  # sets the cursors
         return subscription
 
@@ -124,9 +135,13 @@ class Control:
     def stats(self, node: str | None = None) -> list[NodeStats]:
         return run_blocking(self._control.stats(node))
 
-    def subscribe(self, *, cluster: bool = True, entities: bool = False) -> EventSubscription:
-        return EventSubscription(
-            run_blocking(self._control.subscribe(cluster=cluster, entities=entities)))
+    def flush_remembered(self, node: str | None = None) -> None:
+        run_blocking(self._control.flush_remembered(node))
+
+    def subscribe(self, *, cluster: bool = True, entities: bool = False,
+                  remember: bool = False) -> EventSubscription:
+        return EventSubscription(run_blocking(
+            self._control.subscribe(cluster=cluster, entities=entities, remember=remember)))
 
 
 def _checked(type_name: str) -> str:

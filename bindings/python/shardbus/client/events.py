@@ -16,12 +16,14 @@ POLL_SECONDS = 0.05
 class AsyncEventSubscription:
     """Allows one call at a time. An error or a cancellation loses no events."""
 
-    def __init__(self, admin: Admin, cluster: bool, entities: bool) -> None:
+    def __init__(self, admin: Admin, cluster: bool, entities: bool, remember: bool = False) -> None:
         self._admin = admin
         self._cluster = cluster
-        self._entities = entities
-        # By node for entity events, under "" for cluster events.
-        self._cursors: dict[str, dict[str, int]] = {}
+        self._member_topics = ["entities"] if entities else []
+        if remember:
+            self._member_topics.append("remember")
+        # By node and topic; cluster events come from "", the connected node.
+        self._cursors: dict[tuple[str, str], dict[str, int]] = {}
 
     async def next(self, timeout: float | None = None) -> ClusterEvents:
         """Waits for events. Returns none if there were none within `timeout`."""
@@ -35,14 +37,16 @@ class AsyncEventSubscription:
             await self._admin.sleep(min(POLL_SECONDS, left))
 
     async def _poll(self) -> ClusterEvents:
-        reachable = {"": True} if self._cluster else {}
-        if self._entities:
-            reachable.update({one["name"]: one["reachable"] for one in await self._admin.members()})
-        cursors = {node: self._cursors.get(node, {}) for node in reachable}
+        reachable = {("", "cluster"): True} if self._cluster else {}
+        if self._member_topics:
+            for one in await self._admin.members():
+                for topic in self._member_topics:
+                    reachable[one["name"], topic] = one["reachable"]
+        cursors = {source: self._cursors.get(source, {}) for source in reachable}
         missed = cursors.keys() != self._cursors.keys()
         events: list[ClusterEvent] = []
-        for node in filter(reachable.get, reachable):
-            query = {"topic": "entities" if node else "cluster", **cursors[node]}
+        for node, topic in filter(reachable.get, reachable):
+            query = {"topic": topic, **cursors[node, topic]}
             try:
                 reply = await self._admin.ask(node, "events", query)
             except ShardbusError:
@@ -50,8 +54,8 @@ class AsyncEventSubscription:
                     continue  # one failing member must not hide the events of the others
                 raise
             events += map(_event, reply["events"])
-            missed = missed or reply["missed"] or not cursors[node]
-            cursors[node] = {"stream": reply["stream"], "after": reply["next"]}
+            missed = missed or reply["missed"] or not cursors[node, topic]
+            cursors[node, topic] = {"stream": reply["stream"], "after": reply["next"]}
         self._cursors = cursors
         return ClusterEvents(events, missed)
 
