@@ -61,6 +61,7 @@ target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load sha
 
 # Hot keys: `spread`, `keys` and `bench hotkey`.
 shardbus_tool_library(shardbus_hot_keys ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp
+                      ctl/keys/key_column.cpp
                       ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp)
 target_sources(shardbusctl PRIVATE ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_hot_keys)

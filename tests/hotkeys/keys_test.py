@@ -99,3 +99,28 @@ def test_a_real_cluster_agrees(sample, cluster, strategy):
     moved = {number for number, owner in enumerate(owners()) if owner != before[number]}
     assert report["moved"]["shards"] == len(moved)
     assert report["moved"]["traffic"] == sum(shard[key] in moved for key in keys)
+
+
+def export(separator):
+    rows = [("time", "Show ID", "note"), *((str(n), f'"{key}"', '"a,;""b""\nc"')
+                                           for n, key in enumerate(KEYS))]
+    return "".join(separator.join(row) + "\r\n" for row in rows)
+
+
+@pytest.mark.parametrize("content", [
+    export(","), export(", "), export("\t").encode("utf-16"), "show_id\n" + TEXT,
+    "sep=;\nSales;;\n\n" + export(";") + ";;\ntime;Show ID;note\n"], ids=range(5))
+def test_a_column_of_an_export_gives_the_same(sample, content):
+    assert ctl_json("keys", sample(content), "--column=show_id") == ctl_json("keys", sample(TEXT))
+
+
+@pytest.mark.parametrize("content, column, complaint", [
+    ("n,show,seat\n1,rock,a\n2,rock,b\n", "", "several columns"), ("id\n" + TEXT, "", "header"),
+    ("show\n" + "s1\n" * 10, "", "header"), ("a,b\n1,2\n", "c", "which is: a,b"),
+    ("a,b\n1,5,2\n", "b", "line 2 has 3 cells"), ("a,b\n1\n", "b", "line 2 has 1 cells"),
+    ('a,b\n1,"2\n3,4\n', "a", "line 2 opens"), ('a,b\n1,"2\n3,"4\n', "a", "closing quote"),
+    ("a,A\n1,2\n", "a", "rename")], ids=range(9))
+def test_a_doubtful_table_is_refused(sample, content, column, complaint):
+    done = ctl("keys", sample(content), *(["--column", column] if column else []))
+    assert (done.returncode, done.stdout) == (2, "") and complaint in done.stderr
+    assert ctl_json("keys", sample(content), "--exact")["traffic"] == content.count("\n")

@@ -30,6 +30,7 @@ struct KeysArguments {
   std::uint32_t nodes = 3;
   std::vector<std::string> names;
   std::string added;
+  std::string column;
   bool exact = false;
 };
 
@@ -40,7 +41,7 @@ KeySample load_sample(const KeysArguments& given) {
       piped ? nullptr : std::fopen(given.file.c_str(), "rb"), close);
   try {
     if (!piped && file == nullptr) throw KeyInputError(std::strerror(errno));
-    return read_key_sample(piped ? stdin : file.get(), given.shards, given.exact);
+    return read_key_sample(piped ? stdin : file.get(), given.shards, given.exact, given.column);
   } catch (const KeyInputError& error) {
     fail(Exit::usage, (piped ? "stdin" : given.file) + ": " + error.what());
   }
@@ -212,6 +213,8 @@ void add_keys(CLI::App& app, const Globals& globals) {
       app, "keys", "How a sample of keys spreads over shards and nodes; needs no cluster.");
   command.add_option("FILE", given->file, "One key per line, repeated as its traffic; -: stdin.")
       ->required();
+  command.add_option("--column", given->column, "FILE is CSV or TSV; the header of the keys.")
+      ->type_name("NAME");
   command.add_option("--shards", given->shards, "Shard count of the type.")
       ->check(CLI::Range(1U, 65536U))
       ->capture_default_str();
@@ -226,7 +229,7 @@ void add_keys(CLI::App& app, const Globals& globals) {
   command.add_option("--type", given->type, "Entity type; ring and rendezvous hash its name.")
       ->capture_default_str();
   command.add_flag("--exact", given->exact)
-      ->description("Keep blanks around keys, and do not warn of odd lines.");
+      ->description("Keep blanks around keys, and accept odd lines as keys.");
   command.callback([&globals, given] { run_keys(globals, *given); });
 }
 

@@ -11,7 +11,7 @@ namespace {
 using namespace std::string_view_literals;
 
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;  // a multiple of every code unit
-constexpr std::size_t kLineBytesMax = 4096;
+constexpr std::size_t kLineBytesMax = std::size_t{1} << 20;
 
 struct Encoding {
   std::size_t unit = 1;  // bytes per code unit
@@ -50,7 +50,7 @@ class LineSplitter {
     if (byte == '\n' || byte == '\r') return end_line();
     if (byte == '\0') refuse("has a zero byte; give text with one key per line");
     if (line_.size() == kLineBytesMax)
-      refuse("has more than 4096 bytes; give one key per line, of at most 256 bytes");
+      refuse("has more than 1 MiB; give one key per line, of at most 256 bytes");
     line_ += byte;
   }
 

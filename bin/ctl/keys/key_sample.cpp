@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "ctl/keys/key_lines.hpp"
+#include "ctl/keys/key_column.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -64,11 +64,36 @@ bool is_utf8(std::string_view text) {
   return expected == 0;
 }
 
-std::string_view without_blanks(std::string_view line) {
-  const std::size_t first = line.find_first_not_of(" \t");
-  if (first == std::string_view::npos) return {};
-  return line.substr(first, line.find_last_not_of(" \t") - first + 1);
-}
+// Whether the first key is the name of a column: it never comes again, and it is either a usual
+// name, or the only one of many without a digit.
+class HeaderDoubt {
+ public:
+  void add(std::string_view key) {
+    if (keys_++ == 0) first_ = key;
+    repeats_ += key == first_ ? 1U : 0U;
+    numbered_ += has_digit(key) ? 1U : 0U;
+  }
+
+  void check() const {
+    if (keys_ < 2 || repeats_ > 1 || has_digit(first_)) return;
+    std::string name = "_" + plain_name(first_);
+    std::erase(name, '"');
+    const bool usual = name.ends_with("_id") || name.ends_with("_key") || name == "_name" ||
+                       first_.ends_with("Id");
+    if (!usual && (keys_ < 10 || numbered_ + 1 < keys_)) return;
+    throw KeyInputError(
+        "the first line, '" + first_ +
+        "', looks like a header; name it with --column, or use --exact if it is a key");
+  }
+
+ private:
+  static bool has_digit(std::string_view key) {
+    return std::ranges::any_of(key, [](char c) { return c >= '0' && c <= '9'; });
+  }
+
+  std::string first_;
+  std::uint64_t keys_ = 0, repeats_ = 0, numbered_ = 0;
+};
 
 // Lines of one kind that the user should know of.
 struct Oddity {
@@ -82,26 +107,40 @@ struct Oddity {
 
 }  // namespace
 
-KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact) {
+KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact,
+                          const std::string& column) {
   KeySample sample;
   sample.keys.resize(shard_count);
   sample.traffic.resize(shard_count);
   KeyCounts counts;
   Oddity padded{"blanks around the key were dropped; --exact keeps them"};
-  Oddity columns{"a comma, semicolon or tab counts as part of the key; cut a table to one column"};
+  Oddity columns{"a comma, semicolon or tab counts as part of the key; for a table, use --column"};
   Oddity quoted{"quotes around the key count as part of it"};
   Oddity foreign{"not UTF-8, so hashed as it is; convert the file if your ids are UTF-8"};
+  Oddity keyless{"the row has no key, and was left out"};
+  KeyColumn table(column);
+  HeaderDoubt header;
+  std::uint64_t lines = 0;
   read_lines(file, [&](std::string_view line, std::uint64_t number) {
+    if (!column.empty()) {
+      const auto cell = table.add(line, number);
+      if (!cell) return;
+      line = *cell;
+    }
     const std::string_view key = exact ? line : without_blanks(line);
+    keyless.note(key.empty() && !column.empty(), number);
     if (key.empty()) return;
+    ++lines;
     if (key.size() > kKeyBytesMax) {
       throw KeyInputError("line " + std::to_string(number) + " has " + std::to_string(key.size()) +
-                          " bytes, and an id at most 256; give one key per line");
+                          " bytes, and an id at most 256; give one key per line, or use --column");
     }
     if (!exact) {
       padded.note(key.size() != line.size(), number);
+      if (column.empty()) header.add(key);
       columns.note(
-          std::ranges::any_of(key, [](char c) { return c == ',' || c == ';' || c == '\t'; }),
+          table.width() < 2 &&
+              std::ranges::any_of(key, [](char c) { return c == ',' || c == ';' || c == '\t'; }),
           number);
       quoted.note(key.size() > 1 && key.front() == '"' && key.back() == '"', number);
       foreign.note(!is_utf8(key), number);
@@ -114,8 +153,15 @@ KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact
     sample.hottest = key;
     sample.hottest_lines = count;
   });
+  if (!column.empty()) table.finish();
+  if (2 * columns.lines > lines) {
+    throw KeyInputError("line " + std::to_string(columns.first) +
+                        " and most others have several columns; name the keys' header with "
+                        "--column, or use --exact if each line is one key");
+  }
+  header.check();
   if (sample.hottest_lines == 0) throw KeyInputError("it has no keys; give one key per line");
-  for (const Oddity& one : {padded, columns, quoted, foreign}) {
+  for (const Oddity& one : {padded, columns, quoted, foreign, keyless}) {
     if (one.lines == 0) continue;
     const std::string more =
         one.lines == 1 ? "" : " and " + std::to_string(one.lines - 1) + " more";
