@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <shardbus/node.hpp>
 #include <shardbus/version.hpp>
 #include <string>
 #include <vector>
@@ -41,11 +42,17 @@ Exit refuse(const Config& config) {
 Exit check_resources(const Config& config) {
   constexpr std::string_view kFile = "file://";
   for (const std::string& seed : config.options.node.seeds) {
+    if (!seed.starts_with(kFile)) continue;
+    const std::string path = seed.substr(kFile.size());
     // It may come later: a node that waits for it goes on trying.
-    const bool absent = seed.starts_with(kFile) && ::access(seed.c_str() + kFile.size(), R_OK) != 0;
-    if (absent)
+    if (::access(path.c_str(), R_OK) != 0) {
       std::fprintf(stderr, "shardbusd: warning: seeds: %s cannot be read: %s\n", seed.c_str(),
                    std::strerror(errno));
+      continue;
+    }
+    const auto skipped = shardbus::check_seed_file(path);
+    if (!skipped) return fail(Exit::usage, "seeds: " + skipped.error().text());
+    if (!skipped->empty()) fail(Exit::ok, "warning: seeds: " + *skipped);
   }
   for (const std::string& warning : config.warnings)
     std::fprintf(stderr, "shardbusd: warning: %s\n", warning.c_str());

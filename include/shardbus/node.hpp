@@ -97,4 +97,9 @@ class SHARDBUS_EXPORT Node {
   std::shared_ptr<Impl> impl_;
 };
 
+// Reads the file of a `file://` seed as a node would; blocks. Gives what is wrong with the entries
+// that a node would skip, or "". Errors: bad_address if the file or all of its entries are
+// unusable.
+SHARDBUS_EXPORT Result<std::string> check_seed_file(const std::string& path);
+
 }  // namespace shardbus

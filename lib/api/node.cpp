@@ -6,6 +6,7 @@
 
 #include "api/inside.hpp"
 #include "runtime/node/node_core.hpp"
+#include "transport/seeds.hpp"
 
 namespace shardbus {
 
@@ -81,6 +82,12 @@ void Node::leave_async(milliseconds deadline, UniqueFunction<void(Status)> done)
 }
 void Node::stop() {
   impl_->core->stop();
+}
+
+Result<std::string> check_seed_file(const std::string& path) {
+  const transport::SeedFile file = transport::read_seed_file(path);
+  if (file.entries.empty() && !file.trouble.empty()) return Status(Errc::bad_address, file.trouble);
+  return file.trouble;
 }
 
 }  // namespace shardbus

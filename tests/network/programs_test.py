@@ -27,6 +27,16 @@ def test_flags_variables_and_the_file_mean_the_same(dns, tmp_path):
         assert {key: json.loads(done.stdout)[key]["value"] for key in MEANT} == MEANT
 
 
+@pytest.mark.parametrize("content, code, said", [
+    ("127.0.0.1:1\n".encode("utf-16"), 2, "save it as UTF-8"), (b"a:b\n", 2, "seeds:1"),
+    (b"127.0.0.1:1\n\x1b:b\n", 0, "seeds:2"), (b"127.0.0.1:1\r\n", 0, ""), (b"# none\n", 0, "")])
+def test_a_seed_file_is_checked(tmp_path, content, code, said):
+    (tmp_path / "seeds").write_bytes(content)
+    done = run_daemon("--check-config", "--seeds", f"file://{tmp_path}/seeds")
+    assert done.returncode == code and said in done.stderr and "\x1b" not in done.stderr
+    assert bool(done.stderr) == bool(said)
+
+
 def test_a_utf16_file_is_named_as_such(tmp_path):
     file = tmp_path / "node.toml"
     file.write_text('name = "a"\n', encoding="utf-16")

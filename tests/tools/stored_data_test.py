@@ -77,11 +77,21 @@ def test_state_and_pages_of_events(bus, read, node):
     assert (types["counter"]["entities"], types["counter"]["events"]) == (1, 6)
 
 
-def test_reads_and_echo_store_nothing(bus, read):
+def test_reads_and_echo_store_nothing(bus, read, node):
     for kind, method in [("counter", "get"), ("kv", "get"), ("kv", "delete"), ("echo", "say")]:
         bus.entity(kind, "absent").ask(method)
-        state = read("state", kind, "absent")
+        words = ("state", kind, "absent")
+        state = ctl_json(*words, node=node) if kind == "echo" else read(*words)
         assert (state["stored"], state["revision"]) == (False, 0)
+
+
+def test_a_mistyped_type_is_an_error(bus, node, url):
+    bus.entity("counter", "absent").ask("get")
+    for command in ("state", "events"):
+        for source in (("--node", node), ("--store", url, "--cluster=orders")):
+            done = ctl(command, "conuter", "c", *source)
+            assert (done.returncode, done.stdout) == (1, "")
+            assert "no type 'conuter'" in done.stderr and "'counter'?" in done.stderr
 
 
 def test_binary_ids_and_control_characters(bus, read, node):

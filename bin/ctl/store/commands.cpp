@@ -90,9 +90,11 @@ void show_store_status(const Globals& globals, const StoreSource& source) {
 
 void show_state(const Globals& globals, const StoreArguments& given) {
   Json entity = entity_key(given);
-  entity.update(StoreReader(globals, given.source).query("store_state", entity));
+  StoreReader reader(globals, given.source);
+  entity.update(reader.query("store_state", entity));
   const bool stored = entity["has_state"] == true || !entity["events"].empty() ||
                       !entity["outbox"].empty() || !entity["reminders"].empty();
+  if (!stored && entity["revision"] == 0) reader.require_type(given.type);
   entity["stored"] = stored;
   print(globals, entity, &render_stored_entity);
   if (!stored) hint_at_cluster(globals, given.source);
@@ -118,6 +120,7 @@ void show_pages(const Globals& globals, const StoreArguments& given, const std::
     query["after"] = page.back().at(cursor);
     for (Json& record : page) records.push_back(std::move(record));
   }
+  if (records.empty() && query.contains("type")) reader.require_type(given.type);
   print(globals, result, [&](const Json&) { return render_stored_records(records); });
   if (records.empty()) hint_at_cluster(globals, given.source);
   if (!result["next"].is_null() && !globals.json)

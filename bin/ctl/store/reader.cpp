@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "common/nearest.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/store/await.hpp"
 
@@ -75,6 +76,25 @@ Json StoreReader::query(std::string_view method, const Json& arguments) {
   if (result.error().code() != shardbus::Errc::no_such_method) fail(result.error());
   fail({shardbus::Errc::no_such_method,
         "this node's version has no stores; ask another, or use --store"});
+}
+
+void StoreReader::require_type(const std::string& type) {
+  // These come first, because `store_types` counts every row.
+  if (store_ && std::ranges::count(store_->describe().types, type) > 0) return;
+  if (session_ && !session_->ask_node("", "owners", {{"type", id_json(type)}}).at("types").empty())
+    return;
+  std::vector<std::string> names;
+  for (const Json& one : query("store_types", nullptr)) {
+    if (one.at("type") == id_json(type)) return;
+    if (one.at("type").is_string()) names.push_back(one.at("type").get<std::string>());
+  }
+  if (names.empty() && store_) return;  // The cluster's name is the likelier mistake.
+  const std::string meant = shardbus_tools::nearest(type, names);
+  const shardbus::Status error(shardbus::Errc::no_such_type,
+                               "the store has no type '" + type + "'");
+  throw Failure{
+      Exit::failed, error.message(), error,
+      meant.empty() ? "`store status` lists the stored types" : "did you mean '" + meant + "'?"};
 }
 
 shardbus::Result<Json> StoreReader::try_query(std::string_view method, const Json& arguments) {

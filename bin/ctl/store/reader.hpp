@@ -32,6 +32,8 @@ class StoreReader {
   shardbus::Result<Json> try_query(std::string_view method, const Json& arguments);
 
   shardbus::Result<std::string> try_bytes(std::string_view method, const Json& arguments);
+  // Ends the command if the store has other types but not this one, and no node hosts it.
+  void require_type(const std::string& type);
 
  private:
   shardbus::Result<std::string> through_node(std::string_view method, std::string_view payload);
