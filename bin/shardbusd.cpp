@@ -52,7 +52,8 @@ Exit check_resources(const Config& config) {
     }
     const auto skipped = shardbus::check_seed_file(path);
     if (!skipped) return fail(Exit::usage, "seeds: " + skipped.error().text());
-    if (!skipped->empty()) fail(Exit::ok, "warning: seeds: " + *skipped);
+    if (!skipped->empty())
+      std::fprintf(stderr, "shardbusd: warning: seeds: %s\n", skipped->c_str());
   }
   for (const std::string& warning : config.warnings)
     std::fprintf(stderr, "shardbusd: warning: %s\n", warning.c_str());

@@ -8,7 +8,7 @@ import time
 import pytest
 import shardbus
 from counter_load import ONE, Writers, ask_all, summary
-from daemons import PATIENCE, ctl, ctl_json, read_line
+from daemons import PATIENCE, SLOWER, ctl, ctl_json, read_line
 from load import Load
 from postgres import program
 from several import sql, stored_states
@@ -16,6 +16,7 @@ from stored import BUILTIN_SHARDS
 from waiting import wait_until
 
 full = pytest.mark.full
+LONG = 4 * PATIENCE * SLOWER  # after a slow count, the node rests for 20 times as long
 
 
 def piloted(start, size, mode, entities):
@@ -35,7 +36,7 @@ def moved_shards(node):
             if one["why"].startswith("database_")]
 
 
-def await_event(cluster, event, patience=3 * PATIENCE):
+def await_event(cluster, event, patience=LONG):
     wait_until(lambda: any(node.logged(f"autopilot.database_{event}") for node in cluster), event,
                patience)
 
@@ -59,7 +60,7 @@ def test_advice_has_figures_respects_tags_and_moves_nothing(start, several):
     assert move["shards"] in ctl("plan", node=cluster[1].address).stdout
     several.store("set", "first", "--tag", "region=eu")
     several.store("confine", "counter", "--tag", "region=eu")
-    wait_until(lambda: not plan(cluster[1])["moves"], "the advice ends", 3 * PATIENCE)
+    wait_until(lambda: not plan(cluster[1])["moves"], "the advice ends", LONG)
     assert several.store("databases")["moves"] == []
 
 
@@ -68,19 +69,19 @@ def test_advice_has_figures_respects_tags_and_moves_nothing(start, several):
 def test_an_interrupted_move_is_resumed(start, several, how):
     cluster, names = piloted(start, 3 if how == "SIGKILL" else 2, "act", 1200)
     first, other = cluster[1], cluster[2]
-    ctl_json("rebalance", "suspend", node=first.address)
+    ctl_json("rebalance", "--suspend", node=first.address)
     several.add()
     with stalled_copy(several.second):
-        ctl_json("rebalance", "resume", node=first.address)
+        ctl_json("rebalance", "--resume", node=first.address)
         await_event(cluster, "advice")
         wait_until(lambda: sql(several.second, "SELECT 1 FROM pg_locks WHERE NOT granted"),
                    "the copy waits")
         assert "autopilot" in several.refusal("move", "counter", "--rollback")
         assert not other.logged("autopilot.database_advice")
         if how == "suspend":
-            ctl_json("rebalance", "suspend", node=first.address)
+            ctl_json("rebalance", "--suspend", node=first.address)
             several.store("set", "second", "--tag", "tier=ssd")
-            ctl_json("rebalance", "resume", node=first.address)
+            ctl_json("rebalance", "--resume", node=first.address)
         else:
             first.send(signal.Signals[how])
             assert first.wait_ended() == (0 if how == "SIGTERM" else -signal.SIGKILL)
@@ -98,7 +99,7 @@ def test_an_interrupted_move_is_resumed(start, several, how):
 def test_one_of_two_databases_holds_80_percent_of_100_000_entities(start, several):
     cluster, names = piloted(start, 2, "act", 100_000)
     node, writers = cluster[1], Writers(names)
-    ctl_json("rebalance", "suspend", node=node.address)
+    ctl_json("rebalance", "--suspend", node=node.address)
     several.add()
     several.store("move", "counter", "--to", "second", "--shards", "0-50")
     several.store("move", "counter", "--drop-source")
@@ -106,7 +107,7 @@ def test_one_of_two_databases_holds_80_percent_of_100_000_entities(start, severa
     assert before[0] == pytest.approx(80_000, rel=0.01)
     with Load(cluster, writers.add, senders=8, rest=0.02) as load:
         began = time.monotonic()
-        ctl_json("rebalance", "resume", node=node.address)
+        ctl_json("rebalance", "--resume", node=node.address)
         await_event(cluster, "moved", 600)
         took = time.monotonic() - began
         wait_until(lambda: moved_shards(node), "the history has the move")

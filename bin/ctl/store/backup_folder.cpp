@@ -39,9 +39,12 @@ OpenFile lock_backup_folder(const std::filesystem::path& folder) {
 }
 
 CatalogueEntry catalogue_entry(const std::string& file, const shardbus::BackupInfo& info) {
+  const auto text = [](const std::string& bytes) {
+    return id_json(bytes).is_string() ? bytes : shell_word(bytes);
+  };
   CatalogueEntry entry{file,
-                       printable(info.cluster),
-                       printable(info.databases.at(0)),
+                       text(info.cluster),
+                       text(info.databases.at(0)),
                        static_cast<std::uint64_t>(info.time_ms),
                        backup_clock_ms(),
                        info.bytes,

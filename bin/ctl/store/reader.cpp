@@ -92,9 +92,9 @@ void StoreReader::require_type(const std::string& type) {
   const std::string meant = shardbus_tools::nearest(type, names);
   const shardbus::Status error(shardbus::Errc::no_such_type,
                                "the store has no type '" + type + "'");
-  throw Failure{
-      Exit::failed, error.message(), error,
-      meant.empty() ? "`store status` lists the stored types" : "did you mean '" + meant + "'?"};
+  throw Failure{Exit::failed, error.message(), error,
+                meant.empty() ? "`store status` lists the stored types"
+                              : "did you mean '" + printable(meant) + "'?"};
 }
 
 shardbus::Result<Json> StoreReader::try_query(std::string_view method, const Json& arguments) {
