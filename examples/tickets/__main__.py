@@ -26,6 +26,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("rows", type=row, nargs="+", metavar="ROW:SEATS:PRICE")
     command.add_argument("--hold-seconds", type=float, default=600)
     commands.add_parser("shows", help="list the shows")
+    commands.add_parser("report", help="print the sales, and the orders that need review")
     commands.add_parser("seats", help="list the seats of a show").add_argument("show")
     command = commands.add_parser("choose", help="hold seats of a show in a cart")
     command.add_argument("cart")
@@ -33,7 +34,8 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("seats", nargs="+")
     command = commands.add_parser("checkout", help="pay for a cart and wait for the result")
     command.add_argument("cart")
-    command.add_argument("--card", default="visa", help='the card "declined" is declined')
+    command.add_argument("--card", default="visa",
+                         help='"declined" is declined, and "transfer" pays through the webhook')
     commands.add_parser("order", help="print the order of a cart").add_argument("cart")
     commands.add_parser("issue", help="print its tickets (release 2)").add_argument("cart")
     return parser.parse_args()
@@ -50,19 +52,25 @@ def print_order(order: OrderState) -> int:
     return 0 if order.status is Status.CONFIRMED else 1
 
 
+def print_report(office: BoxOffice) -> None:
+    for show, sales in office.shows():
+        print(show, f"{sales.sold} of {sales.seats} sold for", sales.revenue_cents * values.CENT)
+    for order in office.orders(Status.NEEDS_REVIEW):
+        print("order", order.id, "needs review")
+
+
 def run(office: BoxOffice, options: argparse.Namespace) -> int:
     if options.command == "open":
         prices = {seat: price for seats in options.rows for seat, price in seats.items()}
         office.open_show(options.show, options.starts, prices, options.hold_seconds)
     elif options.command == "shows":
-        for name, starts in office.shows().items():
-            print(starts.isoformat(timespec="minutes"), name)
+        for show, sales in office.shows():
+            print(sales.starts.isoformat(timespec="minutes"), show)
+    elif options.command == "report":
+        print_report(office)
     elif options.command == "seats":
-        show = office.show(options.show)
-        taken = show.taken()
-        for seat, price in show.prices.items():
-            state = "sold" if seat in show.sold else "held" if seat in taken else "free"
-            print(seat, price, state)
+        for seat in office.seats(options.show):
+            print(seat.name, seat.price, seat.status)
     elif options.command == "choose":
         print_lines(office.choose(options.cart, options.show, options.seats).lines)
     elif options.command == "checkout":

@@ -15,7 +15,7 @@ class CartState:
     checked_out: bool = False
 
 
-@shardbus.host("cart", shards=32, persistence="state", idle_timeout=300)
+@shardbus.host("cart", shards=32, persistence="state", idle_timeout=300, validate=True)
 class Cart:
     state: CartState
 

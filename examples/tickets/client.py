@@ -1,6 +1,8 @@
-"""The shop as its front ends see it. Calls are retried through crashes, and may raise Rejected."""
+"""The shop as its front ends see it. Asks are retried through crashes, and may raise Rejected."""
 
 import time
+from collections.abc import Iterator
+from contextlib import suppress
 from datetime import datetime
 from decimal import Decimal
 from typing import TypeVar, cast
@@ -8,10 +10,9 @@ from typing import TypeVar, cast
 import shardbus
 
 from .cart import Cart, CartState
-from .catalog import CATALOG_ID, Catalog
-from .order import Order, OrderState
+from .order import Order, OrderState, Status
 from .order_v2 import OrderV2
-from .show import Show, ShowState
+from .show import Sales, Seat, Show, ShowState
 
 Hosted = TypeVar("Hosted")
 
@@ -25,8 +26,15 @@ class BoxOffice:
                   hold_seconds: float) -> None:
         self._entity(Show, show).call.open(starts, prices, hold_seconds)
 
-    def shows(self) -> dict[str, datetime]:
-        return self._entity(Catalog, CATALOG_ID).call.get()
+    def shows(self) -> Iterator[shardbus.Row]:
+        """Yields each show with its Sales, the earliest first."""
+        return self._bus.query(Show, order_by="starts", view_type=Sales, timeout=self._timeout)
+
+    def orders(self, status: Status) -> Iterator[shardbus.Row]:
+        return self._bus.query(Order, where={"status": status}, timeout=self._timeout)
+
+    def seats(self, show: str) -> list[Seat]:
+        return self._entity(Show, show).call.map()
 
     def show(self, show: str) -> ShowState:
         return self._entity(Show, show).call.get()
@@ -47,14 +55,13 @@ class BoxOffice:
 
     def wait_for_order(self, cart: str) -> OrderState:
         """Returns the finished order, or the unfinished one after the timeout."""
-        deadline, pause = time.monotonic() + self._timeout, 0.05
-        # An entity cannot push its changes to a client, so this polls.
-        while True:
-            time.sleep(pause)
-            order = self.order(cart)
-            if order.finished or time.monotonic() > deadline:
-                return order
-            pause = min(2 * pause, 0.5)
+        deadline = time.monotonic() + self._timeout
+        with self._entity(Order, cart).watch("get", reply_type=OrderState) as watch:
+            order: OrderState = watch.next(self._timeout)
+            with suppress(shardbus.Timeout):
+                while not order.finished:
+                    order = watch.next(deadline - time.monotonic())
+        return order
 
     def _entity(self, cls: type[Hosted], entity_id: str) -> shardbus.TypedEntity[Hosted]:
         return self._bus.entity(cls, entity_id).with_options(

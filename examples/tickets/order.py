@@ -16,6 +16,7 @@ from urllib.parse import quote
 import shardbus
 
 from . import payments, settings
+from .values import cents
 
 # Without an answer the card may have been charged, so the order keeps asking, for hours.
 UNTIL_ANSWERED = shardbus.Redelivery(settings.PAYMENT_ATTEMPTS, backoff=0.2, max_backoff=10)
@@ -27,6 +28,7 @@ Hosted = TypeVar("Hosted", bound=type)
 class Status(Enum):
     NOT_PLACED = "not placed"
     CHARGING = "charging"
+    AWAITING_TRANSFER = "awaiting transfer"
     BUYING = "buying"
     REFUNDING = "refunding"
     CONFIRMED = "confirmed"
@@ -61,7 +63,7 @@ class OrderState:
 
 def host_orders(version: int) -> Callable[[Hosted], Hosted]:
     return shardbus.host("order", shards=32, persistence="state", version=version,
-                         idle_timeout=300, slow_handler=None,
+                         idle_timeout=300, slow_handler=None, view=True, validate=True,
                          max_concurrency=64)  # on each broker, to protect the payment service
 
 
@@ -78,10 +80,14 @@ class Order:
 
     @shardbus.redelivery(UNTIL_ANSWERED)
     async def charge(self) -> None:
+        if self.state.charge:  # the webhook has overtaken a repeat of this step
+            return
         try:
-            self.state.charge = await self.ctx.blocking(
+            charge = await self.ctx.blocking(
                 payments.charge, self._key("charge"), self.ctx.id, self.state.card,
                 self.state.total)
+        except payments.Pending:
+            self.state.status = Status.AWAITING_TRANSFER
         except payments.Declined:
             self.state.status = Status.DECLINED
             self._release_seats()
@@ -90,10 +96,17 @@ class Order:
             log.error("order %s: an earlier payment had another amount", self.ctx.id)
             self.state.status = Status.NEEDS_REVIEW
         else:
-            self.state.status = Status.BUYING
-            for show, line in self.state.lines.items():
-                sale = {"order": self.ctx.id, "seats": line.seats}
-                self.ctx.entity("show", show).tell("sell", sale)
+            self._buy_seats(charge)
+
+    def paid(self, charge: int, amount: int) -> None:
+        """The payment service's webhook. The amount is in cents."""
+        if charge < 1 or amount != cents(self.state.total):
+            raise shardbus.Rejected("wrong_payment", f"it does not fit order {self.ctx.id}")
+        if charge == self.state.charge:  # a repeat whose Idempotency-Key is missing or has expired
+            return
+        if self.state.status not in (Status.CHARGING, Status.AWAITING_TRANSFER):
+            raise shardbus.Rejected("not_payable", f"the status is {self.state.status.value}")
+        self._buy_seats(charge)
 
     def settle(self, show: str, sold: bool) -> None:
         """Takes a show's answer to `sell`. The buyer gets all seats of the order, or none."""
@@ -122,6 +135,14 @@ class Order:
     @shardbus.read_only
     def get(self) -> OrderState:
         return self.state
+
+    def view(self) -> dict[str, object]:
+        return {"status": self.state.status, "total_cents": cents(self.state.total)}
+
+    def _buy_seats(self, charge: int) -> None:
+        self.state.status, self.state.charge = Status.BUYING, charge
+        for show, line in self.state.lines.items():
+            self.ctx.entity("show", show).tell("sell", {"order": self.ctx.id, "seats": line.seats})
 
     def _key(self, step: str) -> str:
         # Not `message_id`: if a failover loses the commit that sent a step, it gets a new one.

@@ -2,7 +2,7 @@
 
 POST /charges {"reference", "card", "amount"} and POST /refunds {"charge"} answer {"id"}. A request
 that repeats an Idempotency-Key gets the first answer, or status 409 if its amount differs. The card
-"declined" gets status 402.
+"declined" gets status 402. The card "transfer" gets 202, and its charge is reported to a webhook.
 """
 
 from __future__ import annotations
@@ -13,13 +13,17 @@ import random
 import sqlite3
 import threading
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from enum import Enum
 from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, NamedTuple
+from urllib.parse import quote
 
 from . import settings
+
+WEBHOOK_ATTEMPTS = 600  # one a second
 
 
 class Fault(Enum):
@@ -85,6 +89,26 @@ class PaymentService(ThreadingHTTPServer):
             return self.ledger.record(key, "refund", charge.reference, charge.amount)
         return None
 
+    def report(self, charge: Entry) -> None:
+        """Calls the webhook until it answers, and then once more, as real providers may."""
+        for _ in range(WEBHOOK_ATTEMPTS):
+            time.sleep(1)
+            with suppress(OSError, HTTPException):
+                if call_webhook(charge) in (HTTPStatus.OK, HTTPStatus.UNPROCESSABLE_ENTITY):
+                    call_webhook(charge)
+                    return
+
+
+def call_webhook(charge: Entry) -> int:
+    """Returns the HTTP status."""
+    headers = {"Content-Type": "application/json", "Idempotency-Key": f"charge-{charge.id}"}
+    if settings.WEBHOOK_TOKEN:
+        headers["Authorization"] = f"Bearer {settings.WEBHOOK_TOKEN}"
+    with closing(HTTPConnection(settings.GATEWAY, timeout=30)) as http:
+        http.request("POST", f"/v1/order/{quote(charge.reference, safe='')}/paid",
+                     json.dumps({"charge": charge.id, "amount": charge.amount}), headers)
+        return http.getresponse().status
+
 
 class Handler(BaseHTTPRequestHandler):
     server: PaymentService
@@ -107,6 +131,9 @@ class Handler(BaseHTTPRequestHandler):
         if request.get("amount", entry.amount) != entry.amount:
             return self._answer(HTTPStatus.CONFLICT)
         declined = entry.kind == "decline"
+        if request.get("card") == "transfer" and not declined:
+            threading.Thread(target=self.server.report, args=[entry], daemon=True).start()
+            return self._answer(HTTPStatus.ACCEPTED)
         return self._answer(HTTPStatus.PAYMENT_REQUIRED if declined else HTTPStatus.OK, id=entry.id)
 
     def _answer(self, status: HTTPStatus, **body: int) -> None:

@@ -7,10 +7,15 @@ from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 
 from . import settings
+from .values import cents
 
 
 class Declined(Exception):
     """The card was not charged."""
+
+
+class Pending(Exception):
+    """The service will report the payment to the webhook."""
 
 
 class Conflict(Exception):
@@ -23,8 +28,7 @@ class NoAnswer(Exception):
 
 def charge(key: str, order: str, card: str, amount: Decimal) -> int:
     """Returns the id of the charge."""
-    cents = int(amount * 100)
-    return _post("/charges", key, {"reference": order, "card": card, "amount": cents})
+    return _post("/charges", key, {"reference": order, "card": card, "amount": cents(amount)})
 
 
 def refund(key: str, charge_id: int) -> None:
@@ -43,6 +47,8 @@ def _post(path: str, key: str, request: dict[str, object]) -> int:
         raise NoAnswer(error) from error
     if response.status == HTTPStatus.PAYMENT_REQUIRED:
         raise Declined
+    if response.status == HTTPStatus.ACCEPTED:
+        raise Pending
     if response.status == HTTPStatus.CONFLICT:
         raise Conflict
     raise NoAnswer(f"HTTP status {response.status}")

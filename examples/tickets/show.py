@@ -9,7 +9,23 @@ from decimal import Decimal
 import shardbus
 from shardbus import Rejected
 
-from .catalog import CATALOG_ID
+from .values import cents
+
+
+@dataclass
+class Seat:
+    name: str
+    price: Decimal
+    status: str  # "free", "held" or "sold"
+
+
+@dataclass
+class Sales:
+    starts: datetime
+    seats: int
+    sold: int
+    sold_out: bool
+    revenue_cents: int  # a Decimal would be sorted as text
 
 
 @dataclass
@@ -27,6 +43,7 @@ class ShowState:
     prices: shardbus.Map[str, Decimal] = field(default_factory=shardbus.Map)  # by seat
     holds: dict[str, Hold] = field(default_factory=dict)  # by cart
     sold: shardbus.Map[str, str] = field(default_factory=shardbus.Map)  # the order, by seat
+    revenue: Decimal = Decimal(0)  # of those seats, so that the view need not add them up
 
     def taken(self, cart: str = "", among: list[str] | None = None) -> set[str]:
         """Returns the seats that are sold, or held for any other cart than this one."""
@@ -34,8 +51,11 @@ class ShowState:
         seats = self.prices if among is None else among
         return {seat for seat in seats if seat in self.sold or seat in held}
 
+    def price(self, seats: list[str]) -> Decimal:
+        return sum((self.prices[seat] for seat in seats), Decimal(0))
 
-@shardbus.host("show", shards=32, persistence="state", idle_timeout=300)
+
+@shardbus.host("show", shards=32, persistence="state", idle_timeout=300, view=True, validate=True)
 class Show:
     state: ShowState
 
@@ -48,7 +68,6 @@ class Show:
         if not prices or not hold_seconds > 0:
             raise Rejected("invalid_show", "a show needs seats and a positive hold time")
         self.state = ShowState(starts, hold_seconds, shardbus.Map(prices))
-        self.ctx.entity("catalog", CATALOG_ID).tell("add", {"show": self.ctx.id, "starts": starts})
 
     def hold(self, cart: str, seats: list[str]) -> Decimal:
         """Replaces the cart's hold and returns the price. It is safe to repeat."""
@@ -60,7 +79,7 @@ class Show:
         expires = datetime.now(timezone.utc) + timedelta(seconds=state.hold_seconds)
         state.holds[cart] = Hold(seats, expires)
         self.ctx.set_reminder(cart, state.hold_seconds, "expire", {"cart": cart, "due": expires})
-        return sum((state.prices[seat] for seat in seats), Decimal(0))
+        return state.price(seats)
 
     def expire(self, cart: str, due: datetime) -> None:
         # The reminder of an earlier hold may have been on its way when that hold was replaced.
@@ -73,6 +92,7 @@ class Show:
         available = not self.state.taken(order, seats)
         if available:
             self.state.sold.update(dict.fromkeys(seats, order))
+            self.state.revenue += self.state.price(seats)
         self._end_hold(order)
         self.ctx.entity("order", order).tell("settle", {"show": self.ctx.id, "sold": available})
 
@@ -81,8 +101,26 @@ class Show:
         self._end_hold(order)
         for seat in [seat for seat, owner in self.state.sold.items() if owner == order]:
             del self.state.sold[seat]
+            self.state.revenue -= self.state.prices[seat]
 
     @shardbus.read_only(coalesce=True)  # buyers who load the seat map together share one read
+    def map(self) -> list[Seat]:
+        """What buyers watch. Unlike the state, it names nobody's cart."""
+        state = self.get()
+        taken = state.taken()
+        return [Seat(seat, price,
+                     "sold" if seat in state.sold else "held" if seat in taken else "free")
+                for seat, price in state.prices.items()]
+
+    def view(self) -> Sales | None:
+        """The show's row in the list of shows and in the sales report."""
+        state = self.state
+        if state.starts is None:
+            return None
+        seats, sold = len(state.prices), len(state.sold)
+        return Sales(state.starts, seats, sold, sold == seats, cents(state.revenue))
+
+    @shardbus.read_only
     def get(self) -> ShowState:
         if not self.state.prices:
             raise Rejected("no_such_show", self.ctx.id)

@@ -1,4 +1,4 @@
-"""Reads prices and times from the command line."""
+"""Reads and converts prices and times."""
 
 from datetime import datetime, timezone
 from decimal import Decimal, InvalidOperation
@@ -14,6 +14,10 @@ def money(text: str) -> Decimal:
     except InvalidOperation:
         pass
     raise ValueError(f"{text!r} is not a price such as 49.50")
+
+
+def cents(amount: Decimal) -> int:
+    return int(amount / CENT)
 
 
 def time(text: str) -> datetime:

@@ -7,7 +7,6 @@ import shardbus
 
 from . import settings
 from .cart import Cart
-from .catalog import Catalog
 from .order import Order
 from .order_v2 import OrderV2, RolledBackOrder
 from .show import Show
@@ -20,5 +19,5 @@ if __name__ == "__main__":
     parser.add_argument("--release", choices=RELEASES, default="1", help="default: %(default)s")
     options = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    classes = [Cart, Catalog, RELEASES[options.release], Show]
+    classes = [Cart, RELEASES[options.release], Show]
     shardbus.Worker(options.addresses, classes).run(timeout=60, stop_timeout=30)

@@ -1,4 +1,4 @@
-"""Compares what the buyers were told, the entities, and the payment service's ledger."""
+"""Compares what the buyers were told, the entities, their views, and the payment ledger."""
 
 import collections
 
@@ -15,6 +15,7 @@ LEDGER_OF = {
 
 
 def audit(office, ledger, shows, visits):
+    """`shows` has the Watcher of each show."""
     for show in shows:
         wait_until(lambda show=show: not office.show(show).holds, f"the holds of {show} expire")
     orders = {visit.cart: office.order(visit.cart) for visit in visits}
@@ -22,7 +23,21 @@ def audit(office, ledger, shows, visits):
     check_ledger(ledger, orders)
     for visit in visits:
         check_order(visit, orders[visit.cart])
-    assert set(office.shows()) == set(shows)
+    check_views(office, shows, orders)
+    for watcher in shows.values():
+        watcher.check(orders)
+
+
+def check_views(office, shows, orders):
+    rows = list(office.shows())
+    assert sorted(row.id for row in rows) == sorted(shows)
+    for show, sales in rows:
+        sold = office.show(show).sold
+        assert (sales.sold, sales.sold_out) == (len(sold), len(sold) == len(PRICES)), show
+        assert sales.revenue_cents == 100 * sum(PRICES[seat] for seat in sold), show
+    for status in set(Status) - {Status.NOT_PLACED}:
+        assert {cart: view["total_cents"] for cart, view in office.orders(status)} == {
+            cart: 100 * order.total for cart, order in orders.items() if order.status is status}
 
 
 def check_seats(office, shows, orders):

@@ -15,6 +15,7 @@ from fleet import Fleet
 from tickets.client import BoxOffice
 from tickets.order import Status
 from waiting import wait_until
+from watcher import Watcher
 
 STARTS = datetime(2030, 5, 1, 20, tzinfo=timezone.utc)
 AT_ONCE = 6
@@ -30,7 +31,7 @@ class StrictOffice(BoxOffice):
 class Shop(Fleet):
     def __init__(self, store, provider, folder):
         super().__init__("--store", store, *PATIENT, folder=folder)
-        self.provider, self.shows, self.visits = provider, [], []
+        self.provider, self.shows, self.visits = provider, {}, []
         self._turns, self._numbers = itertools.count(), itertools.count()
 
     @property
@@ -44,7 +45,7 @@ class Shop(Fleet):
         worker = self.spawn(sys.executable, "-m", "tickets.worker", "--release", release,
                             node.address, env=env, ready=False, name=f"release-{release}")
         worker.wait_for_log("serving")
-        self.wait(types=("cart", "catalog", "order", "show"))
+        self.wait(types=("cart", "order", "show"))
         return worker
 
     def checkouts(self):
@@ -52,7 +53,7 @@ class Shop(Fleet):
         while True:
             show = f"show-{next(self._numbers)}"
             self.office.open_show(show, STARTS, buyers.PRICES, 3600)
-            self.shows.append(show)
+            self.shows[show] = Watcher(self.office, show)
             for seat in buyers.PRICES:
                 buyer = buyers.Buyer(self.office, f"{show}-{seat}", expected=Status.CONFIRMED)
                 assert buyer.choose(show, [seat]) and buyer.checkout()

@@ -24,9 +24,10 @@ from tickets.client import BoxOffice
 from tickets.order import Status
 from tickets.payment_service import Fault
 from waiting import wait_until
+from watcher import Watcher
 
 SEED = os.environ.get("TICKETS_SEED", "1")
-TYPES = ("cart", "catalog", "order", "show")
+TYPES = ("cart", "order", "show")
 VICTIMS = (("broker",), ("worker",), ("broker", "worker"))
 CROWD = 24  # buyers in a round
 AT_ONCE = 12
@@ -40,7 +41,7 @@ class Sale:
 
     def __init__(self, cluster, provider):
         self.cluster, self.provider = cluster, provider
-        self.shows, self.visits, self.buyers_at_kill = [], [], []
+        self.shows, self.visits, self.buyers_at_kill = {}, [], []
         cluster.start("a", "b", "c")
         for node in cluster:
             self.start_worker(node)
@@ -67,7 +68,7 @@ class Sale:
         shows = [f"matinee-{number}", f"evening-{number}"]
         for show in shows:
             self.offices[0].open_show(show, STARTS, buyers.PRICES, HOLD_SECONDS)
-        self.shows += shows
+            self.shows[show] = Watcher(self.offices[len(self.shows) % 3], show)
         offices = itertools.cycle(self.offices)
         with contextlib.ExitStack() as stack:
             pool = concurrent.futures.ThreadPoolExecutor(AT_ONCE + len(buyers.SCRIPTS))

@@ -6,7 +6,7 @@ import itertools
 import threading
 
 import pytest
-from audit import check_ledger, check_seats
+from audit import check_ledger, check_seats, check_views
 from buyers import OPEN_SEATS, PRICES
 from daemons import PATIENCE, SLOWER
 from postgres import Postgres
@@ -15,7 +15,6 @@ from replication import Standby
 from shardbus import Rejected, Worker
 from shop import STARTS, Shop
 from tickets.cart import Cart
-from tickets.catalog import Catalog
 from tickets.client import BoxOffice
 from tickets.order import Status
 from tickets.show import Show
@@ -90,8 +89,8 @@ def test_lost_commits_sell_no_seat_twice_and_charge_no_order_twice(tmp_path):
           Shop(both_hosts(primary, standby), provider, tmp_path) as shop):
         office = start(shop)
         # Nobody hosts orders yet, so the standby gets this `place` but none of its effects.
-        with Worker(shop.address, [Cart, Catalog, Show]):
-            shop.wait(types=("cart", "catalog", "show"))
+        with Worker(shop.address, [Cart, Show]):
+            shop.wait(types=("cart", "show"))
             for show in (GALA, *SHOWS):
                 office.open_show(show, STARTS, PRICES, 3600)
             office.choose("replayed", GALA, ["A1"])
@@ -122,6 +121,7 @@ def test_lost_commits_sell_no_seat_twice_and_charge_no_order_twice(tmp_path):
         shop.wait(types=("order", "show"))
         orders = {cart: office.order(cart) for cart in stored_orders(standby)}
         check_seats(office, (GALA, *SHOWS), orders)
+        check_views(office, (GALA, *SHOWS), orders)
         assert "forgotten" not in orders
         primary.start()
         lost = stored_orders(primary) - orders.keys()

@@ -35,8 +35,10 @@ def check_transcript(transcript, folder, **variables):
 
 
 def test_the_commands_for_sqlite(tmp_path):
-    address = free_address()
-    check_transcript(ON_SQLITE, tmp_path, SHARDBUS_LISTEN=address, SHARDBUS_NODE=address)
+    address, gateway = free_address(), f"127.0.0.1:{free_port()}"
+    check_transcript(ON_SQLITE.replace("127.0.0.1:8080", gateway), tmp_path,
+                     SHARDBUS_LISTEN=address, SHARDBUS_NODE=address, TICKETS_GATEWAY=gateway,
+                     WEB=f"{SOURCE}/examples/tickets/web")
 
 
 @pytest.mark.full

@@ -52,6 +52,11 @@ def test_eslint_and_tsc_find_nothing(name):
     assert not list(check_javascript.check(ROOT / "lib/http" / name))
 
 
+@pytest.mark.parametrize("name", [when_changed("tickets", "examples/tickets/web", *CONSOLE[1:])])
+def test_eslint_and_tsc_find_nothing_in_the_example(name):
+    assert not list(check_javascript.check(ROOT / "examples" / name / "web"))
+
+
 @pytest.mark.parametrize("name", [when_changed("bad.js", *CONSOLE)])
 def test_eslint_and_tsc_report_a_bad_source(name, tmp_path):
     shutil.copy(check_javascript.CONSOLE / "jsconfig.json", tmp_path)
