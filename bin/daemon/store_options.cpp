@@ -11,7 +11,7 @@ std::vector<Option> store_options() {
        .help = "Database of durable entities; empty: none.",
        .form = Form::store},
       {"store_connections", [](O& o) -> Field { return &o.node.store.connections; },
-       "Most connections of this node to PostgreSQL.", 2, 64},
+       "Most connections of this node to PostgreSQL; queries open one more.", 2, 64},
       {"store_timeout", [](O& o) -> Field { return &o.node.store.timeout; },
        "How long a store call may stall, and how long a commit is retried.", 100, 600'000},
       {"lease_time", [](O& o) -> Field { return &o.node.store.lease_time; },

@@ -116,8 +116,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: keys, mountPath: /etc/shardbus/keys, readOnly: true}
+            - {name: sorting, mountPath: /tmp}
       volumes:
         - name: keys
           secret:
             secretName: shardbus-keys
             defaultMode: 0440
+        - {name: sorting, emptyDir: {}}  # for large sorted queries
