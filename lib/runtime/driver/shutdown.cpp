@@ -22,6 +22,9 @@ Shutdown::Shutdown(Time now, Time deadline)
 bool Shutdown::step(Time now, DataPlane& plane, bool working) {
   switch (stage_) {
     case Stage::created:
+      // A watch would read again, and so take back each lease that the node releases.
+      plane.parts().watched.close();
+      plane.parts().watchers.close();
       plane.cluster().give_up_states();
       plane.front().say_goodbye();
       stage_ = Stage::draining;

@@ -156,6 +156,8 @@ bool FeedTable::is_there(const Waiter& waiter) {
 
 void FeedTable::answer(const Waiter& waiter, const ReplyView& reply) {
   if (!is_there(waiter)) return;
+  // The asks of this process end with the node. Their retries would only delay that.
+  if (closed_ && waiter.slot != 0 && waiter.name.first == context_.self().value) return;
   if (waiter.slot != 0) return asks_.answer(NodeKey{waiter.name.first}, waiter.slot, reply);
   FrontSession& session = *sessions_.find(waiter.name.first);
   (void)sessions_.begin(session);
