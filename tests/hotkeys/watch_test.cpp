@@ -56,6 +56,14 @@ TEST_P(Watching, ATimeoutLosesNoValue) {
   EXPECT_EQ(watch.next(30s).value(), 1);
 }
 
+TEST_P(Watching, AStateThatPassivationDiscardsIsNotShownAnyMore) {
+  add();
+  Watch<int> watch = gauge.watch<int>("get");
+  EXPECT_EQ(watch.next().value(), 1);
+  EXPECT_TRUE(gauge.passivate(30s).value());
+  EXPECT_EQ(watch.next(30s).value(), 0);
+}
+
 TEST_P(Watching, AWriteIsRefusedAndDoesNotRun) {
   add();
   EXPECT_THAT(gauge.watch<int>("add", 5).next().error().text(),
@@ -88,6 +96,7 @@ TEST_P(Watching, ACacheFollowsWritesThatBypassIt) {
     }
   }
   EXPECT_EQ(cache.stats().asks, 1U);
+  EXPECT_EQ(cache.wrap(gauge, {"add"}).ask<int>("add", 1).error().code(), Errc::invalid_argument);
 }
 
 INSTANTIATE_TEST_SUITE_P(Threads, Watching, testing::Values(0U, 2U));

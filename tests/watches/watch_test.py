@@ -47,6 +47,12 @@ def poll(number, entity, cursor=None, type_name="counter", method="get"):
     return ask(number, entity, "next", pack(type_name, method, b"", cursor), "$watch")
 
 
+def settle(meter, label):
+    """Waits for the reads of watchers that had to join again, as after a stall of this process."""
+    with meter.watch("get", label) as last:
+        last.next(timeout=PATIENCE)
+
+
 def test_watchers_share_one_execution_and_hold_no_credit(node):
     meter = node.client.entity("meter", "shared")
     with contextlib.ExitStack() as stack:
@@ -57,6 +63,7 @@ def test_watchers_share_one_execution_and_hold_no_credit(node):
                 with pytest.raises(shardbus.Timeout):
                     watch.next(timeout=0.001)
             wait_until(lambda: node.counter("watchers") == 200, "all wait")
+            settle(meter, "shared")
             before = READS["shared"]
             meter.ask("add", 1)
             assert {watch.next(timeout=PATIENCE) for watch in watches} == {total}
@@ -71,6 +78,7 @@ def test_a_watch_survives_passivation_and_shows_no_rolled_back_value(node):
         with pytest.raises(shardbus.Timeout):
             watch.next(timeout=0.01)
         wait_until(lambda: node.counter("watchers") == 1, "it waits")
+        settle(meter, "idle")
         assert (meter.passivate(), meter.passivate()) == (True, False)
         with pytest.raises(shardbus.Rejected):
             meter.ask("add", -1)
@@ -108,6 +116,13 @@ def test_a_withdrawn_ask_is_answered(node):
         assert peer.receive(REPLY, ERROR)[2:4] == [2, 45]
 
 
+def test_watches_leave_half_of_a_rate_to_other_calls():
+    with Cluster("--client-rate", "10") as cluster, RawPeer(cluster.add("a").address) as peer:
+        peer.send(b"".join(poll(number, "x") for number in range(20)) + ask(20))
+        answers = {answer[2]: answer[0] for answer in (peer.receive() for _ in range(21))}
+        assert (answers[0], answers[19], answers[20]) == (REPLY, ERROR, REPLY)
+
+
 def test_shardbusctl_follows_an_entity_whose_node_stops():
     with Cluster(*PATIENT) as cluster:
         a, b = cluster.form("a", "b")
@@ -141,3 +156,17 @@ def test_a_watch_needs_the_right_of_its_method_and_ends_without_it(tmp_path):
         bus.entity("counter", "x").ask("add", {"amount": 1})
         with pytest.raises(shardbus.NotAuthorised):
             watch.next(timeout=PATIENCE)
+
+
+def test_a_query_needs_the_right_for_every_type_that_it_names(tmp_path):
+    keys = Keys(tmp_path)
+    shop = keys.admit("shop", query=["counter"], call={"*": ["*"]})
+    allowed, other = (msgpack.packb({"type": name}) for name in ("counter", "kv"))
+    with (keys.daemon("--store", f"sqlite:{tmp_path}/db", "--builtin-persistence", "state") as node,
+          keys.peer(node.ready().address, shop) as peer):
+        listed = peer.call(1, entity="", type_name="$node", method="stored_ids", payload=allowed)
+        assert msgpack.unpackb(listed)["ids"] == []
+        for method in ("query", "stored_ids"):
+            for payload in (other, b"\x82" + allowed[1:] + other[1:], b"\x80", b"\x91\xa2kv"):
+                peer.send(ask(2, "", method, payload, "$node"))
+                assert peer.receive(REPLY, ERROR)[3] == shardbus.NotAuthorised.code

@@ -108,7 +108,10 @@ void SharedReads::join(const std::string& key, const Outgoing& message, Waiter w
   FlightPtr flight = first ? nullptr : found->second;
   if (first) {
     Outgoing own = message;
-    own.headers = waiter.headers;
+    // A method that cannot be watched would otherwise never be cached, without an error.
+    const std::string headers =
+        options_.watch ? wire::with_text_header(waiter.headers, "$read", {}) : waiter.headers;
+    own.headers = headers;
     own.stop = &kNeverStopped;
     own.from_entity = waiter.from_entity;
     // Within a millisecond, the first caller's deadline is the flight's, and needs no timer.

@@ -24,6 +24,11 @@ class RateLimit {
     tokens_ -= 1;
     return true;
   }
+  // The same, but leaves half of the bucket to more urgent messages.
+  bool take_spare(Time now) {
+    refill(now);
+    return tokens_ > rate_ / 2 && take(now);
+  }
   // For a message that cannot be refused without losing it.
   void charge(Time now) {
     refill(now);

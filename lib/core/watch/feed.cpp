@@ -11,9 +11,9 @@ void Feed::add(Waiter waiter) {
   WatchCursor& cursor = waiter.cursor;
   const bool known = cursor.node == head_.node && cursor.feed == head_.feed &&
                      cursor.awaits <= begun_ && (ended_ > 0 || cursor.awaits > 0);
-  if (!known) cursor = {head_.node, head_.feed, begun_ + 1, cursor.hash};
+  if (!known) cursor = {.hash = cursor.hash};
   Stage stage = cursor.confirmed() && cursor.hash == head_.hash ? up_to_date : due;
-  if (cursor.awaits > ended_) stage = known ? awaiting_read : joining;
+  if (!known || cursor.awaits > ended_) stage = known ? awaiting_read : joining;
   Name name = waiter.name;
   const bool added = waiters_[stage].emplace(std::move(name), std::move(waiter)).second;
   invariant(added, "a watcher waits once");
@@ -50,6 +50,8 @@ std::optional<Feed::Waiter> Feed::take_due(const Name& after, const Filter& has_
 }
 
 std::uint64_t Feed::begin_read() {
+  for (auto& [name, waiter] : waiters_[joining])
+    waiter.cursor = {head_.node, head_.feed, begun_ + 1, waiter.cursor.hash};
   waiters_[awaiting_read].merge(waiters_[joining]);
   return ++begun_;
 }

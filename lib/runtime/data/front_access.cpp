@@ -160,7 +160,10 @@ bool FrontAccess::within_limits(FrontSession& session, const wire::Message& mess
     return true;
   }
   const bool full = context_.memory_full;
-  if (!full && (session.rate == nullptr || session.rate->take(context_.now))) return true;
+  const auto within_rate = [&](access::RateLimit& rate) {
+    return message.type == wire::kWatch ? rate.take_spare(context_.now) : rate.take(context_.now);
+  };
+  if (!full && (session.rate == nullptr || within_rate(*session.rate))) return true;
   context_.count(full ? Count::memory_refusals : Count::rate_limited);
   const std::string why = full ? std::string(kMemoryFull)
                                : "the rate limit of " + std::to_string(session.rate->rate()) +

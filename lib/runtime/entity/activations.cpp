@@ -12,6 +12,13 @@ ClusterEvent entity_event(const char* kind, const EntityShard& shard, const Cell
       .kind = kind, .type = shard.kind.info->name, .id = std::string(cell.id()), .reason = reason};
 }
 
+// The next host may run other code, and an in-memory entity starts empty.
+WatchPort::Event watched_end(const EntityShard& shard, std::optional<StopReason> reason) {
+  using Event = WatchPort::Event;
+  if (!reason || reason == StopReason::moved) return Event::wrote;
+  return shard.kind.durable != nullptr ? Event::stopped : Event::wrote_while_stopping;
+}
+
 }  // namespace
 
 void Activations::configure(EntityKind& kind, Behaviour behaviour) {
@@ -73,11 +80,8 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   if (shard.mode == EntityShard::Mode::arriving) return;
   const bool stays = reason && *reason != StopReason::moved;
   const bool failed = reason == StopReason::failed;
-  if (shard.watched != nullptr) {
-    const bool lost_state = shard.kind.durable == nullptr && (failed || !reason);
-    shard.watched->on_event(shard, cell.id(),
-                            lost_state ? WatchPort::Event::wrote : WatchPort::Event::stopped);
-  }
+  if (shard.watched != nullptr)
+    shard.watched->on_event(shard, cell.id(), watched_end(shard, reason));
   note(shard, cell,
        stays && !failed ? RememberPort::Step::passivated : RememberPort::Step::interrupted);
   const bool rolled_back = failed && shard.kind.durable != nullptr && !cell.life.has_failed();

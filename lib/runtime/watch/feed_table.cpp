@@ -6,7 +6,8 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr Duration kSweep = milliseconds(200);
-// While a session has no room for a value.
+// While a session has no room for a value. A sweep visits every waiter, so many make it rarer.
+constexpr Duration kSweepPerWaiter = std::chrono::microseconds(2);
 constexpr Duration kSweepForRoom = milliseconds(10);
 // A feed outlives its last waiter, who is probably about to ask again.
 constexpr Duration kLinger = std::chrono::seconds(2);
@@ -39,7 +40,8 @@ void FeedTable::add(std::uint64_t shard, const wire::Message& ask, Waiter waiter
                 std::string(request->method),
                 std::string(request->payload.empty() ? "\xc0" : request->payload)};
   auto found = entries_.find(key);
-  if (waiters_ >= kWaitersMax || (found == entries_.end() && bytes_ + bytes_of(key) > kBytesMax))
+  if (waiters_ >= kWaitersMax ||
+      (found == entries_.end() && bytes_ + bytes_of(key) + wire::kWatchedBytesMax > kBytesMax))
     return answer(waiter, {Errc::overloaded, kTooManyWatches, {}});
   if (found == entries_.end()) {
     // The two tables of a node never use the same number.
@@ -146,7 +148,9 @@ void FeedTable::serve(Entry& entry) {
     waiter->gets_value ? answer(*waiter, {Errc::ok, {}, payload})
                        : answer_without_value(*waiter, {});
   }
-  if (entry.feed.has_due()) next_sweep_ = std::min(next_sweep_, context_.now + kSweepForRoom);
+  if (entry.feed.has_due())
+    next_sweep_ = std::min(
+        next_sweep_, context_.now + kSweepForRoom + kSweepPerWaiter * static_cast<int>(waiters_));
 }
 
 bool FeedTable::is_there(const Waiter& waiter) {
