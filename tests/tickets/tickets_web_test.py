@@ -29,7 +29,7 @@ def access_flags(folder):
     for name, token in TOKENS.items():
         rules = rules.replace(f"{name}_DIGEST", hashlib.sha256(token.encode()).hexdigest())
     (folder / "access.toml").write_text(rules)
-    return "--access-file", folder / "access.toml"
+    return "--gateway-access-file", folder / "access.toml"
 
 
 @pytest.fixture(name="shop")
