@@ -8,7 +8,6 @@
 namespace shardbus::client {
 namespace {
 
-constexpr Duration kHelloRetry = std::chrono::seconds(1);
 // A failed connection may only be trying the wrong one of several server keys.
 constexpr Duration kKeySearch = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::milliseconds(500);
@@ -40,7 +39,7 @@ void ClientSessions::keep_only(const std::vector<std::string>& addresses) {
     const bool wanted =
         std::find(addresses.begin(), addresses.end(), session.address) != addresses.end();
     // One that still works may carry answers.
-    if (!wanted && session.state != State::ready) unwanted.push_back(peer);
+    if (!wanted && !session.ready()) unwanted.push_back(peer);
   }
   for (const std::uint64_t peer : unwanted) {
     port_.close(peer);
@@ -53,8 +52,7 @@ void ClientSessions::doubt_all_but(const std::vector<NodeInfo>& members) {
   KeySet keys;
   for (const NodeInfo& node : members) insert(keys, node.key);
   for (auto& [peer, session] : sessions_) {
-    if (contains(keys, session.node) || session.state != State::ready ||
-        session.doubted > session.heard)
+    if (contains(keys, session.node) || !session.ready() || session.doubted > session.heard)
       continue;
     session.doubted = now_;
     ping(session);
@@ -62,7 +60,7 @@ void ClientSessions::doubt_all_but(const std::vector<NodeInfo>& members) {
 }
 
 Time ClientSessions::Session::gone_at() const {
-  const Time silent = heard + 4 * ping;
+  const Time silent = silent_at(ping);
   return doubted > heard ? std::min(silent, doubted + kDoubt) : silent;
 }
 
@@ -160,18 +158,8 @@ void ClientSessions::take(Session& session, std::size_t before, wire::Kind kind)
 }
 
 void ClientSessions::flush(Session& session) {
-  if (session.batch_count > 0) {
-    if (!session.blocked.empty() || !port_.send(session.peer, session.batch)) {
-      session.blocked.push_back(session.batch);
-    }
-    session.batch.clear();
-    session.batch_count = 0;
-    session.owed += std::exchange(session.asked, 0);
-    session.sent = now_;
-  }
-  while (!session.blocked.empty() && port_.send(session.peer, session.blocked.front())) {
-    session.blocked.pop_front();
-  }
+  if (session.batch_count > 0) session.owed += std::exchange(session.asked, 0);
+  session.flush(now_, [&](std::string_view frame) { return port_.send(session.peer, frame); });
 }
 
 void ClientSessions::flush() {
@@ -221,8 +209,7 @@ void ClientSessions::pump(Session& session) {
 }
 
 void ClientSessions::greet(Session& session) {
-  session.state = State::greeting;
-  session.next_hello = now_ + kHelloRetry;
+  session.on_hello_sent(now_);
   wire::Hello hello;
   hello.cluster = settings_.cluster;
   hello.role = wire::Role::client;
@@ -244,7 +231,7 @@ void ClientSessions::ping(Session& session) {
 }
 
 Time ClientSessions::Session::next_ping() const {
-  const Time idle = quiet_since() + ping;
+  const Time idle = ping_at(ping);
   if (!receipts.ping_helps_tells()) return idle;
   return std::min(idle, leaving ? pinged : pinged + kConfirm);
 }
@@ -253,9 +240,8 @@ Time ClientSessions::Session::next_ping() const {
 std::vector<std::string> ClientSessions::take_unsent(Session& session) {
   std::vector<std::string> unsent;
   std::uint64_t kept = 0;  // tells
-  session.blocked.push_back(std::exchange(session.batch, {}));
-  session.batch_count = session.asked = 0;
-  for (const std::string& frame : std::exchange(session.blocked, {})) {
+  session.asked = 0;
+  for (const std::string& frame : session.take_frames()) {
     std::string_view rest = frame;
     wire::Envelope envelope;
     while (!rest.empty()) {
@@ -276,9 +262,9 @@ std::vector<std::string> ClientSessions::take_unsent(Session& session) {
 
 void ClientSessions::break_session(Session& session) {
   const NodeKey node = session.node;
-  const bool was_ready = session.state == State::ready;
-  if (std::exchange(session.state, State::down) != State::down) session.down_since = now_;
-  session.next_hello = kNever;
+  const bool was_ready = session.ready();
+  if (!session.down()) session.down_since = now_;
+  session.on_broken();
   const std::vector<std::string> unsent = take_unsent(session);
   const auto found = by_node_.find(node);
   // A second address of one node has a session that carries nothing.
@@ -287,7 +273,7 @@ void ClientSessions::break_session(Session& session) {
   last_ready_ = nullptr;
   events_.on_session_broken(node, unsent);
   for (auto& [peer, other] : sessions_) {
-    if (other.state != State::ready || other.node != node) continue;
+    if (!other.ready() || other.node != node) continue;
     by_node_[node] = &other;
     return events_.on_session_ready(node);
   }
@@ -329,7 +315,7 @@ void ClientSessions::check_lockout() {
 std::string_view ClientSessions::lockout() const {
   std::string_view why;
   for (const auto& [peer, session] : sessions_) {
-    if (session.state != State::down) return {};
+    if (!session.down()) return {};
     if (session.trouble.code() == Errc::not_authorised) {
       why = session.trouble.text();
     } else if (session.trouble.ok() || now_ - session.down_since < kKeySearch) {
@@ -368,7 +354,7 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
       return pump(session);
     }
     case wire::Kind::no_session:
-      if (session.state == State::greeting) return;
+      if (session.greeting()) return;
       break_session(session);
       return greet(session);
     case wire::Kind::reject: {
@@ -382,35 +368,32 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
     case wire::Kind::pong:
       return session.receipts.on_pong();
     default:
-      if (session.state == State::ready) events_.on_envelope(session.node, envelope);
+      if (session.ready()) events_.on_envelope(session.node, envelope);
   }
 }
 
 void ClientSessions::on_reject(Session& session, const wire::Reject& reject) {
-  if (session.state != State::greeting) return;
+  if (!session.greeting()) return;
   session.trouble = Status(static_cast<Errc>(reject.code), reject.text);
   session.refused = reject.retry_after_ms == 0;
-  session.next_hello = now_ + std::max<Duration>(milliseconds(reject.retry_after_ms), kHelloRetry);
+  session.on_reject(now_, milliseconds(reject.retry_after_ms));
   port_.log(LogLevel::warn, "client.rejected",
             "address=" + session.address + " reason=" + session.trouble.message());
 }
 
 void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) {
-  if (session.state != State::greeting) return;
-  session.state = State::ready;
+  if (!session.greeting()) return;
+  session.on_welcome(welcome.credit.envelopes, welcome.credit.bytes);
   session.node = welcome.node.key;
   session.lifecycle = welcome.lifecycle;
   session.calls = welcome.calls;
   session.order = ++orders_;
-  session.credit = {};
-  session.credit.grant(welcome.credit.envelopes, welcome.credit.bytes);
   const auto limit = [](std::uint32_t told, std::uint32_t most) {
     return told == 0 ? most : std::min(told, most);  // 0: not told
   };
   session.frame_bytes = limit(welcome.limits.frame_bytes, wire::kFrameBytesMax);
   session.batch_max = limit(welcome.limits.batch, wire::kBatchMax);
   session.ping = milliseconds(std::max<std::uint32_t>(welcome.ping_ms, 10));
-  session.next_hello = kNever;
   session.sent = session.pinged = now_;
   session.trouble = {};
   session.refused = false;
@@ -457,7 +440,7 @@ std::vector<std::string> ClientSessions::goodbye() {
   wire::encode_empty(frame, wire::Kind::goodbye);
   std::vector<std::string> all;
   for (auto& [peer, session] : sessions_) {
-    if (session.state != State::ready) continue;
+    if (!session.ready()) continue;
     flush(session);
     for (std::string& unsent : take_unsent(session)) all.push_back(std::move(unsent));
     (void)port_.send(peer, frame);
@@ -469,8 +452,8 @@ void ClientSessions::tick() {
   check_lockout();
   std::vector<std::uint64_t> silent;
   for (auto& [peer, session] : sessions_) {
-    if (session.next_hello <= now_) greet(session);
-    if (session.state != State::ready) continue;
+    if (session.hello_due(now_)) greet(session);
+    if (!session.ready()) continue;
     if (!session.withdrawn.empty()) pump(session);
     if (!session.blocked.empty()) flush(session);
     if (now_ >= session.next_ping()) ping(session);
@@ -489,13 +472,12 @@ void ClientSessions::tick() {
 Time ClientSessions::next_deadline() const {
   Time next = kNever;
   for (const auto& [peer, session] : sessions_) {
-    next = std::min(next, session.next_hello);
-    if (session.state != State::ready) {
+    next = std::min(next, session.retry_at(now_));
+    if (!session.ready()) {
       const bool refused = session.trouble.code() == Errc::not_authorised;
       if (refused && !locked_out_) next = std::min(next, now_ + kKeySearch / 10);
       continue;
     }
-    if (!session.blocked.empty()) next = std::min(next, now_ + milliseconds(5));
     next = std::min({next, session.next_ping(), session.gone_at()});
   }
   return next;
@@ -510,7 +492,7 @@ bool ClientSessions::refused_by_all() const {
 std::map<std::string, Status> ClientSessions::troubles() const {
   std::map<std::string, Status> all;
   for (const auto& [peer, session] : sessions_) {
-    if (session.state != State::ready) all[session.address] = session.trouble;
+    if (!session.ready()) all[session.address] = session.trouble;
   }
   return all;
 }

@@ -19,7 +19,7 @@
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "client/receipts.hpp"
-#include "core/delivery/credit.hpp"
+#include "core/delivery/outbound_session.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
 #include "wire/calls_codec.hpp"
@@ -153,41 +153,32 @@ class ClientSessions {
   [[nodiscard]] std::string_view lockout() const;
 
  private:
-  enum class State : std::uint8_t { down, greeting, ready };
   struct Waiting {
     std::string envelope;
     wire::Kind kind = wire::Kind::tell;
     ByteLease room{};
   };
-  struct Session {
+  struct Session : core::OutboundSession {
     std::uint64_t peer = 0;
     std::string address;
-    State state = State::down;
     NodeKey node;
     std::uint64_t order = 0;
     std::size_t frame_bytes = wire::kFrameBytesMax;
     std::uint32_t batch_max = wire::kBatchMax;
-    core::CreditUse credit;
     Duration ping{};
-    std::string batch;
-    std::uint32_t batch_count = 0;
     std::uint32_t asked = 0;  // asks in the batch
     std::uint32_t owed = 0;   // asks that went out since the node last said something
-    std::deque<std::string> blocked;
     std::size_t waiting_bytes = 0;
     std::deque<Waiting> waiting;
     std::set<std::string, std::less<>> withdrawn;  // correlations, until `waiting` is filtered
     bool calls = false;                            // the feature, from WELCOME
     Receipts receipts;
-    Time heard{}, sent{}, pinged{}, doubted{};
+    Time doubted{};
     Time down_since{};
-    Time next_hello = kNever;
     Status trouble;
     bool lifecycle = false;  // the feature, from WELCOME
     bool leaving = false;    // the node said goodbye: it answers what it has
     bool refused = false;    // for good: the node would have to be changed
-    // Whoever sends without pause hears nothing by that, and must ask as well.
-    [[nodiscard]] Time quiet_since() const { return std::max(std::min(sent, heard), pinged); }
     [[nodiscard]] Time next_ping() const;
     // When the batch goes at the latest.
     [[nodiscard]] Time held_until() const;

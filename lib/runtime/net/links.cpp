@@ -10,7 +10,6 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr std::size_t kWaitingBytesMax = std::size_t{32} << 20;
-constexpr Duration kHelloRetry = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -49,7 +48,7 @@ std::vector<std::string> Links::close(NodeKey node) {
   const auto found = links_.find(node);
   if (found == links_.end()) return {};
   std::vector<std::string> unsent = take_unsent(node);
-  note_lost_tells(found->second);
+  drop_frames(found->second);
   context_.wire->close_link(node);
   last_ = nullptr;
   std::erase(dirty_, node);
@@ -89,7 +88,7 @@ NodeKey Links::find_by_name(std::string_view name) const {
 }
 
 bool Links::commit(Link& link, std::size_t before, Sort sort) {
-  const bool may_go = link.state == State::ready && link.waiting.empty() &&
+  const bool may_go = link.ready() && link.waiting.empty() &&
                       (!counted(sort) || link.credit.covers(link.batch.size() - before));
   if (!may_go) return put_aside(link, before, sort);
   take(link, before, sort);
@@ -203,7 +202,7 @@ bool Links::parted() const {
     const Link& link = entry.second;
     const bool unsent = std::any_of(link.waiting.begin(), link.waiting.end(),
                                     [](const auto& one) { return is_message(one.sort); });
-    return link.parted || (link.state != State::ready && !unsent);
+    return link.parted || (!link.ready() && !unsent);
   });
 }
 
@@ -222,22 +221,14 @@ void Links::flush(NodeKey node) {
 }
 
 void Links::flush_link(Link& link) {
-  if (link.batch_count > 0) {
-    if (!link.blocked.empty() || !context_.wire->send_link(link.node.key, link.batch)) {
-      link.blocked.push_back(link.batch);
-    }
-    link.batch.clear();
-    link.batch_count = 0;
-    link.sent = context_.now;
-  }
-  while (!link.blocked.empty() && context_.wire->send_link(link.node.key, link.blocked.front())) {
-    link.blocked.pop_front();
-  }
+  link.flush(context_.now, [&](std::string_view frame) {
+    return context_.wire->send_link(link.node.key, frame);
+  });
 }
 
 // Sends what waited, as far as the credit goes.
 void Links::pump(Link& link) {
-  while (!link.waiting.empty() && link.state == State::ready) {
+  while (!link.waiting.empty() && link.ready()) {
     const Waiting& next = link.waiting.front();
     if (counted(next.sort) && !link.credit.covers(next.envelope.size())) return;
     const std::size_t before = start(link);
@@ -249,8 +240,7 @@ void Links::pump(Link& link) {
 }
 
 void Links::greet(Link& link) {
-  link.state = State::greeting;
-  link.next_hello = context_.now + kHelloRetry;
+  link.on_hello_sent(context_.now);
   wire::Hello hello;
   hello.cluster = context_.config.cluster;
   hello.role = wire::Role::node;
@@ -264,23 +254,18 @@ void Links::greet(Link& link) {
 }
 
 void Links::break_session(Link& link) {
-  const bool was_ready = link.state == State::ready;
-  link.state = State::down;
+  const bool was_ready = link.ready();
+  link.on_broken();
   link.session = 0;
-  link.next_hello = kNever;
-  note_lost_tells(link);
-  link.batch.clear();
-  link.batch_count = 0;
-  link.blocked.clear();
+  drop_frames(link);
   link.notices.clear();
   if (!was_ready) return;
   context_.count(Count::link_resets);
   events_->on_link_broken(link.node.key);
 }
 
-void Links::note_lost_tells(const Link& link) {
-  for (const std::string& frame : link.blocked) count_lost_tells(context_, frame);
-  count_lost_tells(context_, link.batch);
+void Links::drop_frames(Link& link) {
+  for (const std::string& frame : link.take_frames()) count_lost_tells(context_, frame);
 }
 
 void Links::on_connected(NodeKey node) {
@@ -326,7 +311,7 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
     }
     case wire::Kind::pressure: {
       wire::PressureReport report;
-      if (link.state != State::ready || wire::decode(envelope, report) != Errc::ok) return;
+      if (!link.ready() || wire::decode(envelope, report) != Errc::ok) return;
       link.notices = std::move(report.notices);
       pressed_ = true;
       return;
@@ -336,7 +321,7 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
       return;
     case wire::Kind::no_session:
       // The other side restarted, or the connection was replaced behind our back.
-      if (link.state == State::greeting) return;
+      if (link.greeting()) return;
       if (link.closing) {
         link.parted = true;
         return;
@@ -351,8 +336,7 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
                              "node=" + link.node.name + " reason=" +
                                  std::string(error_info(static_cast<Errc>(reject.code)).name) +
                                  " text=" + reject.text);
-      link.next_hello =
-          context_.now + std::max<Duration>(milliseconds(reject.retry_after_ms), kHelloRetry);
+      link.on_reject(context_.now, milliseconds(reject.retry_after_ms));
       const NodeKey node = link.node.key;
       // Nobody will answer for this incarnation any more.
       if (reject.code == static_cast<std::uint16_t>(Errc::no_such_node)) {
@@ -378,21 +362,18 @@ void Links::on_credit(Link& link, const wire::Credit& credit) {
 }
 
 void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
-  if (link.state != State::greeting) return;
+  if (!link.greeting()) return;
   if (welcome.node.key != link.node.key) {
     // Another incarnation took the address: nobody will answer for this one any more.
     context_.listener->on_link_lost(link.node.key);
     return;
   }
-  link.state = State::ready;
+  link.on_welcome(welcome.credit.envelopes, welcome.credit.bytes);
   link.session = welcome.session;
   link.lacks_lifecycle = !welcome.lifecycle;
   link.transfers = welcome.transfer;
   link.window = link.granted = link.streams_end = welcome.credit.bytes;
   link.sequence = 0;
-  link.credit = {};
-  link.credit.grant(welcome.credit.envelopes, welcome.credit.bytes);
-  link.next_hello = kNever;
   const NodeKey node = link.node.key;
   // Streams start again ahead of their newer items that waited here: behind a gap the receiver
   // would take the newer ones for all there is.
@@ -419,17 +400,17 @@ void Links::tick() {
 
 void Links::tick(Link& link) {
   if (!link.blocked.empty()) flush_link(link);
-  if (link.next_hello <= context_.now) greet(link);
-  if (link.state != State::ready) return;
+  if (link.hello_due(context_.now)) greet(link);
+  if (!link.ready()) return;
   // In its place in the order: a ping that overtakes what waits in the batch leaves a gap there.
   if (!link.closing && link.blocked.empty() &&
-      context_.now - link.quiet_since() >= context_.config.ping_interval) {
+      context_.now >= link.ping_at(context_.config.ping_interval)) {
     const std::size_t before = start(link);
     wire::encode_empty(link.batch, wire::Kind::ping);
     take(link, before, Sort::answer);
     link.pinged = context_.now;
   }
-  if (context_.now - link.heard < 4 * context_.config.ping_interval) return;
+  if (context_.now < link.silent_at(context_.config.ping_interval)) return;
   link.heard = context_.now;
   context_.rare.hit(Mark::link_silent);
   break_session(link);
@@ -441,11 +422,10 @@ void Links::tick(Link& link) {
 Time Links::next_deadline() const {
   Time next = kNever;
   for (const auto& [key, link] : links_) {
-    next = std::min({next, link.next_hello, link.until});
-    if (!link.blocked.empty()) next = std::min(next, context_.now + milliseconds(5));
-    if (link.state != State::ready) continue;
-    next = std::min({next, link.quiet_since() + context_.config.ping_interval,
-                     link.heard + 4 * context_.config.ping_interval});
+    next = std::min({next, link.retry_at(context_.now), link.until});
+    if (!link.ready()) continue;
+    next = std::min({next, link.ping_at(context_.config.ping_interval),
+                     link.silent_at(context_.config.ping_interval)});
   }
   return next;
 }

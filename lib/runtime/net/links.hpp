@@ -18,7 +18,7 @@
 
 #include "base/model/gone_nodes.hpp"
 #include "base/time.hpp"
-#include "core/delivery/credit.hpp"
+#include "core/delivery/outbound_session.hpp"
 #include "runtime/shared/context.hpp"
 #include "wire/codec.hpp"
 #include "wire/limits.hpp"
@@ -55,7 +55,7 @@ class Links {
   }
   [[nodiscard]] bool is_ready(NodeKey node) {
     const Link* const link = find(node);
-    return link != nullptr && link->state == State::ready;
+    return link != nullptr && link->ready();
   }
   // When its credit last showed that stream items, or what is ahead of them, are arriving.
   [[nodiscard]] Time streams_advanced(NodeKey node) {
@@ -159,7 +159,6 @@ class Links {
 
  private:
   static constexpr Duration kPassing = std::chrono::seconds(10);
-  enum class State : std::uint8_t { down, greeting, ready };
   // What bounds an envelope that waits, and whether it falls under credit once it goes.
   enum class Sort : std::uint8_t {
     message,   // number and bytes; counted
@@ -178,14 +177,11 @@ class Links {
   static bool counted(Sort sort) { return sort != Sort::answer && sort != Sort::ack; }
   // Bounded by itself, so that no buffer's limit concerns it.
   static bool of_handoff(Sort sort) { return sort == Sort::stream || sort == Sort::ack; }
-  struct Link {
+  // Its batch starts with the link envelope.
+  struct Link : core::OutboundSession {
     NodeInfo node;
-    State state = State::down;
     std::uint64_t session = 0;
     std::uint64_t sequence = 0;  // envelopes put into frames so far
-    core::CreditUse credit;
-    std::string batch;  // open frame; starts with the link envelope when not empty
-    std::uint32_t batch_count = 0;
     bool dirty = false;
     bool lacks_lifecycle = false;
     std::optional<bool> transfers;
@@ -194,21 +190,16 @@ class Links {
     // item.
     std::uint64_t window = 0, granted = 0, streams_end = 0;
     Time streams_advanced{};
-    bool closing = false;             // we said goodbye: only answers go out now
-    bool parted = false;              // and the other side has heard it
-    std::deque<std::string> blocked;  // frames that the socket did not take
+    bool closing = false;  // we said goodbye: only answers go out now
+    bool parted = false;   // and the other side has heard it
     std::deque<Waiting> waiting;
     struct Total {
       std::size_t number = 0;  // without replies
       std::size_t bytes = 0;
     };
     Total bounded, accepted, streams;  // of what waits
-    Time heard{}, sent{}, pinged{};
-    Time next_hello = kNever;
     Time until{};
     [[nodiscard]] bool stays() const { return until == kNever; }
-    // Whoever sends without pause hears nothing by that, and must ask as well.
-    [[nodiscard]] Time quiet_since() const { return std::max(std::min(sent, heard), pinged); }
   };
 
   Link* find(NodeKey node) {
@@ -220,7 +211,7 @@ class Links {
   }
   // Opens the batch if need be; returns where the next envelope begins.
   std::size_t start(Link& link) {
-    if (link.batch.empty() && link.state == State::ready) {
+    if (link.batch.empty() && link.ready()) {
       wire::encode(link.batch, wire::Link{link.session, link.sequence + 1});
     }
     return link.batch.size();
@@ -245,7 +236,7 @@ class Links {
   void pump(Link& link);
   void greet(Link& link);
   void break_session(Link& link);
-  void note_lost_tells(const Link& link);
+  void drop_frames(Link& link);
   void on_envelope(Link& link, const wire::Envelope& envelope);
   void on_credit(Link& link, const wire::Credit& credit);
   void on_welcome(Link& link, const wire::Welcome& welcome);
