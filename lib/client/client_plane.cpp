@@ -213,6 +213,11 @@ Errc ClientPlane::submit(wire::Message& message, std::uint64_t slot, Time deadli
   if (type == nullptr) return submit_anywhere(message, slot, deadline);
   const auto count = static_cast<std::uint32_t>(type->shards.size());
   Shard& shard = type->shards[shard_of(message.id, count).value];
+  if (shard.split != nullptr) [[unlikely]] {
+    const NodeKey via = shard.held.empty() ? entry_node(*shard.split, message.id) : kNoNode;
+    return via == kNoNode ? hold(shard.held, message, slot, deadline)
+                          : send_through(via, message, slot);
+  }
   if (!shard.held.empty() || !open_way(shard.route)) {
     return hold(shard.held, message, slot, deadline);
   }
@@ -240,6 +245,20 @@ Errc ClientPlane::forward(Shard& shard, wire::Message& message, std::uint64_t sl
   message.generation = shard.route.stamp();
   if (slot != 0) sent_to(slot, via);
   return sessions_.send(via, message);
+}
+
+// None: the message has to wait.
+NodeKey ClientPlane::entry_node(SplitRoute& split, std::string_view id) {
+  if (!split.awaited().empty() || split.ended()) return kNoNode;
+  SplitRoute::Lane& lane = split.lane_of(id);
+  if (lane.via == kNoNode) lane.via = sessions_.stays(lane.owner) ? lane.owner : sessions_.any();
+  return sessions_.stays(lane.via) ? lane.via : kNoNode;
+}
+
+Errc ClientPlane::send_through(NodeKey node, wire::Message& message, std::uint64_t slot) {
+  message.generation = {};  // one that was put back may have one
+  if (slot != 0) sent_to(slot, node);
+  return sessions_.send(node, message);
 }
 
 void ClientPlane::sent_to(std::uint64_t slot, NodeKey node) {
@@ -283,7 +302,14 @@ Errc ClientPlane::hold(HeldMessages& queue, const wire::Message& message, std::u
 
 void ClientPlane::release(Type& type, std::uint32_t index) {
   Shard& shard = type.shards[index];
-  while (!shard.held.empty() && open_way(shard.route)) {
+  while (!shard.held.empty()) {
+    NodeKey entry;
+    if (shard.split != nullptr) {
+      entry = entry_node(*shard.split, wire::own_envelope(shard.held.front().envelope).message.id);
+      if (entry == kNoNode) return;
+    } else if (!open_way(shard.route)) {
+      return;
+    }
     const Held held = std::move(shard.held.front());
     shard.held.pop_front();
     --held_total_;
@@ -292,7 +318,10 @@ void ClientPlane::release(Type& type, std::uint32_t index) {
     wire::Envelope envelope;
     if (wire::next_envelope(rest, envelope) != Errc::ok) continue;
     wait_for_node(held.slot);
-    const Errc outcome = accept([&] { return forward(shard, envelope.message, held.slot); });
+    const Errc outcome = accept([&] {
+      return entry == kNoNode ? forward(shard, envelope.message, held.slot)
+                              : send_through(entry, envelope.message, held.slot);
+    });
     if (outcome != Errc::ok) refuse(held.slot, outcome, type.name);
   }
 }
@@ -353,6 +382,11 @@ void ClientPlane::send_fence(Type& type, std::uint32_t index) {
   }
   wire::Fence fence;
   fence.shard = {type.name, ShardId{index}};
+  if (const SplitRoute* const split = type.shards[index].split.get()) {
+    fence.id = split->fence_id();
+    for (const NodeKey node : split->awaited()) (void)sessions_.send(node, fence);
+    return;
+  }
   fence.id = route.fence_id();
   fence.generation = route.generation();
   fence.target = route.owner();
@@ -367,6 +401,7 @@ void ClientPlane::check_fences() {
   for (const auto& [type, index] : std::exchange(fenced_, {})) {
     Shard& shard = type->shards[index];
     shard.fenced = false;
+    if (shard.split != nullptr && !shard.split->awaited().empty()) send_fence(*type, index);
     core::Route& route = shard.route;
     if (route.fence_id() == 0) continue;
     // A new coordinator's table has had time to arrive once the fence was repeated in vain.
@@ -416,7 +451,50 @@ void ClientPlane::count_anew(Type& type, std::uint32_t shard_count) {
   for (Shard& shard : type.shards) shard.route.start_via(sessions_.any());
 }
 
-void ClientPlane::on_table(const wire::ClientTable& table) {
+// What an ordinary route has under way becomes the split route's to fence.
+void ClientPlane::learn_map(Type& type, const TypeTable& rows) {
+  for (const Cut& cut : rows.map.cuts) {
+    Shard& shard = type.shards[cut.root.value];
+    if (shard.split != nullptr) continue;
+    const NodeKey via = shard.route.via();
+    const bool used = shard.route.used() && sessions_.ready(via);
+    shard.split = std::make_unique<SplitRoute>(cut.root, used ? via : kNoNode);
+    (void)shard.route.on_way_lost(via);
+  }
+  for (const Shard& shard : type.shards) {
+    if (shard.split != nullptr) shard.split->on_map(rows);
+  }
+}
+
+// Follows every input of a split route.
+void ClientPlane::settle_split(Type& type, std::uint32_t index) {
+  std::unique_ptr<SplitRoute>& split = type.shards[index].split;
+  if (split == nullptr) return;
+  split->prefer_owners([this](NodeKey node) { return sessions_.stays(node); });
+  if (split->needs_fence()) {
+    split->open_fence(++split_fences_);
+    send_fence(type, index);
+  }
+  if (split->ended()) split.reset();
+  release(type, index);
+}
+
+void ClientPlane::on_fence_answer(NodeKey via, const wire::FenceOk& answer) {
+  Type* const type = find_type(answer.shard.type);
+  const std::uint32_t index = answer.shard.shard.value;
+  if (type == nullptr || index >= type->shards.size()) return;
+  Shard& shard = type->shards[index];
+  if (shard.split != nullptr) {
+    shard.split->on_fence_answer(via, answer.id);
+    return settle_split(*type, index);
+  }
+  act(*type, index,
+      answer.lost ? shard.route.on_path_lost(answer.id)
+                  : shard.route.on_fence_ok(answer.id, answer.node, answer.generation,
+                                            sessions_.ready(answer.node)));
+}
+
+void ClientPlane::on_table(const wire::ClientTable& table, bool has_maps) {
   const bool older = has_table_ && table.table.version < table_.table.version;
   if (older && !anew_ && !of_new_cluster(table, table_.table.version)) return;
   if (older) forget_owners();
@@ -445,8 +523,11 @@ void ClientPlane::on_table(const wire::ClientTable& table) {
       count_anew(*type, rows.shard_count);
     }
     const auto count = static_cast<std::uint32_t>(type->shards.size());
+    if (has_maps) learn_map(*type, rows);
     for (std::uint32_t i = 0; i < count && i < rows.entries.size(); ++i) {
+      if (const auto& split = type->shards[i].split) split->on_root_owner(rows.entries[i].owner);
       learn(*type, i, rows.entries[i], table);
+      settle_split(*type, i);
     }
   }
   if (first || !lobby_.empty()) send_lobby();
@@ -481,6 +562,7 @@ void ClientPlane::on_session_ready(NodeKey node) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       Shard& shard = type.shards[i];
       act(type, i, shard.route.on_way_open(node));
+      settle_split(type, i);
       if (!shard.held.empty()) release(type, i);
     }
   }
@@ -494,6 +576,8 @@ void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>
   for (Type& type : types_) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       act(type, i, type.shards[i].route.on_way_lost(node));
+      if (const auto& split = type.shards[i].split) split->on_way_lost(node);
+      settle_split(type, i);
       if (!type.shards[i].held.empty()) release(type, i);
     }
   }
@@ -505,14 +589,15 @@ void ClientPlane::on_tells_unconfirmed(std::uint64_t tells) {
   report_tell(Errc::unknown_outcome, "*", tells);
 }
 
-void ClientPlane::on_envelope(NodeKey /*node*/, const wire::Envelope& envelope) {
+void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
   switch (envelope.kind) {
     case wire::Kind::reply:
     case wire::Kind::error:
       return on_reply(envelope.reply);
     case wire::Kind::table: {
       wire::ClientTable table;
-      if (settings_.smart && wire::decode(envelope, table) == Errc::ok) on_table(table);
+      if (settings_.smart && wire::decode(envelope, table) == Errc::ok)
+        on_table(table, sessions_.sends_maps(node));
       return;
     }
     case wire::Kind::moved: {
@@ -523,14 +608,8 @@ void ClientPlane::on_envelope(NodeKey /*node*/, const wire::Envelope& envelope) 
     case wire::Kind::fence_ok:
     case wire::Kind::path_lost: {
       wire::FenceOk answer;
-      if (wire::decode(envelope, answer) != Errc::ok) return;
-      Type* type = find_type(answer.shard.type);
-      if (type == nullptr || answer.shard.shard.value >= type->shards.size()) return;
-      core::Route& route = type->shards[answer.shard.shard.value].route;
-      return act(*type, answer.shard.shard.value,
-                 answer.lost ? route.on_path_lost(answer.id)
-                             : route.on_fence_ok(answer.id, answer.node, answer.generation,
-                                                 sessions_.ready(answer.node)));
+      if (wire::decode(envelope, answer) == Errc::ok) on_fence_answer(node, answer);
+      return;
     }
     default:
       return;
@@ -591,8 +670,10 @@ void ClientPlane::tick() {
     for (Shard& shard : type.shards) {
       if (shard.held.empty()) continue;
       // A fence waits behind all earlier messages, which backpressure may hold for any time.
-      if (shard.route.fence_id() != 0 && sessions_.ready(shard.route.via()))
-        shard.fenced_until = now_;
+      const bool fenced = shard.split != nullptr
+                              ? !shard.split->awaited().empty()
+                              : shard.route.fence_id() != 0 && sessions_.ready(shard.route.via());
+      if (fenced) shard.fenced_until = now_;
       if (now_ - shard.fenced_until >= kTellPatience) expire(shard.held);
     }
   }

@@ -9,6 +9,7 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "base/raised.hpp"
 #include "client/callbacks.hpp"
 #include "client/client_sessions.hpp"
+#include "client/split_route.hpp"
 #include "core/delivery/pending_asks.hpp"
 #include "core/delivery/route.hpp"
 #include "shardbus/message.hpp"
@@ -92,7 +94,8 @@ class ClientPlane final : private SessionEvents {
   // Lists: there is one for every shard, and an empty deque takes half a KiB.
   using HeldMessages = std::list<Held>;
   struct Shard {
-    HeldMessages held;  // beside the route: every message asks both
+    HeldMessages held;                  // beside the route: every message asks both
+    std::unique_ptr<SplitRoute> split;  // while it is set, `route` only follows the owner
     core::Route route;
     bool fenced = false;  // noted in fenced_
     Time fenced_until{};  // the last time that a live session carried its fence
@@ -123,6 +126,8 @@ class ClientPlane final : private SessionEvents {
   Errc submit_anywhere(wire::Message& message, std::uint64_t slot, Time deadline);
   bool open_way(core::Route& route);
   Errc forward(Shard& shard, wire::Message& message, std::uint64_t slot);
+  NodeKey entry_node(SplitRoute& split, std::string_view id);
+  Errc send_through(NodeKey node, wire::Message& message, std::uint64_t slot);
   Errc hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot, Time deadline);
   void refuse(std::uint64_t slot, Errc code, std::string_view type);
   void put_back(const std::vector<std::string>& unsent);
@@ -130,7 +135,10 @@ class ClientPlane final : private SessionEvents {
              const wire::ClientTable& table);
   void forget_owners();
   void count_anew(Type& type, std::uint32_t shard_count);
-  void on_table(const wire::ClientTable& table);
+  void on_table(const wire::ClientTable& table, bool has_maps);
+  void learn_map(Type& type, const TypeTable& rows);
+  void settle_split(Type& type, std::uint32_t index);
+  void on_fence_answer(NodeKey via, const wire::FenceOk& answer);
   void on_moved(const wire::Moved& moved);
   void on_reply(const wire::Reply& reply);
   void act(Type& type, std::uint32_t shard, core::Route::Step step);
@@ -162,6 +170,7 @@ class ClientPlane final : private SessionEvents {
   std::map<std::string, NodeKey, std::less<>> used_home_;  // types sent through a node unrouted
   std::vector<std::pair<Type*, std::uint32_t>> fenced_;    // shards with an open fence
   Time next_fence_check_ = kNever;
+  std::uint64_t split_fences_ = std::uint64_t{1} << 40;  // the last id; above those of any Route
   std::uint64_t tells_dropped_ = 0;
   Denials denials_;
   bool stopped_ = false;

@@ -216,7 +216,7 @@ void ClientSessions::greet(Session& session) {
   hello.sender = settings_.sender;
   hello.max_batch = wire::kBatchMax;
   hello.lifecycle = hello.calls = true;
-  hello.wants_table = settings_.wants_table;
+  hello.wants_table = hello.maps = settings_.wants_table;
   std::string frame;
   wire::encode(frame, hello);
   (void)port_.send(session.peer, frame);
@@ -387,6 +387,7 @@ void ClientSessions::on_welcome(Session& session, const wire::Welcome& welcome) 
   session.node = welcome.node.key;
   session.lifecycle = welcome.lifecycle;
   session.calls = welcome.calls;
+  session.maps = welcome.maps;
   session.order = ++orders_;
   const auto limit = [](std::uint32_t told, std::uint32_t most) {
     return told == 0 ? most : std::min(told, most);  // 0: not told

@@ -86,6 +86,11 @@ class ClientSessions {
     const Session* const session = find_ready(node);
     return session != nullptr && !session->leaving;
   }
+  // Whether its tables have the partition maps.
+  [[nodiscard]] bool sends_maps(NodeKey node) {
+    const Session* const session = find_ready(node);
+    return session != nullptr && session->maps;
+  }
   [[nodiscard]] bool any_ready() const { return !by_node_.empty(); }
   // Any ready session whose node stays, the oldest first; kNoNode if there is none.
   [[nodiscard]] NodeKey any() const;
@@ -172,6 +177,7 @@ class ClientSessions {
     std::deque<Waiting> waiting;
     std::set<std::string, std::less<>> withdrawn;  // correlations, until `waiting` is filtered
     bool calls = false;                            // the feature, from WELCOME
+    bool maps = false;                             // likewise
     Receipts receipts;
     Time doubted{};
     Time down_since{};

@@ -172,6 +172,7 @@ struct Hello {
   bool workers = false;  // the feature, WORKERS.md
   WorkerProcess process{};
   bool views = false;  // the feature, VIEWS.md
+  bool maps = false;   // the feature, ROUTING.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -200,6 +201,7 @@ struct Welcome {
   bool patches = false;
   bool workers = false;
   bool views = false;
+  bool maps = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -198,6 +198,42 @@ TEST_P(UnderLoad, NoMessageIsLostRepeatedOrReordered) {
             << " moves ordered; the longest change took " << longest_ / 1ms << " ms\n";
 }
 
+class AfterASplit : public UnderLoad {
+ protected:
+  [[nodiscard]] std::uint64_t forwarded() const {
+    std::uint64_t total = 0;
+    const std::vector<ClusterNodeStats> stats = nodes_.front().control().stats().value();
+    for (const ClusterNodeStats& node : stats) total += node.counters.at("forwarded");
+    return total;
+  }
+  // Whether a round of asks comes, in time, in which so many are forwarded.
+  [[nodiscard]] bool comes_to_forward(std::uint64_t asks, std::uint32_t sender,
+                                      std::uint32_t entities) const {
+    for (const auto end = Clock::now() + kPatience; Clock::now() < end;) {
+      const std::uint64_t before = forwarded();
+      for (std::uint32_t i = 0; i < entities; ++i)
+        EXPECT_TRUE(entity(sender, i).ask<Seen>("look", Look{}, kPatience));
+      if (forwarded() - before == asks) return true;
+      std::this_thread::sleep_for(20ms);
+    }
+    return false;
+  }
+};
+
+TEST_P(AfterASplit, AClientsAsksTakeOneHop) {
+  constexpr std::uint32_t kClient = kSenders - 1;
+  ASSERT_TRUE(comes_to_forward(0, kClient, 50));
+  const std::uint32_t half = change({"split", 0});
+  const std::uint32_t key = change({"isolate", 0, "e0"});
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
+    command<void>("order", {"pin", half, {}, nodes_[i].name()});
+    command<void>("order", {"pin", key, {}, nodes_[i].name()});
+    ASSERT_TRUE(comes_to_forward(0, i, 1)) << "the key did not move";
+    ASSERT_TRUE(comes_to_forward(1, (i + 1) % 3, 1)) << "hops are not counted";
+    ASSERT_TRUE(comes_to_forward(0, kClient, 50));
+  }
+}
+
 std::string name_of(const testing::TestParamInfo<Setting>& info) {
   return info.param.name;
 }
@@ -207,6 +243,7 @@ INSTANTIATE_TEST_SUITE_P(Small, UnderLoad,
                                          Setting{"pool", 60'000, 12, false, 2},
                                          Setting{"durable", 60'000, 12, true}),
                          name_of);
+INSTANTIATE_TEST_SUITE_P(Small, AfterASplit, testing::Values(Setting{"hops", 0, 0}), name_of);
 // 78 changes are 52 splits and merges, and 26 for one key.
 INSTANTIATE_TEST_SUITE_P(Million, UnderLoad,
                          testing::Values(Setting{"inline", 1'000'000, 78},

@@ -74,8 +74,10 @@ void Region::answer_fence(const PassingFence& fence, Outputs& out) {
     return;
   }
   rare_.hit(Mark::client_fence_waits);
-  // A client's fences can come by different ways. If the newer one is replaced, it is repeated.
-  std::erase_if(held_fences_, [&](const PassingFence& old) { return old.sender == fence.sender; });
+  // A client can wait for a fence through each of several nodes. A replaced one is repeated.
+  std::erase_if(held_fences_, [&](const PassingFence& old) {
+    return old.sender == fence.sender && old.origin == fence.origin;
+  });
   held_fences_.push_back(fence);
 }
 

@@ -24,6 +24,13 @@ bool only_workers_send(wire::Kind kind) {
          kind == wire::Kind::part || kind == wire::Kind::part_ack;
 }
 
+// A map names the isolated keys, which are ids of entities.
+bool gets_partition_map(const FrontSession& session, std::string_view type) {
+  const access::Rights* const rights = session.rights.get();
+  return session.maps && (rights == nullptr || rights->admin || rights->call.contains(type) ||
+                          rights->call.contains(access::kAny));
+}
+
 }  // namespace
 
 void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_view frame) {
@@ -328,6 +335,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->calls = hello.calls;
   session->patches = hello.patches;
   session->views = hello.views;
+  session->maps = hello.maps;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
@@ -377,6 +385,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.calls = session.calls;
   answer.patches = session.patches;
   answer.views = session.views;
+  answer.maps = session.maps;
   answer.workers = session.workers;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
@@ -413,8 +422,10 @@ void FrontDoor::send_table(FrontSession& session) {
     std::erase_if(table.table.types,
                   [&](const TypeTable& type) { return type.name == custom.type; });
   }
-  // Clients know only the original shards. The owner of each forwards for those split off it.
+  // Without the map, the owner of an original shard forwards for those split off it.
   for (TypeTable& type : table.table.types) {
+    type.unsettled.clear();
+    if (gets_partition_map(session, type.name)) continue;
     type.entries.resize(type.shard_count);
     type.map = {};
   }

@@ -58,6 +58,7 @@ struct FrontSession {
   bool calls = false;
   bool patches = false;
   bool views = false;
+  bool maps = false;
   bool workers = false;
   Duration max_pause{};
   bool takes_reports = false;  // of pressure, and refuses its own tells then

@@ -14,6 +14,7 @@ std::vector<ShardId> PartitionRoutes::install(Type& type, const PartitionMap& ma
 
 void PartitionRoutes::release(Type& type, const std::vector<ShardId>& changed) {
   for (const ShardId id : changed) router_.act(type, id, {.release = true});
+  router_.repeat_client_fences(type);
 }
 
 void PartitionRoutes::answer(const Type& type, Generation ticket, std::string refusal) {

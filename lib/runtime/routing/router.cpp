@@ -178,6 +178,14 @@ void Router::on_client_fence(const wire::Fence& fence) {
   }
 }
 
+void Router::repeat_client_fences(const Type& type) {
+  std::vector<wire::Fence> fences;
+  for (const auto& [key, fence] : shards_.delayed()) {
+    if (fence.shard.type == type.name) fences.push_back(fence);
+  }
+  for (const wire::Fence& fence : fences) on_client_fence(fence);
+}
+
 // The shards split off a root to which this node has proxied messages of the client.
 std::vector<ShardId> Router::used_branches(const Type& type, ShardId root, std::uint64_t client) {
   std::vector<ShardId> used;

@@ -54,6 +54,8 @@ class Router final : public LocalSender {
   Direct submit_direct(std::uint64_t sender, wire::Message& message, Time deadline,
                        const ClientAsk& ask, wire::Moved* moved);
   void on_client_fence(const wire::Fence& fence);
+  // After a change of the map, which may have ended a shard that they wait for.
+  void repeat_client_fences(const Type& type);
   void on_node_message(NodeKey from, const wire::Message& message);
 
   Type* add_type(std::string_view name, std::uint32_t shard_count) override;

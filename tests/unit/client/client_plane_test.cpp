@@ -97,6 +97,7 @@ class ClientPlaneTest : public testing::TestWithParam<bool> {
     welcome.credit = {credit, 1U << 30};
     welcome.limits = {wire::kFrameBytesMax, wire::kBatchMax, wire::kEntityIdBytesMax,
                       wire::kPayloadBytesMax};
+    welcome.lifecycle = welcome.maps = maps_;
     welcome.ping_ms = 60'000;
     receive(address, welcome);
   }
@@ -159,6 +160,7 @@ class ClientPlaneTest : public testing::TestWithParam<bool> {
   }
 
   bool smart_;
+  bool maps_ = false;  // of nodes that are greeted from now on
   FakePort port_;
   Time now_ = Time{} + 1h;
   ClientPlane plane_;
@@ -357,6 +359,98 @@ TEST_F(SmartClient, WhatHasNoOwnerGoesThroughAnyNode) {
   table(kNoNode, 2);
   ask("first");
   EXPECT_THAT(sent("a"), ElementsAre("first"));
+}
+
+// The id "x" is isolated as shard 1, and "y" stays in shard 0 at a.
+class SplitShard : public ClientPlaneTest {
+ protected:
+  SplitShard() : ClientPlaneTest(true) {
+    maps_ = true;
+    greet("a", a_);
+    greet("b", b_);
+    table(a_.key, 1);
+  }
+  void isolate(NodeKey owner, std::uint64_t counter, const std::string& source = "a") {
+    const Generation generation{Term{1}, a_.key, counter};
+    TypeTable rows{"cart", 1, {{a_.key, generation}, {owner, generation}}};
+    rows.map = {1, {Cut{ShardId{1}, ShardId{0}, ShardId{0}, 1, "x"}}};
+    receive(source, wire::ClientTable{{a_, b_}, {TableVersion{Term{1}, a_.key, counter}, {rows}}});
+  }
+  void use_both() {
+    isolate(b_.key, 2);
+    tell("x");
+    pass([&] { plane_.tell({"cart", "y", "y", {}}); });
+    EXPECT_THAT(sent("a"), ElementsAre("y"));
+    EXPECT_THAT(sent("b"), ElementsAre("x"));
+  }
+  std::uint64_t fence_at(const std::string& address) {
+    const std::vector<std::string> words = sent(address);
+    EXPECT_THAT(words, ElementsAre(HasSubstr("fence ")));
+    return std::stoull(words.at(0).substr(6));
+  }
+  void answer(const std::string& address, std::uint64_t id) {
+    receive(address, wire::FenceOk{{"cart", ShardId{0}}, id, 0, {}, a_.key, false});
+  }
+};
+
+TEST_F(SplitShard, IsServedAtItsOwnerBehindAFence) {
+  tell("before");
+  EXPECT_THAT(sent("a"), ElementsAre("before"));
+  isolate(b_.key, 2);
+  tell("after");
+  const std::uint64_t id = fence_at("a");
+  answer("a", id - 1);
+  advance(1100ms);
+  EXPECT_EQ(fence_at("a"), id);
+  advance(10s);
+  EXPECT_THAT(sent("b"), IsEmpty());
+  answer("a", id);
+  EXPECT_THAT(sent("b"), ElementsAre("after"));
+}
+
+TEST_F(SplitShard, AMergeWaitsForEveryEntryNode) {
+  use_both();
+  table(a_.key, 3);
+  tell("after");
+  answer("a", fence_at("a"));
+  EXPECT_THAT(sent("a"), IsEmpty());
+  answer("b", fence_at("b"));
+  EXPECT_THAT(sent("a"), ElementsAre("after"));
+  table(b_.key, 4);
+  EXPECT_THAT(sent("a"), ElementsAre("fence 1"));
+}
+
+TEST_F(SplitShard, AMoveWaitsOnlyForTheOldEntryNodeAndOnlyWhileItLives) {
+  use_both();
+  isolate(a_.key, 3);
+  tell("after");
+  fence_at("b");
+  EXPECT_THAT(sent("a"), IsEmpty());
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("b")); });
+  EXPECT_THAT(sent("a"), ElementsAre("after"));
+}
+
+TEST_F(SplitShard, GoesThroughAnotherNodeUntilItsOwnerIsBack) {
+  use_both();
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("b")); });
+  tell("around");
+  EXPECT_THAT(sent("a"), ElementsAre("around"));
+  greet("b", b_);
+  tell("direct");
+  answer("a", fence_at("a"));
+  EXPECT_THAT(sent("b"), ElementsAre("direct"));
+}
+
+TEST_F(SplitShard, OutlastsTheTablesOfAnOlderNode) {
+  maps_ = false;
+  greet("a", a_);
+  isolate(b_.key, 2, "b");
+  tell("one");
+  table(a_.key, 3);
+  tell("two");
+  isolate(b_.key, 3, "b");
+  tell("three");
+  EXPECT_THAT(sent("b"), ElementsAre("one", "two", "three"));
 }
 
 // Whose callback sends to a node that owes four answers: the reply of another node runs it.
