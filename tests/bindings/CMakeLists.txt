@@ -20,5 +20,6 @@ shardbus_python_test(bindings python_versions SCRIPT python/versions_test.py FUL
 shardbus_python_test(bindings python_durable_full SCRIPT python/durable_full_test.py FULL)
 shardbus_python_test(bindings python_client SCRIPT python/client_test.py python/keys_test.py
                      python/owners_test.py python/owners_ends_test.py python/owners_order_test.py
+                     python/owners_splits_test.py
                      python/process_end_test.py python/shell_test.py COST 40)
 shardbus_python_test(bindings python REST python/*_test.py COST 40)

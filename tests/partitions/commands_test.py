@@ -131,6 +131,20 @@ def postgres():
         yield server
 
 
+def test_asks_take_one_hop_after_a_split(boxes):
+    def forwarded():
+        before = sum(node.counter("forwarded") for node in boxes)
+        boxes.all("get")
+        return sum(node.counter("forwarded") for node in boxes) - before
+
+    boxes.all("get")
+    for shard in (0, 2):
+        change = boxes.ctl_json("split", f"box:{shard}")
+        boxes.ctl_json("move", f"box:{change['to']}", "n2" if change["node"] == "n1" else "n1")
+        assert change["to"] in boxes.shards()
+        wait_until(lambda: forwarded() == 0, "no ask is forwarded")
+
+
 def test_states_timers_and_operation_ids_follow_their_ids(boxes):
     before = boxes.shards()
     assert boxes.all("add", operation="once") == [1] * len(IDS)

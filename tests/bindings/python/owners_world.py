@@ -46,7 +46,7 @@ class Node:
         self.session = session
         self.send(wire.envelope(Kind.WELCOME, {
             "session": len(self.greetings), "node": self.info, "credit": list(self.credit),
-            "ping_ms": 2000}))
+            "ping_ms": 2000, "features": list(self.world.features)}))
         if self.world.table is not None:
             self.send(self.world.table)
 
@@ -74,7 +74,8 @@ class Node:
 
 
 class World:
-    def __init__(self, names="abc", table=True, **settings):
+    def __init__(self, names="abc", table=True, features=(), **settings):
+        self.features = features
         self.now = 100.0
         self.nodes = {name: Node(self, name) for name in names}
         self.table = None

@@ -43,6 +43,9 @@ class Held:
         self.bytes += len(call.payload)
         self._watch(item)
 
+    def first(self, lane: Lane) -> Call:
+        return lane.held[0].call
+
     def pop(self, lane: Lane) -> Call:
         return self._release(lane.held.popleft())
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Optional
 from .routing import Entry, FenceAnswer, Table
 
 if TYPE_CHECKING:
+    from .split_route import SplitRoute
     from .ways import Way
 
 
@@ -36,7 +37,7 @@ class Fence:
 
 
 class Lane:
-    __slots__ = ("type", "number", "entry", "way", "direct", "fence", "held")
+    __slots__ = ("type", "number", "entry", "way", "direct", "fence", "held", "split")
 
     def __init__(self, type_name: str, number: Optional[int], entry: Entry):
         self.type = type_name
@@ -49,6 +50,8 @@ class Lane:
         self.direct = False
         self.fence: Optional[Fence] = None
         self.held: collections.deque = collections.deque()
+        # While the shard has cuts, this takes the place of `way` and `fence`.
+        self.split: Optional[SplitRoute] = None
 
     @property
     def generation(self) -> Optional[tuple]:

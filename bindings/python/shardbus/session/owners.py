@@ -18,8 +18,10 @@ from ..error_table import Overloaded, Stopped, TooLarge, UnknownOutcome
 from ..errors import ShardbusError
 from .held import Held
 from .lane import Fence, Lane, Step
+from .partitions import Family
 from .routing import Entry
 from .session import Settings
+from .split_route import SplitRoute
 from .tell_ledger import refuse
 from .ways import Way, WayEvents, Ways
 from ..wire import Kind
@@ -41,6 +43,7 @@ class Owners(WayEvents):
         self._ways = Ways(self.settings._replace(max_waiting=1 << 30), self)
         self._stopped = False
         self._table: Optional[routing.Table] = None
+        self._maps: Optional[routing.Table] = None  # the last from a node that sends maps
         self._seen: Optional[routing.TableNews] = None  # that `_table` was made of
         self._news: Optional[routing.TableNews] = None  # the newest of what has come since
         self._fence_answers: list = []  # that have come since the last tick
@@ -53,6 +56,7 @@ class Owners(WayEvents):
         # Lanes with an open fence, and lanes about which there is news: sets that keep their order.
         self._open_fences: dict = {}
         self._changed: dict = {}
+        self._split_fences: dict = {}  # likewise, lanes whose SplitRoute has an open fence
         self._fence_numbers = 0
 
     # --- what a Session has, too ---
@@ -117,6 +121,9 @@ class Owners(WayEvents):
         for lane in list(self._open_fences):
             if lane.fence.due <= now:
                 self._repeat_fence(lane, now)
+        for lane in list(self._split_fences):
+            if lane.split.due <= now:
+                self._settle(lane, now)
 
     def next_deadline(self) -> Optional[float]:
         if self._changed:  # since the last tick, for example by an address that has no records
@@ -124,6 +131,7 @@ class Owners(WayEvents):
         times = [session.next_deadline() for session in self.sessions]
         times += [self._held.next_deadline(), self._table_due]
         times += [lane.fence.due for lane in self._open_fences]
+        times += [lane.split.due for lane in self._split_fences]
         return min((time for time in times if time is not None), default=None)
 
     def deny_unsent(self, reason: str) -> None:
@@ -149,6 +157,7 @@ class Owners(WayEvents):
             if before is not None:  # messages went somewhere before the shards were known
                 lane.way = before.way
             self._lanes[call.type, number] = lane
+            self._learn_family(lane)
         return lane
 
     def _entries_of(self, name: str) -> Optional[list]:
@@ -174,6 +183,11 @@ class Owners(WayEvents):
         return lane.way or self._home()
 
     def _settle(self, lane: Lane, now: float) -> None:
+        if lane.split is not None:
+            self._settle_split(lane, lane.split, now)
+            if not lane.split.ended:
+                return
+            lane.split = None
         step = lane.step(self._wanted(lane, now))
         if step is Step.FENCE:
             self._fence_numbers += 1
@@ -181,15 +195,16 @@ class Owners(WayEvents):
             self._send_fence(lane, now)
         elif step is Step.SEND:
             while lane.held:
-                self._hand_over(lane, self._held.pop(lane), now)
+                self._hand_over(lane, lane.way, now)
         if lane.fence is None:
             self._open_fences.pop(lane, None)
         else:
             self._open_fences[lane] = None
 
-    def _hand_over(self, lane: Lane, call: Call, now: float) -> None:
+    def _hand_over(self, lane: Lane, way: Way, now: float) -> None:
+        call = self._held.pop(lane)
         try:
-            lane.way.session.call(call._replace(generation=lane.generation), now)
+            way.session.call(call._replace(generation=lane.generation), now)
         except ShardbusError as error:
             refuse(call, error, self.counters)
 
@@ -218,8 +233,64 @@ class Owners(WayEvents):
     def _wake_all(self) -> None:
         """Something changed that may matter to every lane that waits."""
         for lane in self._lanes.values():
-            if lane.held or lane.fence is not None:
+            if lane.held or lane.fence is not None or lane.split is not None:
                 self._changed[lane] = None
+
+    # --- lanes of split shards ---
+
+    def _learn_family(self, lane: Lane) -> None:
+        if self._maps is None or lane.number is None:
+            return
+        try:
+            family = self._maps.family(lane.type, lane.number)
+        except (wire.Malformed, wire.TooLarge) as error:
+            self._refused(error, f"the partition map of {lane.type}")
+            family = None
+        if lane.split is None:
+            if family is None:
+                return
+            lane.split = SplitRoute(lane.number, lane.way)
+            lane.clear()
+            self._open_fences.pop(lane, None)
+        lane.split.learn(family or Family(lane.number))
+
+    def _settle_split(self, lane: Lane, split: SplitRoute, now: float) -> None:
+        while lane.held and not split.awaited and not split.ended:
+            shard = split.family.shard_of(self._held.first(lane).id)
+            # A table without maps still tells where the original shard is.
+            owner = lane.entry.owner if shard == lane.number else split.family.owners[shard]
+            used = split.ways.get(shard)
+            way = None if owner is None else self._ways.to(owner, now)
+            # Waiting for one owner's greeting would hold up the whole family.
+            if way is None or not way.is_open:
+                way = used or self._home()
+            if way is None:
+                break
+            if used is None or used is way:
+                split.ways[shard] = way
+                self._hand_over(lane, way, now)
+            else:
+                split.retire(used)
+        if not split.awaited:
+            self._split_fences.pop(lane, None)
+        elif split.fence is None or split.due <= now:
+            self._fence_split(lane, split, now)
+
+    def _fence_split(self, lane: Lane, split: SplitRoute, now: float) -> None:
+        if split.fence is None:
+            split.fence = self._fence_numbers = self._fence_numbers + 1
+        split.due = now + FENCE_INTERVAL
+        self._split_fences[lane] = None
+        fence = routing.fence(lane.type, lane.number, split.fence, self.settings.sender, Entry())
+        for way, behind in list(split.awaited.items()):
+            session = way.session
+            if session.flushed >= behind:
+                session.answer_free(fence, now)
+                split.awaited[way] = session.flushed + session.waiting
+                self.counters["fences_sent"] += 1
+        for owner in split.family.owners.values():  # so that they have greeted by the answer
+            if owner is not None:
+                self._ways.to(owner, now)
 
     # --- from the ways ---
 
@@ -229,6 +300,8 @@ class Owners(WayEvents):
     def way_closed(self, way: Way, unsent: list, was_open: bool) -> None:
         self.counters["ways_lost"] += was_open
         for lane in self._lanes.values():
+            if lane.split is not None:
+                lane.split.forget(way)
             if lane.way is way:
                 lane.clear()
                 self._open_fences.pop(lane, None)
@@ -238,12 +311,13 @@ class Owners(WayEvents):
 
     def all_ways_lost(self) -> None:
         """Nothing is under way, and whoever answers next may know better, or be another cluster."""
-        self._table = self._seen = self._news = self._table_due = None
+        self._table = self._maps = self._seen = self._news = self._table_due = None
         self._patient = True
         self._fence_answers.clear()
         self._types.clear()
         lanes, self._lanes = self._lanes, {}
         self._open_fences.clear()
+        self._split_fences.clear()
         self._changed.clear()
         for lane in lanes.values():
             self._held.move(lane, self._lane_of)
@@ -251,14 +325,15 @@ class Owners(WayEvents):
     def way_received(self, way: Way, envelope: wire.Envelope) -> None:
         try:
             if envelope.kind == Kind.TABLE:
-                news = routing.TableNews(envelope.value)
+                welcome = way.session.welcome
+                news = routing.TableNews(envelope.value, welcome is not None and welcome.maps)
                 if news.overtakes(self._news or self._seen):
                     self._news = news
             elif envelope.kind == Kind.MOVED:
                 self._take_moved(routing.parse_moved(envelope.body))
             elif envelope.kind in (Kind.FENCE_OK, Kind.PATH_LOST):
                 answer = routing.parse_fence_answer(envelope.body)
-                self._fence_answers.append((envelope.kind, answer))
+                self._fence_answers.append((way, envelope.kind, answer))
         except (wire.Malformed, wire.TooLarge) as error:
             self._refused(error, f"{envelope.kind.name} from {way}")
 
@@ -297,6 +372,8 @@ class Owners(WayEvents):
         self.counters["tables_read"] += 1
         self._table, self._seen, self._table_due = table, news, None
         self._ways.know(table.fronts)
+        if news.has_maps or anew:
+            self._maps = table
         if anew:
             self._forget_owners(types)
         self._types.update({name: entries for name, entries in types.items() if entries})
@@ -308,6 +385,7 @@ class Owners(WayEvents):
                 entry = entries[lane.number]
                 if entry is not lane.entry:
                     self._learn(lane, entry, table)
+                self._learn_family(lane)
         self._wake_all()
 
     def _forget_owners(self, types: dict) -> None:
@@ -320,6 +398,7 @@ class Owners(WayEvents):
             lane.entry = Entry()
         for lane in dropped:
             self._open_fences.pop(lane, None)
+            self._split_fences.pop(lane, None)
             self._changed.pop(lane, None)
             self._held.move(lane, self._lane_of)
 
@@ -337,14 +416,17 @@ class Owners(WayEvents):
 
     def _take_fence_answers(self) -> None:
         answers, self._fence_answers = self._fence_answers, []
-        for kind, answer in answers:
-            self._take_fence_answer(kind, answer)
+        for way, kind, answer in answers:
+            self._take_fence_answer(way, kind, answer)
 
-    def _take_fence_answer(self, kind: Kind, answer: routing.FenceAnswer) -> None:
+    def _take_fence_answer(self, way: Way, kind: Kind, answer: routing.FenceAnswer) -> None:
         lane = self._lanes.get((answer.type, answer.shard))
         if lane is None:
             return
-        if kind == Kind.FENCE_OK:
+        if lane.split is not None:
+            lane.split.answered(way, answer.id)
+            news = True
+        elif kind == Kind.FENCE_OK:
             news = lane.fence_ok(answer, self._ways.open_to(answer.node))
         else:
             news = lane.path_lost(answer)

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple, Optional, Sequence
 
 from ..wire import (ADDRESS_BYTES, SHARD_COUNT, Kind, Malformed, as_generation, as_int, as_list,
                     as_node, as_text, as_type, envelope, read_rows, table_head, table_types)
+from .partitions import Family, read_families
 
 
 class Entry(NamedTuple):
@@ -50,8 +51,9 @@ class TableNews:
     what the next one in the queue overtakes.
     """
 
-    def __init__(self, raw: bytes):
+    def __init__(self, raw: bytes, has_maps: bool = False):
         self.raw = raw
+        self.has_maps = has_maps  # its session has that feature
         self._nodes, version = table_head(raw)
         term, key, number = as_list(version, 3)[:3]
         self.version = as_int(term), as_key(key) or 0, as_int(number)
@@ -67,6 +69,8 @@ class TableNews:
     def overtakes(self, other: Optional[TableNews]) -> bool:
         if other is None or self.version != other.version:
             return other is None or self.version > other.version or self._of_new_cluster(other)
+        if self.has_maps and not other.has_maps:
+            return True
         # At one version there may be news of nodes that are gone.
         return self._nodes != other._nodes and not other.keys() <= self.keys()
 
@@ -87,8 +91,10 @@ class Table:
         self.term, self.claimant, _ = news.version
         self.fronts = news.fronts()  # node key -> address
         self._keys = [as_int(key) for key in as_list(keys, 0)]
-        self._counts = {name: count for name, count, _ in types}
-        self._raw = {name: raw for name, _, raw in types}
+        self._counts = {name: count for name, count, _, _ in types}
+        self._raw = {name: raw for name, _, raw, _ in types}
+        self._unread_maps = {name: value for name, _, _, value in types if value is not None}
+        self._families: dict[str, dict[int, Family]] = {}
         self._rows: dict = {}  # of those that were asked for
 
     @property
@@ -101,6 +107,16 @@ class Table:
     def forget(self, name: str) -> None:
         """A type whose rows are wrong is one that is not listed."""
         del self._raw[name]
+        self._unread_maps.pop(name, None)
+
+    def family(self, name: str, root: int) -> Optional[Family]:
+        """Gives None for a shard without cuts. A wrong map raises once, and then has no cuts."""
+        if name in self._unread_maps:
+            value = self._unread_maps.pop(name)
+            rows = read_rows(self._raw[name])
+            self._families[name] = read_families(
+                value, lambda shard: _entry(as_list(rows, shard + 1)[shard], self._keys).owner)
+        return self._families.get(name, {}).get(root)
 
     def entries(self, name: str, known: Sequence[Entry] = (),
                 before: Optional[Table] = None) -> Optional[list]:

@@ -343,6 +343,7 @@ class Session:
             fields["process"] = own.process
         if own.table:
             fields["table"] = True
+            fields["features"].append(wire.MAPS)
         if own.role == "worker":
             fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS)
             if dict(own.needs).get(wire.VIEWS):

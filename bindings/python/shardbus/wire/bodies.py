@@ -16,6 +16,7 @@ from .kinds import (
     INVALID_ARGUMENT,
     KEEP,
     LIFECYCLE,
+    MAPS,
     MAX_UINT64,
     METHOD_BYTES,
     OVERFLOW,
@@ -92,6 +93,7 @@ class Welcome(NamedTuple):
     patches: bool = False
     workers: bool = False
     views: bool = False
+    maps: bool = False
 
 
 class Refusal(NamedTuple):
@@ -217,7 +219,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS)))
 
 
 def _refuse_zero() -> int:

@@ -15,6 +15,7 @@ CALLS = "calls"
 PATCHES = "patches"
 WORKERS = "workers"
 VIEWS = "views"
+MAPS = "maps"
 WATCH_TYPE = "$watch"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)

@@ -20,8 +20,8 @@ def table_head(raw: bytes) -> tuple[Any, Any]:
         raise Malformed(str(error)) from None
 
 
-def table_types(raw: bytes) -> tuple[Any, list[tuple[str, int, bytes]]]:
-    """Gives the keys of a TABLE, and of each of its types name, shard count and rows.
+def table_types(raw: bytes) -> tuple[Any, list[tuple[str, int, bytes, Any]]]:
+    """Gives the keys of a TABLE, and of each of its types name, shard count, rows and map or None.
 
     Rows stay bytes, for `read_rows`: of most types nobody wants them, and the same bytes say
     the same.
@@ -36,8 +36,11 @@ def table_types(raw: bytes) -> tuple[Any, list[tuple[str, int, bytes]]]:
             more = unpacker.read_array_header() - 3
             name, count, start = unpacker.unpack(), unpacker.unpack(), unpacker.tell()
             unpacker.skip()
-            types.append((as_type(name), as_shard_count(count), raw[start:unpacker.tell()]))
-            for _ in range(more):
+            rows = raw[start:unpacker.tell()]
+            split = more >= 2
+            types.append((as_type(name), as_shard_count(count), rows,
+                          unpacker.unpack() if split else None))
+            for _ in range(more - 1 if split else more):
                 unpacker.skip()
         return keys, types
     except TooLarge:
