@@ -118,6 +118,7 @@ class ClientPlane final : private SessionEvents {
   template <class Send>
   Errc accept(Send send) {
     const Raised accepted(sessions_.accepted());
+    sessions_.hurry();
     return send();
   }
   Errc submit(wire::Message& message, std::uint64_t slot, Time deadline);

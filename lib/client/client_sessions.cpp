@@ -13,11 +13,6 @@ constexpr Duration kKeySearch = std::chrono::seconds(1);
 constexpr Duration kDoubt = std::chrono::milliseconds(500);
 // Tells are confirmed soon, so that a broken connection leaves few of them in doubt.
 constexpr Duration kConfirm = std::chrono::milliseconds(50);
-// A frame wakes a node up, and its reply us. So a small batch of what callbacks send waits for the
-// next words of a node that owes us several answers and has just said something (as in RFC 896).
-constexpr std::uint32_t kSeveral = 4;
-constexpr std::size_t kSmallBytes = 4096;
-constexpr Duration kHold = std::chrono::microseconds(200);
 
 }  // namespace
 
@@ -152,31 +147,26 @@ void ClientSessions::take(Session& session, std::size_t before, wire::Kind kind)
     session.batch = std::move(last);
   }
   ++session.batch_count;
+  session.asked += kind == wire::Kind::ask ? 1 : 0;
   if (session.batch.size() >= wire::kFlushBytes || session.batch_count >= session.batch_max) {
     flush(session);
   }
 }
 
 void ClientSessions::flush(Session& session) {
-  if (session.batch_count > 0) session.owed += std::exchange(session.asked, 0);
+  hold_.on_sent(now_, std::exchange(session.asked, 0));
   session.flush(now_, [&](std::string_view frame) { return port_.send(session.peer, frame); });
 }
 
 void ClientSessions::flush() {
-  next_flush_ = kNever;
-  for (auto& [node, session] : by_node_) {
-    const Time until = session->held_until();
-    if (hurry_ || until <= now_) {
-      flush(*session);
-    } else {
-      next_flush_ = std::min(next_flush_, until);
-    }
+  std::uint64_t envelopes = 0;
+  std::size_t largest = 0;
+  for (const auto& [node, session] : by_node_) {
+    envelopes += session->batch_count;
+    largest = std::max(largest, session->batch.size());
   }
-}
-
-Time ClientSessions::Session::held_until() const {
-  const bool small = batch_count > 0 && batch.size() < kSmallBytes;
-  return small && owed >= kSeveral ? std::min(sent, heard) + kHold : Time{};
+  if (hold_.holds(now_, envelopes, largest)) return;
+  for (auto& [node, session] : by_node_) flush(*session);
 }
 
 void ClientSessions::withdraw(NodeKey node, const wire::Withdraw& ask) {
@@ -187,6 +177,7 @@ void ClientSessions::withdraw(NodeKey node, const wire::Withdraw& ask) {
   const std::size_t before = session->batch.size();
   wire::encode(session->batch, ask);
   take(*session, before, wire::Kind::withdraw);
+  hurry();
 }
 
 void ClientSessions::pump(Session& session) {
@@ -205,6 +196,7 @@ void ClientSessions::pump(Session& session) {
     session.batch.append(next.envelope);
     take(session, before, next.kind);
     session.waiting.pop_front();
+    hurry();
   }
 }
 
@@ -334,7 +326,6 @@ void ClientSessions::on_frame(std::uint64_t peer, std::string_view frame) {
     looked = closed_;
     if (session == nullptr) return;
     session->heard = now_;
-    session->owed = 0;
     if (wire::next_envelope(frame, envelope) == Errc::malformed) return;
     on_session_envelope(*session, envelope);
   }
@@ -367,6 +358,10 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
       return events_.on_session_leaving();
     case wire::Kind::pong:
       return session.receipts.on_pong();
+    case wire::Kind::reply:
+    case wire::Kind::error:
+      hold_.on_reply();
+      [[fallthrough]];
     default:
       if (session.ready()) events_.on_envelope(session.node, envelope);
   }

@@ -18,6 +18,7 @@
 #include "base/byte_lease.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "client/batch_hold.hpp"
 #include "client/receipts.hpp"
 #include "core/delivery/outbound_session.hpp"
 #include "shardbus/message.hpp"
@@ -68,12 +69,9 @@ class ClientSessions {
   ClientSessions(SessionSettings settings, ClientPort& port, SessionEvents& events)
       : settings_(std::move(settings)), port_(port), events_(events) {}
 
-  void begin(Time now) {
-    now_ = now;
-    hurry_ = false;
-  }
+  void begin(Time now) { now_ = now; }
   // Somebody outside of callbacks sends: this pass holds nothing back.
-  void hurry() { hurry_ = true; }
+  void hurry() { hold_.hurry(); }
   // Starts a session with the node at `address`, if there is none yet.
   void open(const std::string& address);
   // Ends sessions with nodes that are not in `addresses`.
@@ -113,9 +111,9 @@ class ClientSessions {
       const Errc outcome = commit(*session, before, envelope.kind);
       if (outcome != Errc::ok) return outcome;
       session->receipts.on_accepted(envelope.kind == wire::Kind::tell);
-      if (envelope.kind == wire::Kind::ask) ++session->asked;
       return outcome;
     } else {
+      hurry();
       return commit(*session, before, wire::Kind::fence);
     }
   }
@@ -135,7 +133,7 @@ class ClientSessions {
   [[nodiscard]] bool tells_lack_credit() const;
   void flush();
   // When it is due again, for what the last one held back.
-  [[nodiscard]] Time next_flush() const { return next_flush_; }
+  [[nodiscard]] Time next_flush() const { return hold_.until(); }
   // Takes back the wanted messages that still wait to be sent to a leaving node, in order.
   std::vector<std::string> take_from_leavers(
       const std::function<bool(const wire::Message&)>& wanted);
@@ -172,7 +170,6 @@ class ClientSessions {
     std::uint32_t batch_max = wire::kBatchMax;
     Duration ping{};
     std::uint32_t asked = 0;  // asks in the batch
-    std::uint32_t owed = 0;   // asks that went out since the node last said something
     std::size_t waiting_bytes = 0;
     std::deque<Waiting> waiting;
     std::set<std::string, std::less<>> withdrawn;  // correlations, until `waiting` is filtered
@@ -186,8 +183,6 @@ class ClientSessions {
     bool leaving = false;    // the node said goodbye: it answers what it has
     bool refused = false;    // for good: the node would have to be changed
     [[nodiscard]] Time next_ping() const;
-    // When the batch goes at the latest.
-    [[nodiscard]] Time held_until() const;
     // When it is taken for gone if nothing comes.
     [[nodiscard]] Time gone_at() const;
   };
@@ -226,8 +221,7 @@ class ClientSessions {
   std::map<std::uint64_t, Session> sessions_;  // by peer number
   std::map<NodeKey, Session*> by_node_;        // ready ones, one per node
   Session* last_ready_ = nullptr;              // one of by_node_
-  Time next_flush_ = kNever;
-  bool hurry_ = false;
+  BatchHold hold_;
   bool locked_out_ = false;  // as last reported
   std::uint64_t peers_ = 0;
   std::uint64_t closed_ = 0;  // sessions that are no more

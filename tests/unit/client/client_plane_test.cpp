@@ -473,14 +473,18 @@ class HeldBack : public SmartClient {
   }
 };
 
-TEST_F(HeldBack, GoesWithTheNextWordsOfTheNode) {
+TEST_F(HeldBack, GoesWhenFewRepliesAreOutstanding) {
   receive("a", wire::Credit{1, 1});
+  EXPECT_THAT(sent("a"), IsEmpty());
+  wire::Reply reply;
+  reply.correlation.opaque = "\x01";
+  receive("a", reply);
   EXPECT_THAT(sent("a"), ElementsAre("next"));
 }
 
 TEST_F(HeldBack, GoesWhenTheNodeIsSilent) {
-  EXPECT_EQ(plane_.next_deadline(), now_ + 200us);
-  advance(200us);
+  EXPECT_EQ(plane_.next_deadline(), now_ + 1ms);
+  advance(1ms);
   EXPECT_THAT(sent("a"), ElementsAre("next"));
 }
 
