@@ -178,6 +178,13 @@ TEST_F(ClientFence, IsAnsweredOnceAfterWhatIsHeld) {
   EXPECT_EQ(happened(), (Words{"delivered", "answered"}));
 }
 
+TEST_F(ClientFence, IsAnsweredThroughEachNodeThatItCameBy) {
+  stream_ends();
+  east_.on_fence({1, kClient, {}, kNoNode, kWest}, out_);
+  own_fence_returns();
+  EXPECT_EQ(happened(), (Words{"delivered", "answered", "answered"}));
+}
+
 TEST_F(ClientFence, FollowsWhatIsHeldToTheOldOwnerWhenTheMoveIsFrozen) {
   east_.freeze(generation(3), out_);
   own_fence_returns();
