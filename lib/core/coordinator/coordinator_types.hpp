@@ -42,6 +42,7 @@ struct View {
   bool strict_homes = true;
   bool newer_table =
       false;  // a member that is heard has a newer table than this node: it is coming
+  friend bool operator==(const View&, const View&) = default;
 };
 struct Tick {};  // acts on everything that was heard
 // What an operator wants. It lasts with the table, except `move` and `apply`, which are done once:

@@ -1,9 +1,9 @@
-// One stable line for every output and for the state.
+// One stable line for every output.
 #include "base/model/text.hpp"
 
 #include <array>
 
-#include "core/coordinator/coordinator.hpp"
+#include "core/coordinator/coordinator_types.hpp"
 
 namespace shardbus::coordinator {
 
@@ -38,22 +38,6 @@ std::string to_text(const Order& order) {
   if (!order.node.empty()) out += " " + order.node;
   if (!order.plan.empty()) out += " " + order.plan;
   return out;
-}
-
-std::string Coordinator::state_text() const {
-  static constexpr std::array kModes = {"idle", "collecting", "active"};
-  static constexpr std::array kOps = {"none", "rehome", "handoff", "freeze"};
-  std::string out = std::string("coordinator ") + kModes.at(static_cast<std::size_t>(mode_)) +
-                    (stopped_ ? " stopped" : "") + " term " + std::to_string(term_.value) +
-                    " missing " + shardbus::to_text(missing_) + " table " +
-                    shardbus::to_text(table_);
-  for (const Handoff& handoff : handoffs()) {
-    out += std::string(" ") + kOps.at(static_cast<std::size_t>(handoff.op.kind)) + " " +
-           shardbus::to_text(handoff.shard) + " to " + shardbus::to_text(handoff.op.to) + " " +
-           shardbus::to_text(handoff.op.generation);
-  }
-  return out + " ignored_answers=" + std::to_string(ignored_answers_) +
-         " ignored_reports=" + std::to_string(ignored_reports_);
 }
 
 }  // namespace shardbus::coordinator

@@ -1,0 +1,83 @@
+#include "core/coordinator/former_owners.hpp"
+
+#include <algorithm>
+
+namespace shardbus::coordinator {
+
+// Nobody hosts the type: what its owners cannot run is owned by nobody, after a while. A living
+// owner that merely cannot be heard keeps its shards. They may come to a node again when that owner
+// has let go.
+void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
+                                 const PlacementSnapshot& snapshot) {
+  type.unhosted_since = std::min(type.unhosted_since, now);
+  const bool all_heard = std::all_of(members_.peers().begin(), members_.peers().end(),
+                                     [](const Peer& peer) { return peer.dead || peer.heard; });
+  if (!all_heard) return;
+  for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
+    Shard& shard = type.shards[i];
+    if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
+    const Peer* owner = members_.find(shard.entry.owner);
+    const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
+    if (joining) continue;
+    const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
+    const Time end = type.unhosted_since +
+                     (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
+    if (now < end) {
+      tenure_.wake_at(end);
+      continue;
+    }
+    tenure_.rare.hit(Mark::unhosted);
+    wait_for_former(now, shard, shard.entry.owner);
+    book_.set_entry(ShardName{name, ShardId{i}}, shard,
+                    TableEntry{kNoNode, tenure_.next_generation()}, Cause::unhosted);
+  }
+}
+
+// For how long an owner keeps shards that it does not host any more, and nobody else does: one that
+// leaves has sent its workers away, so they are about to host the type elsewhere.
+Duration FormerOwners::patience_with(NodeKey owner) const {
+  const Peer* peer = members_.find(owner);
+  const bool leaves = peer != nullptr && !peer->dead && peer->leaving;
+  return leaves && members_.somebody_stays() ? tenure_.config.handoff_timeout
+                                             : tenure_.config.unhosted_patience;
+}
+
+void FormerOwners::wait_for_former(Time now, Shard& shard, NodeKey owner) {
+  if (!members_.alive(owner)) return;
+  shard.former = owner;
+  if (former_.empty()) ask_former_at_ = now + tenure_.config.resend / 10;  // the table goes first
+  insert(former_, owner);
+}
+
+void FormerOwners::ask_former(Time now, std::vector<Output>& out) {
+  std::erase_if(former_, [this](NodeKey key) { return !members_.alive(key); });
+  if (former_.empty()) return;
+  if (now >= ask_former_at_) {
+    for (const NodeKey key : former_) {
+      if (members_.usable(key))
+        out.emplace_back(AskReport{key, ReportRequest{tenure_.term, tenure_.config.self}});
+    }
+    ask_former_at_ = now + tenure_.config.resend;
+  }
+  tenure_.wake_at(ask_former_at_);
+}
+
+// Its report may have left before the table reached it: then it is asked again.
+void FormerOwners::note_former(const RegionReport& report) {
+  tenure_.dirty = true;
+  std::vector<Shard*> kept;
+  for (const ReportedShard& line : report.shards) {
+    Shard* shard = line.state == RegionState::owner ? book_.find_shard(line.shard) : nullptr;
+    if (shard != nullptr && shard->former == report.node) kept.push_back(shard);
+  }
+  for (auto& [name, type] : book_.types()) {
+    for (Shard& shard : type.shards) {
+      if (shard.former == report.node) shard.former = kNoNode;
+    }
+  }
+  for (Shard* shard : kept) shard->former = report.node;
+  tenure_.rare.hit_if(!kept.empty(), Mark::former_still_owns);
+  if (kept.empty()) erase(former_, report.node);
+}
+
+}  // namespace shardbus::coordinator

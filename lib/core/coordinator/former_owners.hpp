@@ -1,0 +1,37 @@
+// Takes shards away without a next owner, and keeps each from being placed again until its former
+// owner has reported that it let go.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/coordinator/members.hpp"
+#include "core/coordinator/shard_book.hpp"
+#include "core/coordinator/tenure.hpp"
+
+namespace shardbus::coordinator {
+
+class FormerOwners {
+ public:
+  FormerOwners(Tenure& tenure, const Members& members, ShardBook& book)
+      : tenure_(tenure), members_(members), book_(book) {}
+
+  void drop_unhosted(Time now, const std::string& name, Type& type,
+                     const PlacementSnapshot& snapshot);
+  void wait_for_former(Time now, Shard& shard, NodeKey owner);
+  void ask_former(Time now, std::vector<Output>& out);
+  void note_former(const RegionReport& report);
+  void clear() { former_.clear(); }
+  [[nodiscard]] bool awaits(NodeKey node) const { return contains(former_, node); }
+
+ private:
+  [[nodiscard]] Duration patience_with(NodeKey owner) const;
+
+  Tenure& tenure_;
+  const Members& members_;
+  ShardBook& book_;
+  KeySet former_;
+  Time ask_former_at_{};
+};
+
+}  // namespace shardbus::coordinator

@@ -1,0 +1,199 @@
+#include "core/coordinator/mover.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/model/text.hpp"
+
+namespace shardbus::coordinator {
+
+namespace {
+
+// A durable shard carries no state, but waits for a commit. Moves that run together share that
+// commit, so each durable type has this limit instead of those of the cluster and its nodes.
+constexpr std::size_t kDurableMoves = 64;
+
+}  // namespace
+
+// Gives back what of the budget is left.
+std::size_t Mover::start_wanted(Time now, std::size_t budget) {
+  for (auto& [name, type] : book_.types()) {
+    for (Shard& shard : type.shards) {
+      if (!shard.wanted || shard.op.kind != OpKind::none) continue;
+      const PlannedMove move = *shard.wanted;
+      if (type.map.ties(move.shard.shard)) continue;
+      const Peer* to = members_.find(move.to);
+      const bool possible = to != nullptr && !homes_.draining(*to) &&
+                            homes_.may_own(*to, name, type.count()) &&
+                            shard.entry.owner != move.to && members_.usable(shard.entry.owner);
+      if (!possible) {
+        if (shard.entry.owner != move.to) {
+          tenure_.notes.push_back(
+              Note{"coordinator.move_given_up",
+                   shardbus::to_text(move.shard) + " to " + shardbus::to_text(move.to)});
+        }
+        shard.wanted.reset();
+        continue;
+      }
+      if (shard.held || budget == 0) continue;
+      --budget;
+      handoffs_
+          .start(now, shard, OpKind::handoff, shard.entry.owner, move.to, shard.entry.owner,
+                 move.cause)
+          .actor = shard.wanted_by;
+      shard.wanted.reset();
+    }
+  }
+  return budget;
+}
+
+void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& totals,
+                      std::size_t& budget) {
+  for (const Shard& shard : type.shards) {
+    if (now < shard.rests_until) tenure_.wake_at(shard.rests_until);
+    if (now < shard.retry_at) tenure_.wake_at(shard.retry_at);
+  }
+  type.needs.note(name, members_.peers());
+  PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget);
+  if (view.nodes.empty()) return formers_.drop_unhosted(now, name, type, view);
+  type.unhosted_since = kNever;
+  if (view.nodes.size() == 1 &&
+      std::find(view.owners.begin(), view.owners.end(), kNoNode) == view.owners.end()) {
+    const NodeKey only = view.nodes.front().key;
+    const bool all = std::all_of(view.owners.begin(), view.owners.end(),
+                                 [only](NodeKey owner) { return owner == only; });
+    if (all) return;
+  }
+  const bool durable = members_.is_durable(name);
+  const std::size_t before = durable ? kDurableMoves : view.move_limit;
+  std::size_t most = view.settings.rebalance.concurrency;
+  if (durable && (most == 0 || most > kDurableMoves)) most = kDurableMoves;
+  if (most > 0) {
+    const auto open = static_cast<std::size_t>(std::ranges::count_if(
+        type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
+    view.move_limit = std::min(before, most - std::min(most, open));
+  }
+  if (view.move_limit == 0) allow_one_stranded(type, view);
+  apply_plan(now, name, type, view, totals);
+  if (durable) return;
+  std::size_t used = 0;
+  for (std::size_t i = 0; i < type.shards.size(); ++i) {
+    if (!view.fixed[i] && type.shards[i].op.kind == OpKind::handoff) ++used;
+  }
+  budget = before > used ? before - used : 0;
+}
+
+// A shard is stranded when its owner has no host for it any more. The moves that fill the limit may
+// wait for handlers that wait for it, so one such shard of each type may always move.
+void Mover::allow_one_stranded(const Type& type, PlacementSnapshot& view) const {
+  const auto lost_host = [&](NodeKey key) {
+    const Peer* owner = members_.find(key);
+    return owner != nullptr && !owner->dead && find_hosted(owner->hosts, view.type) == nullptr;
+  };
+  const auto leaves_it = [&](const Shard& shard) {
+    return shard.op.counts_as_move() && lost_host(shard.op.from);
+  };
+  if (std::ranges::any_of(type.shards, leaves_it)) return;
+  std::vector<bool> others = view.fixed;
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    if (view.fixed[i] || view.owners[i] == kNoNode) continue;
+    others[i] = !lost_host(view.owners[i]);
+    if (!others[i]) view.move_limit = 1;
+  }
+  if (view.move_limit > 0) view.fixed = std::move(others);
+}
+
+// The strategy is not trusted: a move that does not fit the present state is left out, and what it
+// leaves without a home gets one all the same.
+void Mover::apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
+                       Loads& totals) {
+  std::vector<PlacementMove> planned;
+  const std::string failure = planning_.ask_planner(view, planned);
+  const bool planned_well = failure.empty();
+  if (!planned_well) {
+    tenure_.notes.push_back(Note{"coordinator.planner_failed", view.type + ": " + failure});
+  }
+  balancer_.admit(now, view, planned, tenure_.notes);
+  apply_moves(now, name, type, view, planned, totals);
+  PlacementSnapshot rest = view;
+  std::size_t homeless = 0;
+  for (std::size_t i = 0; i < type.shards.size(); ++i) {
+    rest.fixed[i] = view.fixed[i] || type.shards[i].op.kind != OpKind::none;
+    homeless += !rest.fixed[i] && view.owners[i] == kNoNode ? 1 : 0;
+  }
+  if ((planned_well && homeless == 0) || !tenure_.config.fallback) return;
+  if (homeless > 0) {
+    tenure_.notes.push_back(Note{"coordinator.planner_failed",
+                                 name + ": no home for " + std::to_string(homeless) + " shards"});
+  }
+  rest.rebalance = false;
+  rest.move_limit = planned_well ? 0 : view.move_limit;
+  apply_moves(now, name, type, rest, tenure_.config.fallback(rest), totals);
+}
+
+void Mover::apply_moves(Time now, const std::string& name, Type& type,
+                        const PlacementSnapshot& view, const std::vector<PlacementMove>& planned,
+                        Loads& totals) {
+  std::size_t moves = 0;
+  Loads moving = moves_by_node(now);
+  const bool durable = members_.is_durable(name);
+  for (const PlacementMove& move : planned) {
+    const std::uint32_t i = move.shard.value;
+    const bool known = i < type.shards.size() && !view.fixed[i] && move.to != move.from &&
+                       view.owners[i] == move.from && type.shards[i].op.kind == OpKind::none &&
+                       std::any_of(view.nodes.begin(), view.nodes.end(),
+                                   [&](const PlacementNode& node) { return node.key == move.to; });
+    if (!known || (move.from != kNoNode && moves >= view.move_limit)) {
+      tenure_.notes.push_back(Note{"coordinator.bad_move", name + ":" + std::to_string(i)});
+      continue;
+    }
+    Shard& shard = type.shards[i];
+    const Cause cause = planning_.cause_of(view, move);
+    if (move.from != kNoNode && !durable) {
+      const bool free =
+          takes_move(moving, totals, move.from) && takes_move(moving, totals, move.to);
+      if (!free) continue;  // planned again when another one is through, or slow
+      ++moving[move.from];
+      ++moving[move.to];
+    }
+    --totals[shard.entry.owner];
+    ++totals[move.to];
+    if (move.from == kNoNode) {
+      const bool lost = shard.entry.owner != kNoNode;
+      handoffs_.start(now, shard, OpKind::rehome, kNoNode, move.to, kNoNode,
+                      lost ? Cause::lost : Cause::placed);
+    } else {
+      handoffs_.start(now, shard, OpKind::handoff, move.from, move.to, move.from, cause).actor =
+          desk_.actor_of(cause, ShardName{name, move.shard}, move);
+      if (move.for_load) balancer_.charge(name);
+      ++moves;
+    }
+  }
+}
+
+// Moves take milliseconds, and one after the other each is shorter. One that takes longer waits for
+// a handler, and the others need not.
+Loads Mover::moves_by_node(Time now) const {
+  Loads moving;
+  for (const auto& [name, type] : book_.types()) {
+    if (members_.is_durable(name)) continue;
+    for (const Shard& shard : type.shards) {
+      if (!shard.op.counts_as_move() || now >= handoffs_.slow_at(shard.op)) continue;
+      ++moving[shard.op.from];
+      ++moving[shard.op.to];
+    }
+  }
+  return moving;
+}
+
+// Where a node has many shards each of them is small.
+bool Mover::takes_move(const Loads& moving, const Loads& totals, NodeKey node) const {
+  const auto load = totals.find(node);
+  const auto busy = moving.find(node);
+  const std::size_t shards = load == totals.end() ? 0 : load->second;
+  const std::size_t limit =
+      std::max(tenure_.config.moves_per_node, shards / tenure_.config.shards_per_move);
+  return busy == moving.end() || busy->second < limit;
+}
+
+}  // namespace shardbus::coordinator
