@@ -162,8 +162,10 @@ void Handoffs::send_due(Time now, const ShardName& name, Shard& shard, std::vect
   Op& op = shard.op;
   if (op.kind == OpKind::none) return;
   const Type& type = book_.types().at(name.type);
-  // Without the map, the next owner would look for the shard's ids elsewhere.
-  const bool waits = op.kind != OpKind::freeze && !type.map.has_map(op.to);
+  // Without the map, the next owner would look for the shard's ids elsewhere. An undo gives no node
+  // a new shard, and must not wait: the fences that confirm the map may be held by the frozen move.
+  const bool undoes = op.kind == OpKind::freeze || op.cause == Cause::undone;
+  const bool waits = !undoes && !type.map.has_map(op.to);
   if (!waits && now >= op.resend_at) {
     const std::uint32_t count = type.count();
     op.resend_at = now + tenure_.config.resend;

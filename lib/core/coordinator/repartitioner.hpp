@@ -2,7 +2,8 @@
 //
 // Invariants: ids change their shard only while both shards have one owner and every member sends
 // straight to it. Neither shard gets another generation until every member has the new map. No
-// node is given a shard of a type before it has the type's map.
+// node is given a shard of a type before it has the type's map. The exception to both is the undo
+// of a handoff that was under way when a coordinator learned of the map.
 #pragma once
 
 #include <deque>
