@@ -106,4 +106,22 @@ std::string render_plan_load(const Json& plan) {
   return text;
 }
 
+std::string render_plan_autopilot(const Json& plan) {
+  if (!plan.contains("autopilot")) return {};
+  const Json& autopilot = plan.at("autopilot");
+  std::string text = "\nautopilot: " + cell(autopilot.at("mode"));
+  if (!autopilot.at("paused").get<std::string>().empty())
+    text += ", paused: " + cell(autopilot.at("paused"));
+  std::vector<std::vector<std::string>> rows{{"DECISION", "SHARD", "BUSY", "NODE_LEVEL", "WAITS"}};
+  for (const Json& one : autopilot.at("decisions")) {
+    rows.push_back({cell(one.at("order")), cell(one.at("type")) + ":" + cell(one.at("shard")),
+                    hundredths(one.at("busy").get<double>()),
+                    hundredths(one.at("level").get<double>()) + "x", cell(one.at("waits"))});
+  }
+  text += "\n" + (rows.size() > 1 ? table(rows) : "nothing to divide or merge\n");
+  for (const Json& type : autopilot.at("skipped"))
+    text += cell(type.at("type")) + " is left alone: " + cell(type.at("note")) + "\n";
+  return text;
+}
+
 }  // namespace shardbusctl

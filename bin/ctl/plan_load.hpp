@@ -13,5 +13,7 @@ namespace shardbusctl {
 void advise_on_hot_shards(Json& plan, const shardbus::ClusterTraffic* traffic, const Json& maps);
 // Empty if no type is load-aware, or the coordinator is too old to say.
 std::string render_plan_load(const Json& plan);
+// Empty while the autopilot is off.
+std::string render_plan_autopilot(const Json& plan);
 
 }  // namespace shardbusctl

@@ -41,7 +41,7 @@ std::string render_plan(const Json& plan) {
                       ms(move.at("pause_ms"))});
     text = table(rows) + "\nto make these moves: shardbusctl apply " + cell(plan.at("plan")) + "\n";
   }
-  text += render_plan_load(plan);
+  text += render_plan_load(plan) + render_plan_autopilot(plan);
   const std::string frozen = plan.at("frozen").get<std::string>();
   return frozen.empty() ? text : text + "no moves for balance now: " + frozen + "\n";
 }

@@ -121,6 +121,27 @@ std::vector<Option> placement_options() {
   };
 }
 
+std::vector<Option> autopilot_options() {
+  using O = DaemonOptions;
+  return {
+      {"autopilot",
+       [](O& o) -> Field { return &o.node.autopilot.mode; },
+       "Whether the cluster divides, merges and moves shards by itself.",
+       0,
+       0,
+       Form::any,
+       {"off", "advise", "act"}},
+      {"autopilot_threshold_percent",
+       [](O& o) -> Field { return &o.node.autopilot.threshold_percent; },
+       "How far over the mean the autopilot lets a node or a database be.", 5, 1000},
+      {"autopilot_changes_per_minute",
+       [](O& o) -> Field { return &o.node.autopilot.changes_per_minute; },
+       "Most changes that the autopilot makes in a minute.", 1, 600},
+      {"autopilot_merge_after", [](O& o) -> Field { return &o.node.autopilot.merge_after; },
+       "How long shards stay cool before the autopilot merges them.", kSecond, 86'400 * kSecond},
+  };
+}
+
 std::vector<Option> time_options() {
   using O = DaemonOptions;
   return {
@@ -434,8 +455,9 @@ const std::vector<Option>& option_table() {
   static const std::vector<Option> kTable = [] {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
-         std::vector{placement_options(), store_options(), remember_options(), time_options(),
-                     http_options(), gateway_options(), security_options(), bound_options()})
+         std::vector{placement_options(), autopilot_options(), store_options(), remember_options(),
+                     time_options(), http_options(), gateway_options(), security_options(),
+                     bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();

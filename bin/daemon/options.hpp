@@ -41,10 +41,10 @@ struct DaemonOptions {
 using Field =
     std::variant<std::string*, std::vector<std::string>*, std::uint32_t*, milliseconds*, bool*,
                  shardbus::ThreadPlacement*, shardbus::Placement*, shardbus::Consistency*,
-                 shardbus::DowningPolicy*, shardbus::LogLevel*, LogFormat*, std::int64_t*,
-                 shardbus::Persistence*, shardbus::Reads*, shardbus::FsyncPolicy*,
-                 shardbus::RememberMode*, shardbus::RememberFailure*, std::uint64_t*,
-                 std::optional<std::uint32_t>*>;
+                 shardbus::DowningPolicy*, shardbus::AutopilotMode*, shardbus::LogLevel*,
+                 LogFormat*, std::int64_t*, shardbus::Persistence*, shardbus::Reads*,
+                 shardbus::FsyncPolicy*, shardbus::RememberMode*, shardbus::RememberFailure*,
+                 std::uint64_t*, std::optional<std::uint32_t>*>;
 
 // What a text value must look like.
 enum class Form : std::uint8_t {

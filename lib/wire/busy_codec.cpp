@@ -10,9 +10,12 @@ void write_busy(Writer& out, const BusyReport& report) {
     out.str(type.type);
     out.array(type.shards.size());
     for (const ShardBusy& shard : type.shards) {
-      out.array(2);
+      out.array(shard.key.empty() ? 2 : 4);
       out.uint(shard.shard);
       out.uint(shard.micros);
+      if (shard.key.empty()) continue;
+      out.bin(shard.key);
+      out.uint(shard.key_permille);
     }
   }
   out.uint(report.unlisted);
@@ -21,10 +24,15 @@ void write_busy(Writer& out, const BusyReport& report) {
 void read_busy(Cursor& in, BusyReport& out) {
   auto left = static_cast<std::uint32_t>(kBusyShardsMax);
   const auto read_shard_busy = [&](ShardBusy& shard) {
-    read_array(in, 2, [&] {
-      shard.shard = static_cast<std::uint32_t>(in.uint(UINT32_MAX));
-      shard.micros = in.uint(kBusyMicrosMax);
-    });
+    const std::uint32_t count = in.array();
+    if (count < 2) return in.fail();
+    shard.shard = static_cast<std::uint32_t>(in.uint(UINT32_MAX));
+    shard.micros = in.uint(kBusyMicrosMax);
+    if (count >= 4) {
+      shard.key = in.bytes(kEntityIdBytesMax);
+      shard.key_permille = static_cast<std::uint32_t>(in.uint(1000));
+    }
+    in.skip(count - (count >= 4 ? 4 : 2));
     --left;
   };
   read_array(in, 2, [&] {

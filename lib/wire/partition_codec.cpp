@@ -10,13 +10,16 @@ ShardId read_shard_id(Cursor& in) {
 }
 
 void read_cut(Cursor& in, Cut& out) {
-  read_array(in, 5, [&] {
-    out.shard = read_shard_id(in);
-    out.root = read_shard_id(in);
-    out.parent = read_shard_id(in);
-    out.place = static_cast<std::uint32_t>(in.uint(kFamilyCutsMax));
-    out.key = in.bytes(kEntityIdBytesMax);
-  });
+  const std::uint32_t count = in.array();
+  if (count < 5) return in.fail();
+  out.shard = read_shard_id(in);
+  out.root = read_shard_id(in);
+  out.parent = read_shard_id(in);
+  out.place = static_cast<std::uint32_t>(in.uint(kFamilyCutsMax));
+  out.key = in.bytes(kEntityIdBytesMax);
+  if (count == 5) return;
+  out.automatic = in.boolean();
+  in.skip(count - 6);
 }
 
 void write_type_map(Writer& out, const TypeMap& type) {
@@ -43,12 +46,13 @@ void write_partition_map(Writer& out, const PartitionMap& map) {
   out.uint(map.version);
   out.array(map.cuts.size());
   for (const Cut& cut : map.cuts) {
-    out.array(5);
+    out.array(cut.automatic ? 6 : 5);
     out.uint(cut.shard.value);
     out.uint(cut.root.value);
     out.uint(cut.parent.value);
     out.uint(cut.place);
     out.bin(cut.key);
+    if (cut.automatic) out.boolean(true);
   }
 }
 

@@ -19,6 +19,9 @@ inline constexpr std::uint32_t kLoadSmoothingMax = 3600;  // seconds
 struct ShardBusy {
   std::uint32_t shard = 0;
   std::uint64_t micros = 0;  // per second
+  // Only for the autopilot: the hash tag with most messages, if it is known, and its part of them.
+  std::string key{};
+  std::uint32_t key_permille = 0;
   friend bool operator==(const ShardBusy&, const ShardBusy&) = default;
 };
 

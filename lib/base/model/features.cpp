@@ -39,6 +39,10 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
   return features;
 }
 
+bool has_autopilot(const NodeTraits& traits) {
+  return std::ranges::count(traits.features, kAutopilotFeature) > 0;
+}
+
 bool needs_features(const HostedType& type) {
   return !type.placement.partitioner.empty() || type.placement.persistence != Persistence::none ||
          type.placement.strategy.starts_with(kCustomStrategy);

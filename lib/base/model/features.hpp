@@ -18,6 +18,8 @@ inline constexpr std::string_view kHealingFeature = "healing";
 inline constexpr std::string_view kPartitionsFeature = "partitions";
 // The node reports its busy time, and as coordinator places by it.
 inline constexpr std::string_view kLoadFeature = "load";
+// The node runs with the autopilot: it always reports busy time, with the heaviest keys.
+inline constexpr std::string_view kAutopilotFeature = "autopilot";
 // The node matches the repeat of an operation by its value, not only by its bytes.
 inline constexpr std::string_view kValuesFeature = "values";
 // Name of the settings that carry features in a join.
@@ -28,6 +30,8 @@ inline constexpr std::size_t kCustomIdBytesMax = 48;
 
 NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
                          const std::vector<CustomAllocation>& strategies);
+
+bool has_autopilot(const NodeTraits& traits);
 
 // Whether every node needs a custom function, or a recent version, for the type.
 bool needs_features(const HostedType& type);

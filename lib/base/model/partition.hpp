@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -22,15 +23,21 @@ struct Cut {
   ShardId parent;           // which it halves; the root for a key
   std::uint32_t place = 0;  // 1..kFamilyCutsMax, unique under its root; numbers its lease
   std::string key{};        // the hash tag of an isolated key; empty: it is a half
-  // NOLINTNEXTLINE(modernize-use-nullptr): a defaulted <=> compares with 0
-  friend auto operator<=>(const Cut&, const Cut&) = default;
+  // The autopilot made it, and may undo it. Not compared, because older nodes drop it.
+  bool automatic = false;
+
+  friend std::strong_ordering operator<=>(const Cut& a, const Cut& b) {
+    return std::tie(a.shard, a.root, a.parent, a.place, a.key) <=>
+           std::tie(b.shard, b.root, b.parent, b.place, b.key);
+  }
+  friend bool operator==(const Cut& a, const Cut& b) { return std::is_eq(a <=> b); }
 };
 
 // The greater of two maps is the newer. Cuts decide only between the two sides of a split brain.
 struct PartitionMap {
   std::uint64_t version = 0;  // 0: the type has never been split
   std::vector<Cut> cuts{};    // oldest first
-  // NOLINTNEXTLINE(modernize-use-nullptr): likewise
+  // NOLINTNEXTLINE(modernize-use-nullptr): a defaulted <=> compares with 0
   friend auto operator<=>(const PartitionMap&, const PartitionMap&) = default;
 };
 

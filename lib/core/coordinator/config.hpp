@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "base/model/placement.hpp"
 #include "base/time.hpp"
+#include "shardbus/options.hpp"
 
 namespace shardbus::coordinator {
 
@@ -34,6 +36,8 @@ struct Config {
   Duration cooldown = std::chrono::seconds(10);  // a moved shard is not moved for balance again
   Planner planner;
   Planner fallback;  // gives homes where `planner` fails
+  AutopilotOptions autopilot{};
+  std::optional<Duration> autopilot_patience{};  // none: the smoothing time of each type
   // Only for the demonstration that the simulator sees it: believe any `owned`.
   bool break_answer_unchecked = false;
 };

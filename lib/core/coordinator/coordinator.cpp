@@ -8,6 +8,7 @@
 #include "base/overloaded.hpp"
 #include "core/coordinator/mover.hpp"
 #include "core/coordinator/order_desk.hpp"
+#include "core/coordinator/pilot.hpp"
 #include "core/coordinator/recovery.hpp"
 
 namespace shardbus::coordinator {
@@ -57,6 +58,7 @@ class Coordinator::Parts {
   Planning planning_{tenure_, balancer_, members_, book_, homes_};
   OrderDesk desk_{tenure_, members_, book_, homes_, maps_, planning_};
   Mover mover_{tenure_, balancer_, members_, book_, homes_, handoffs_, formers_, planning_, desk_};
+  Pilot pilot_{tenure_, balancer_, members_, book_, homes_, maps_, planning_};
   Time next_look_{};
 };
 
@@ -91,6 +93,7 @@ void Coordinator::Parts::decide(const Decide& input) {
   tenure_.term = input.term;
   balancer_ = {};
   desk_.forget_actors();
+  pilot_.start_term();
   recovery_.start_collecting(input.known);
 }
 
@@ -140,6 +143,7 @@ void Coordinator::Parts::schedule(Time now, std::vector<Output>& out) {
     shards += type.shards.size();
     maps_.repartition(now, name, type, out);
   }
+  pilot_.step(now);
   const std::size_t limit = std::clamp(shards * tenure_.config.moves_percent / 100,
                                        tenure_.config.moves_min, tenure_.config.moves_max);
   std::size_t budget = limit > moving ? limit - moving : 0;
@@ -201,6 +205,10 @@ bool Coordinator::drained(NodeKey node) const {
 
 std::vector<Handoff> Coordinator::handoffs() const {
   return parts_->book_.handoffs();
+}
+
+AutopilotStatus Coordinator::autopilot() const {
+  return parts_->pilot_.status();
 }
 
 Plan Coordinator::plan(Time now) const {

@@ -37,6 +37,7 @@ class Coordinator {
   [[nodiscard]] bool drained(NodeKey node) const;
   [[nodiscard]] std::vector<Handoff> handoffs() const;
   [[nodiscard]] Plan plan(Time now) const;
+  [[nodiscard]] AutopilotStatus autopilot() const;
   [[nodiscard]] std::vector<MapChange> map_changes() const;
   [[nodiscard]] bool repartitions() const;
   // Moves that operators wanted and that have not begun.

@@ -10,6 +10,7 @@
 #include "base/model/allocation.hpp"
 #include "base/model/keys.hpp"
 #include "base/time.hpp"
+#include "shardbus/options.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::coordinator {
@@ -70,8 +71,10 @@ struct Order {
   std::string plan;
   std::string actor;
   std::string id{};
-  bool dry_run = false;  // for the last four kinds
+  bool dry_run = false;    // for the last four kinds
+  bool automatic = false;  // likewise: it comes from the autopilot
 };
+const char* name_of(OrderKind kind);
 // Maps that a store has kept. One counts only for a type that has never had an owner.
 struct StoredMaps {
   std::vector<TypeMap> types;
@@ -186,6 +189,28 @@ struct Plan {
   std::vector<LoadType> load_types{};
   std::vector<NodeLoad> loads{};
   std::vector<HotShard> hot{};
+};
+
+inline constexpr const char* kAutopilotActor = "autopilot";
+
+// A change of a partition map that the autopilot wants.
+struct Decision {
+  [[nodiscard]] bool divides() const {
+    return kind == OrderKind::split || kind == OrderKind::isolate;
+  }
+
+  OrderKind kind = OrderKind::split;
+  ShardName shard{};
+  std::string key{};    // to isolate or release
+  double busy = 0;      // of the shard, the key, or both halves
+  double level = 0;     // of its node over the mean, after the moves that can be made
+  std::string waits{};  // why it is not due; empty: it is
+};
+struct AutopilotStatus {
+  AutopilotMode mode = AutopilotMode::off;
+  std::string paused{};  // why nothing is carried out; empty: it is
+  std::vector<LoadType> skipped{};
+  std::vector<Decision> decisions{};
 };
 
 struct Handoff {

@@ -54,6 +54,11 @@ void LoadBalancer::describe(Time now, const Holdings& holdings, PlacementSnapsho
   book_.describe(now, holdings, view);
 }
 
+void LoadBalancer::correct(Time now, const std::string& type) {
+  Time& until = types_[type].correcting_until;
+  until = std::max(until, now + kCorrectionMin);
+}
+
 // A minute's moves may be made at once.
 void LoadBalancer::refill(Time now, const PlacementSnapshot& view, Pace& pace) {
   std::size_t moves = view.settings.rebalance.load_moves_per_minute;

@@ -19,6 +19,12 @@ class LoadBalancer {
     book_.note(now, input, peers, holdings);
   }
   void forget(const std::string& type, ShardId shard) { book_.forget(type, shard.value); }
+  void transfer(const MapChange& change) { book_.transfer(change); }
+  [[nodiscard]] LoadBook::Estimate estimate(const std::string& type, ShardId shard) const {
+    return book_.estimate(type, shard.value);
+  }
+  // Admits moves for load from now on, without waiting for the smoothing time.
+  void correct(Time now, const std::string& type);
   // Adds the loads to a snapshot.
   void describe(Time now, const Holdings& holdings, PlacementSnapshot& view) const;
   // Cuts a plan off at the first move for load that may not be made now.

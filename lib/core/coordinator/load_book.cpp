@@ -31,7 +31,7 @@ std::uint32_t smoothing_of(const std::vector<Peer>& peers, const std::string& ty
   std::uint32_t longest = 1;
   for (const Peer& peer : peers) {
     for (const HostedType& hosted : peer.hosts) {
-      if (hosted.placement.strategy != kLoadAware) continue;
+      if (hosted.placement.strategy != kLoadAware && !has_autopilot(peer.traits)) continue;
       const std::uint32_t seconds = hosted.placement.rebalance.load_smoothing_seconds;
       if (hosted.name == type) return seconds;
       longest = std::max(longest, seconds);
@@ -52,6 +52,8 @@ const PlacementNode* lacks_feature(const PlacementSnapshot& view) {
 // The plain mean until there are enough samples, so that the start at zero leaves no trace.
 void LoadBook::Estimate::add(double sample, double seconds) {
   samples = std::min(samples + 1, kLoadSmoothingMax);
+  fresh = std::min(fresh + 1, kLoadSmoothingMax);
+  latest = sample;
   value += (sample - value) / std::min<double>(samples, seconds);
 }
 
@@ -84,11 +86,12 @@ void LoadBook::note(Time now, const Busy& input, const std::vector<Peer>& peers,
   reporter.unlisted.add(static_cast<double>(input.report.unlisted) * scale,
                         smoothing_of(peers, {}));
   for (const auto& [name, holders] : holdings) {
-    std::vector<double> samples(holders.size());
+    const ShardBusy idle;
+    std::vector<const ShardBusy*> samples(holders.size(), &idle);
     const auto listed = std::ranges::find(input.report.types, name, &TypeBusy::type);
     for (std::size_t i = 0; listed != input.report.types.end() && i < listed->shards.size(); ++i) {
       const ShardBusy& one = listed->shards[i];
-      if (one.shard < samples.size()) samples[one.shard] = static_cast<double>(one.micros) * scale;
+      if (one.shard < samples.size()) samples[one.shard] = &one;
     }
     std::vector<Estimate>& estimates = shards_[name];
     estimates.resize(holders.size());
@@ -97,7 +100,10 @@ void LoadBook::note(Time now, const Busy& input, const std::vector<Peer>& peers,
       if (holders[i].node != input.node || holders[i].moving) continue;
       // A new owner's first report is of a part of the second only.
       const bool whole = std::exchange(estimates[i].measured_on, input.node) == input.node;
-      if (whole) estimates[i].add(samples[i], seconds);
+      if (!whole) continue;
+      estimates[i].add(static_cast<double>(samples[i]->micros) * scale, seconds);
+      estimates[i].key = samples[i]->key;
+      estimates[i].key_share = samples[i]->key_permille / 1000.0;
     }
   }
 }
@@ -105,6 +111,24 @@ void LoadBook::note(Time now, const Busy& input, const std::vector<Peer>& peers,
 void LoadBook::forget(const std::string& type, std::size_t shard) {
   const auto found = shards_.find(type);
   if (found != shards_.end() && shard < found->second.size()) found->second[shard] = {};
+}
+
+void LoadBook::transfer(const MapChange& change) {
+  std::vector<Estimate>& all = shards_[change.type];
+  all.resize(std::max<std::size_t>({all.size(), change.from.value + 1, change.to.value + 1}));
+  Estimate& from = all[change.from.value];
+  Estimate& to = all[change.to.value];
+  double moved = from.value;
+  if (change.kind == OrderKind::split) moved /= 2;
+  if (change.kind == OrderKind::isolate) moved *= from.key == change.key ? from.key_share : 0;
+  const auto guess = [](double busy) { return Estimate{busy, busy, 1}; };
+  from = guess(from.value - moved);
+  to = guess(to.value + moved);
+}
+
+LoadBook::Estimate LoadBook::estimate(const std::string& type, std::size_t shard) const {
+  const auto found = shards_.find(type);
+  return found != shards_.end() && shard < found->second.size() ? found->second[shard] : Estimate{};
 }
 
 double LoadBook::of_shard(const std::string& type, std::size_t shard) const {

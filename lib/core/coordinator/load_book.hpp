@@ -23,9 +23,24 @@ using Holdings = std::map<std::string, std::vector<Holder>>;  // by type and sha
 
 class LoadBook {
  public:
+  struct Estimate {
+    void add(double sample, double seconds);
+
+    double value = 0;
+    double latest = 0;
+    std::uint32_t samples = 0;
+    std::uint32_t fresh = 0;  // samples since the shard's keys changed
+    NodeKey measured_on{};
+    std::string key{};  // see ShardBusy
+    double key_share = 0;
+  };
+
   void note(Time now, const Busy& input, const std::vector<Peer>& peers, const Holdings& holdings);
   // The shard's keys have changed, so what was measured no longer holds.
   void forget(const std::string& type, std::size_t shard);
+  // Instead of `forget`: guesses how much load goes with the keys, until it is measured.
+  void transfer(const MapChange& change);
+  [[nodiscard]] Estimate estimate(const std::string& type, std::size_t shard) const;
   // Fills in `load` and the nodes' `busy`. `load.significant` comes in as it was last time.
   void describe(Time now, const Holdings& holdings, PlacementSnapshot& view) const;
   // Why the loads in a described `view` are not used; empty: they are.
@@ -36,13 +51,6 @@ class LoadBook {
                                                    const std::string& except = {}) const;
 
  private:
-  struct Estimate {
-    void add(double sample, double seconds);
-
-    double value = 0;
-    std::uint32_t samples = 0;
-    NodeKey measured_on;
-  };
   struct Reporter {
     Time heard{};
     Estimate unlisted;

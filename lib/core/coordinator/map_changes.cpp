@@ -59,6 +59,7 @@ Ordered MapChanges::order_map(Time now, const Order& order) {
       {members_.peers(), members_.missing(), book_.table(), type.map, owner, next_owner, hosts});
   if (answer.change && !order.dry_run) {
     answer.change->ticket = tenure_.next_generation();
+    if (order.automatic && !type.map.uses(answer.change->to)) cuts.back().automatic = true;
     type.map.begin(*answer.change, std::move(cuts));
   }
   return answer;
@@ -92,9 +93,7 @@ void MapChanges::repartition(Time now, const std::string& name, Type& type,
       rows != nullptr && rows->map == current.map && rows->unsettled == current.unsettled;
   if (current.map.version > 0 && !published) {
     book_.record_map(current);
-    for (ShardId id{0}; id.value < type.shards.size(); ++id.value) {
-      if (type.map.ties(id)) balancer_.forget(name, id);
-    }
+    revise_loads(name, type);
   }
   // A member that has not reported may have a newer map, in which these shards are in use.
   if (members_.somebody_is_missing()) return;
@@ -108,6 +107,17 @@ void MapChanges::repartition(Time now, const std::string& name, Type& type,
     book_.set_orders(std::move(orders));
     formers_.wait_for_former(now, shard, shard.entry.owner);
     book_.set_entry({name, id}, shard, {kNoNode, tenure_.next_generation()}, Cause::merged);
+  }
+}
+
+// Under the autopilot moves follow at once, so the changed shards must not look idle.
+void MapChanges::revise_loads(const std::string& name, const Type& type) {
+  const std::vector<MapChange> changes = type.map.changes();
+  if (tenure_.config.autopilot.mode == AutopilotMode::act && !changes.empty() &&
+      changes.back().phase == MapChange::Phase::publishing)
+    return balancer_.transfer(changes.back());
+  for (ShardId id{0}; id.value < type.shards.size(); ++id.value) {
+    if (type.map.ties(id)) balancer_.forget(name, id);
   }
 }
 

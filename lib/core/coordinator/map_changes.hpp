@@ -35,6 +35,8 @@ class MapChanges {
   void note_stored(const std::vector<TypeMap>& types) { stored_maps_.note(types); }
 
  private:
+  void revise_loads(const std::string& name, const Type& type);
+
   Tenure& tenure_;
   LoadBalancer& balancer_;
   const Members& members_;

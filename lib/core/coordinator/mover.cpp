@@ -54,7 +54,7 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
     if (now < shard.retry_at) tenure_.wake_at(shard.retry_at);
   }
   type.needs.note(name, members_.peers());
-  PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget);
+  PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget, type.steering);
   if (view.nodes.empty()) return formers_.drop_unhosted(now, name, type, view);
   type.unhosted_since = kNever;
   if (view.nodes.size() == 1 &&
@@ -166,6 +166,7 @@ void Mover::apply_moves(Time now, const std::string& name, Type& type,
       handoffs_.start(now, shard, OpKind::handoff, move.from, move.to, move.from, cause).actor =
           desk_.actor_of(cause, ShardName{name, move.shard}, move);
       if (move.for_load) balancer_.charge(name);
+      if (move.for_load && type.steering == Steering::by_load) shard.op.actor = kAutopilotActor;
       ++moves;
     }
   }

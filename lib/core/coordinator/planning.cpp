@@ -9,7 +9,8 @@
 namespace shardbus::coordinator {
 
 PlacementSnapshot Planning::snapshot(Time now, const std::string& name, const Type& type,
-                                     const Loads& totals, std::size_t budget) const {
+                                     const Loads& totals, std::size_t budget,
+                                     Steering steering) const {
   PlacementSnapshot view;
   view.type = name;
   view.move_limit = budget;
@@ -17,6 +18,13 @@ PlacementSnapshot Planning::snapshot(Time now, const std::string& name, const Ty
   // All say the same, but for a moment when two begin to host it at once.
   if (!homes.empty()) view.settings = find_hosted(homes.front()->hosts, name)->placement;
   view.rebalance = view.settings.rebalance.enabled && homes_.why_frozen().empty();
+  if (view.settings.strategy == "least-shards" || view.settings.strategy == "weighted") {
+    if (steering == Steering::measuring) view.rebalance = false;
+    if (steering == Steering::by_load) {
+      view.settings.strategy = kLoadAware;
+      view.settings.rebalance.load_threshold_percent = tenure_.config.autopilot.threshold_percent;
+    }
+  }
   for (const Peer* peer : homes) {
     const auto total = totals.find(peer->key);
     view.nodes.push_back(PlacementNode{peer->key, total == totals.end() ? 0 : total->second,
@@ -77,7 +85,7 @@ Plan Planning::plan(Time now) const {
   const bool suspended = book_.table().orders.suspended && plan.frozen == kSuspended;
   const Loads totals = book_.loads();
   for (const auto& [name, type] : book_.types()) {
-    PlacementSnapshot view = snapshot(now, name, type, totals, type.shards.size());
+    PlacementSnapshot view = snapshot(now, name, type, totals, type.shards.size(), type.steering);
     if (view.nodes.empty()) continue;
     view.rebalance = view.settings.rebalance.enabled && (plan.frozen.empty() || suspended);
     LoadBalancer::explain(view, plan);

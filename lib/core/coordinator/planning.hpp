@@ -19,7 +19,8 @@ class Planning {
       : tenure_(tenure), balancer_(balancer), members_(members), book_(book), homes_(homes) {}
 
   [[nodiscard]] PlacementSnapshot snapshot(Time now, const std::string& name, const Type& type,
-                                           const Loads& totals, std::size_t budget) const;
+                                           const Loads& totals, std::size_t budget,
+                                           Steering steering) const;
   [[nodiscard]] std::string ask_planner(const PlacementSnapshot& view,
                                         std::vector<PlacementMove>& moves) const;
   [[nodiscard]] Cause cause_of(const PlacementSnapshot& view, const PlacementMove& move) const;

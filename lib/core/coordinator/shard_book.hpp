@@ -36,6 +36,13 @@ struct Shard {
   std::vector<Claim> claims;
 };
 
+// How the autopilot overrides a strategy that counts shards.
+enum class Steering : std::uint8_t {
+  none,
+  measuring,  // no moves for balance yet: they might undo those of the last coordinator
+  by_load,
+};
+
 using Loads = std::map<NodeKey, std::uint64_t>;  // shards of all types
 struct Type {
   Type(const std::string& name, std::uint32_t count) : shards(count), map(name, count) {}
@@ -55,6 +62,7 @@ struct Type {
   bool awaits_map = false;
   Time unhosted_since = kNever;
   bool strict = false;
+  Steering steering = Steering::none;
 };
 
 class ShardBook {

@@ -28,11 +28,15 @@ std::string to_text(const Output& output) {
   return "note " + note.name + " " + note.text;
 }
 
-std::string to_text(const Order& order) {
+const char* name_of(OrderKind kind) {
   static constexpr std::array kNames = {"cordon", "drain", "uncordon", "suspend", "resume",
                                         "move",   "pin",   "unpin",    "apply",   "confirm",
                                         "split",  "merge", "isolate",  "release"};
-  std::string out = kNames.at(static_cast<std::size_t>(order.kind));
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+std::string to_text(const Order& order) {
+  std::string out = name_of(order.kind);
   if (!order.id.empty()) return out + " " + order.shard.type + " " + order.id;
   if (!order.shard.type.empty()) out += " " + shardbus::to_text(order.shard);
   if (!order.node.empty()) out += " " + order.node;

@@ -1,4 +1,4 @@
-// Shard moves in progress, and the last changes of owner.
+// The autopilot's decisions, shard moves in progress, and the last changes of owner.
 
 import { find, setText } from "./dom.js";
 import { duration, number, plural } from "./format.js";
@@ -7,20 +7,22 @@ import { showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
 /** @import {Column} from "./table.js" */
-/** @import {Move, Moves, OpenMove, PastMove} from "./types.js" */
+/** @import {Decision, Move, Moves, OpenMove, PastMove} from "./types.js" */
 
 const OPEN_ROWS_MAX = 200;
 
-/** @param {Move} move */
+/** @param {Move | Decision} move */
 const shardOf = (move) => `${showName(move.type)}:${move.shard}`;
 
 /** @param {Moves} moves */
-function describe({ open, waiting, pins, suspended }) {
+function describe({ open, waiting, pins, suspended, autopilot }) {
   return [
     `${number(open.length)} in progress`,
     waiting > 0 && `${number(waiting)} waiting`,
     pins.length > 0 && plural(pins.length, "pin"),
     suspended && "rebalancing suspended",
+    autopilot && `autopilot: ${showText(autopilot.mode)}`,
+    autopilot?.paused && `paused: ${showText(autopilot.paused)}`,
   ].filter(Boolean).join(" · ");
 }
 
@@ -29,6 +31,8 @@ export class MovesPanel {
   #open;
   /** @type {Table<PastMove>} */
   #recent;
+  /** @type {Table<Decision>} */
+  #decisions;
 
   /** @param {(type: string, shard: number) => void} showShard */
   constructor(showShard) {
@@ -53,6 +57,16 @@ export class MovesPanel {
       JSON.stringify([shardOf(move), move.generation, move.from, move.to]);
     this.#open = new Table(find("#moves-open"), "Moves in progress", shardOf, [...shared, age]);
     this.#recent = new Table(find("#moves-recent"), "Recent moves", changeOf, [...shared, ago]);
+    /** @type {Column<Decision>[]} */
+    const figures = [
+      { title: "Shard", kind: "clip", text: shardOf },
+      { title: "Decision", text: (one) => showText(one.order) },
+      { title: "Busy", kind: "number", text: (one) => `${one.busy.toFixed(2)} s/s` },
+      { title: "Node level", kind: "number", text: (one) => `${one.level.toFixed(2)}×` },
+      { title: "Waits", kind: "clip", text: (one) => showText(one.waits) || "–" },
+    ];
+    const keyOf = (/** @type {Decision} */ one) => `${one.order} ${shardOf(one)}`;
+    this.#decisions = new Table(find("#moves-autopilot"), "Autopilot decisions", keyOf, figures);
   }
 
   /** @param {Cluster} cluster */
@@ -62,6 +76,8 @@ export class MovesPanel {
     const unknown = `Unknown: ${error || "no coordinator has answered"}.`;
     this.#open.show(longest.slice(0, OPEN_ROWS_MAX), current ? "No shard is moving." : unknown);
     this.#recent.show([...(value?.recent ?? [])].reverse(), "No move is known.");
+    find("#moves-autopilot").hidden = !current?.autopilot;
+    this.#decisions.show(current?.autopilot?.decisions ?? [], "Nothing to divide or merge.");
     setText(find("#moves header p"), current ? describe(current) : "");
   }
 }

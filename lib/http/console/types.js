@@ -27,7 +27,10 @@
  *   actor: Bytes}} Move
  * @typedef {Move & {for_ms: number, progress_ms?: number | null}} OpenMove
  * @typedef {Move & {ago_ms: number, generation: unknown}} PastMove
- * @typedef {{open: OpenMove[], waiting: number, suspended: boolean, pins: unknown[]}} Moves
+ * @typedef {{order: string, type: Bytes, shard: number, busy: number, level: number,
+ *   waits: string}} Decision
+ * @typedef {{open: OpenMove[], waiting: number, suspended: boolean, pins: unknown[],
+ *   autopilot?: {mode: string, paused: string, decisions: Decision[]}}} Moves
  *
  * @typedef {{kind: string, location: Bytes, available: boolean, last_error: Bytes,
  *   connections: number, queued: number}} StoreStatus

@@ -18,6 +18,8 @@ coordinator::Config coordinator_config(const ControlConfig& config) {
   out.handoff_timeout = config.handoff_timeout;
   out.cooldown = config.move_cooldown;
   out.planner = config.planner ? config.planner : Planner(placement::by_settings);
+  out.autopilot = config.autopilot;
+  out.autopilot_patience = config.autopilot_patience;
   out.fallback = placement::least_shards;
   out.break_answer_unchecked = config.break_answer_unchecked;
   return out;
@@ -160,6 +162,7 @@ void Allocator::carry_out(std::vector<coordinator::Output> outputs) {
                           [&](coordinator::Note& o) {
                             const bool bad = o.name == "coordinator.planner_failed" ||
                                              o.name == "coordinator.hot_shard" ||
+                                             o.name == "autopilot.refused" ||
                                              o.name == "partition.failed";
                             outbox_.event(bad ? Severity::warn : Severity::info, o.name.c_str(),
                                           std::move(o.text));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "base/time.hpp"
 #include "core/downing/downing.hpp"
 #include "core/failure/failure.hpp"
+#include "shardbus/options.hpp"
 
 namespace shardbus::control {
 
@@ -38,6 +40,8 @@ struct ControlConfig {
   bool break_repeat_lower_term = false;                        // demonstration only, see election
   bool break_answer_unchecked = false;  // demonstration only, see coordinator
   std::vector<TypeMap> stored_maps{};   // for a cluster that starts afresh
+  AutopilotOptions autopilot{};
+  std::optional<Duration> autopilot_patience{};  // none: the smoothing time of each type
 };
 
 }  // namespace shardbus::control

@@ -71,6 +71,8 @@ class ControlPlane {
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
   [[nodiscard]] bool wants_busy() const;
+  // Off, unless this node decides.
+  [[nodiscard]] coordinator::AutopilotStatus autopilot() const;
   [[nodiscard]] const downing::Side& side() const;
   // This node with the members heard in the last second, and with all that may be alive.
   [[nodiscard]] ClusterSide heard_side() const;

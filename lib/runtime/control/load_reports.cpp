@@ -20,7 +20,9 @@ LoadReports::LoadReports(const ControlContext& context, Directory& directory, co
 
 bool LoadReports::wanted() const {
   const auto by_load = [](const HostedType& type) { return type.placement.strategy == kLoadAware; };
-  return roster_.in_set() && std::ranges::any_of(known_.types(), by_load) &&
+  const bool used =
+      has_autopilot(context_.config.traits) || std::ranges::any_of(known_.types(), by_load);
+  return roster_.in_set() && used &&
          std::ranges::count(context_.config.traits.features, kLoadFeature) > 0;
 }
 

@@ -1,4 +1,4 @@
-// Brings the nodes' busy times to the coordinator, while any type is load-aware.
+// Brings the nodes' busy times to the coordinator, while a type is load-aware or the autopilot on.
 #pragma once
 
 #include "runtime/control/allocator.hpp"

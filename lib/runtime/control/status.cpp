@@ -134,6 +134,11 @@ bool ControlPlane::member_lacks(std::string_view feature) const {
   });
 }
 
+coordinator::AutopilotStatus ControlPlane::autopilot() const {
+  if (!parts_->leadership.deciding()) return {};
+  return parts_->allocator.core().autopilot();
+}
+
 bool ControlPlane::wants_busy() const {
   return parts_->loads.wanted();
 }

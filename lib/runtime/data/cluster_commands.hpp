@@ -1,6 +1,7 @@
 // What the control loop tells a data plane. Threads: within a pass.
 #pragma once
 
+#include "base/model/features.hpp"
 #include "runtime/data/data_parts.hpp"
 
 namespace shardbus::runtime {
@@ -25,7 +26,10 @@ class ClusterCommands {
   // Calls DataListener::on_busy with the time since the last call, if that was lately.
   void report_busy() {
     auto report = parts_.entities.busy.take(parts_.context.now);
-    if (report) parts_.context.listener->on_busy(*report);
+    if (!report) return;
+    if (has_autopilot(parts_.context.config.traits))
+      name_heaviest_keys(parts_.entities.traffic, *report);
+    parts_.context.listener->on_busy(*report);
   }
   void on_region_command(NodeKey from, const ControlMessage& command);
   // This node leaves the cluster: workers that are not here yet go elsewhere.

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "base/hash.hpp"
+
 namespace shardbus::runtime {
 namespace {
 
@@ -79,6 +81,28 @@ void BusyMeter::even_out(std::vector<Used>& shards) {
   }
   for (Used& one : shards) {
     if (sparse(one)) one.seconds = guess(one) * measured / guessed;
+  }
+}
+
+void name_heaviest_keys(TrafficMeter& traffic, BusyReport& report) {
+  constexpr std::size_t kKeysConsidered = 256;
+  if (report.types.empty()) return;
+  const RecentTraffic recent = traffic.recent(kKeysConsidered);
+  using Tags = std::map<std::string_view, std::uint64_t>;
+  std::map<std::uint64_t, Tags> by_shard;
+  for (const RecentTraffic::Key& key : recent.keys)
+    by_shard[key.shard->key()][hash_tag(key.count.id)] += key.count.messages;
+  for (const RecentTraffic::Shard& one : recent.shards) {
+    const auto tags = by_shard.find(one.shard->key());
+    if (tags == by_shard.end() || one.messages == 0) continue;
+    const auto type = std::ranges::find(report.types, one.shard->kind.info->name, &TypeBusy::type);
+    if (type == report.types.end()) continue;
+    const auto line = std::ranges::find(type->shards, one.shard->id.value, &ShardBusy::shard);
+    if (line == type->shards.end()) continue;
+    const auto top = std::ranges::max_element(tags->second, {}, &Tags::value_type::second);
+    line->key = top->first;
+    line->key_permille =
+        static_cast<std::uint32_t>(std::min(top->second, one.messages) * 1000 / one.messages);
   }
 }
 

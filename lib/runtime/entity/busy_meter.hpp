@@ -8,6 +8,7 @@
 
 #include "base/model/busy.hpp"
 #include "runtime/entity/entity_table.hpp"
+#include "runtime/entity/traffic_meter.hpp"
 
 namespace shardbus::runtime {
 
@@ -36,5 +37,8 @@ class BusyMeter {
   std::map<std::uint64_t, Totals> seen_;  // by EntityShard::key
   Time taken_ = kNever;
 };
+
+// Gives the shards of a report their `key`.
+void name_heaviest_keys(TrafficMeter& traffic, BusyReport& report);
 
 }  // namespace shardbus::runtime

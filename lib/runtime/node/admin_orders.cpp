@@ -101,6 +101,7 @@ class OrderAnswers {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(past, 0));
   }
   void open_moves();
+  void map_with_autopilot(std::size_t entries);
   void plan_loads(const coordinator::Plan& plan);
 
   Time now_;
@@ -131,7 +132,7 @@ Result<std::string> OrderAnswers::plan() {
     return Status(Errc::not_ready, "this node does not decide; ask the coordinator");
   }
   const coordinator::Plan plan = plane_.plan(now_);
-  out_.map(7);
+  map_with_autopilot(7);
   out_.entry("plan", plan.id);
   out_.entry("frozen", plan.frozen);
   const Duration usual = plane_.usual_move();
@@ -154,6 +155,36 @@ Result<std::string> OrderAnswers::plan() {
   }
   plan_loads(plan);
   return done();
+}
+
+// Begins a map that has one more entry while the autopilot is on.
+void OrderAnswers::map_with_autopilot(std::size_t entries) {
+  constexpr std::size_t kDecisionsShown = 200;
+  coordinator::AutopilotStatus status = plane_.autopilot();
+  if (status.mode == AutopilotMode::off) return out_.map(entries);
+  status.decisions.resize(std::min(status.decisions.size(), kDecisionsShown));
+  out_.map(entries + 1);
+  out_.value(std::string_view("autopilot"));
+  out_.map(4);
+  out_.entry("mode", std::string_view(status.mode == AutopilotMode::act ? "act" : "advise"));
+  out_.entry("paused", status.paused);
+  out_.value(std::string_view("skipped"));
+  out_.array(status.skipped.size());
+  for (const coordinator::LoadType& type : status.skipped) {
+    out_.map(2);
+    out_.entry("type", type.type);
+    out_.entry("note", type.note);
+  }
+  out_.value(std::string_view("decisions"));
+  out_.array(status.decisions.size());
+  for (const coordinator::Decision& decision : status.decisions) {
+    out_.map(6);
+    out_.entry("order", coordinator::name_of(decision.kind));
+    shard(decision.shard);
+    out_.entry("busy", decision.busy);
+    out_.entry("level", decision.level);
+    out_.entry("waits", decision.waits);
+  }
 }
 
 void OrderAnswers::plan_loads(const coordinator::Plan& plan) {
@@ -210,7 +241,7 @@ void OrderAnswers::open_moves() {
 // What operators ordered, and what is under way; that the coordinator alone knows.
 Result<std::string> OrderAnswers::moves() {
   const Orders& orders = plane_.table().orders;
-  out_.map(7);
+  map_with_autopilot(7);
   names("cordoned", orders.cordoned);
   names("draining", orders.draining);
   out_.entry("suspended", orders.suspended);

@@ -177,6 +177,7 @@ Status NodeCore::open() {
   control.control.stable_after = options_.stable_after;
   control.control.downing = {options_.downing, options_.quorum_size, options_.down_if_alone};
   control.control.min_members = options_.min_members;
+  control.control.autopilot = options_.autopilot;
   control.control.handoff_timeout = options_.handoff_timeout + std::chrono::seconds(2);
   control.control.failure_timeout = options_.failure_timeout;
   control.control.failure = failure::config_for(options_.failure_timeout, options_.stable_after);
@@ -208,6 +209,8 @@ NodeTraits NodeCore::traits() const {
   NodeTraits traits{options_.zone, options_.roles, options_.capacity, kVersion};
   std::sort(traits.roles.begin(), traits.roles.end());
   traits.features = features_of(options_.partitioners, options_.allocation_strategies);
+  if (options_.autopilot.mode != AutopilotMode::off)
+    traits.features.emplace_back(kAutopilotFeature);
   return traits;
 }
 
