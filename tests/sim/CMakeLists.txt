@@ -21,7 +21,7 @@ string(JOIN : long_cases Blocks/Seeds.Hold/1 Blocks/Seeds.Hold/2 Blocks/Seeds.Ho
        Blocks/Seeds.Hold/4 Blocks/Seeds.Hold/5 Blocks/Seeds.Hold/6 Blocks/Seeds.Hold/7
        Blocks/Seeds.Hold/8 Blocks/Seeds.Hold/9 Beside/Policies.* Minimise.* */answer_unchecked
        */timer_lost LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
-       Seeds/Failover.*)
+       Seeds/Failover.* PilotTest.*Advice* PilotTest.*Pinned*)
 shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 140
               ARGS --gtest_filter=-${long_cases})
 shardbus_command_test(sim cases_full COMMAND sim_cases --gtest_filter=${long_cases} FULL BUSY)
@@ -35,6 +35,7 @@ foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lea
   string(REPLACE - _ name ${policy})
   shardbus_seeds(${name} --downing ${policy} --seeds 6)
 endforeach()
+shardbus_seeds(autopilot --autopilot --splits --watches --seeds 4)
 shardbus_seeds(splits --splits --seeds 20)
 shardbus_seeds(durable_splits --splits --durable --seeds 30)
 # In this seed a node is admitted by both sides of a split brain, and brings the newer map along.
@@ -61,3 +62,5 @@ shardbus_new_seeds(new_seeds_rollbacks --rollbacks)
 shardbus_new_seeds(new_seeds_watches --splits --watches)
 shardbus_new_seeds(new_seeds_splits --splits)
 shardbus_new_seeds(new_seeds_durable_splits --splits --durable)
+shardbus_new_seeds(new_seeds_autopilot --autopilot)
+shardbus_new_seeds(new_seeds_autopilot_watches --autopilot --splits --watches)

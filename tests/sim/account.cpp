@@ -1,5 +1,7 @@
 #include "sim/account.hpp"
 
+#include "sim/invented_load.hpp"
+
 namespace shardbus::sim {
 
 RunningHandler::RunningHandler(Branch& branch, std::string_view node, std::string_view id)
@@ -162,6 +164,7 @@ EntityType draw_account_type(const HostedType& hosted, Branch& branch) {
   }
   TypeOptions& options = type.options;
   options.shard_count = hosted.shard_count;
+  copy_placement(hosted, options);
   options.persistence = hosted.placement.persistence;
   if (hosted.placement.strict) options.consistency = Consistency::strict;
   options.remember = random.chance(0.25);

@@ -3,6 +3,8 @@
 #include "shardbus/entity.hpp"
 #include "sim/counter.hpp"
 
+#include "sim/invented_load.hpp"
+
 namespace shardbus::sim {
 namespace {
 
@@ -162,6 +164,7 @@ void host_counters(Workload& workload, Process& process) {
     EntityType definition;
     definition.name = type.name;
     definition.options.shard_count = type.shard_count;
+    copy_placement(type, definition.options);
     if (strict) definition.options.consistency = Consistency::strict;
     definition.options.lifecycle = behaviour.lifecycle;
     definition.methods = behaviour.methods;

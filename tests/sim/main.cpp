@@ -76,6 +76,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.rollbacks) command += " --rollbacks";
   if (options.watches) command += " --watches";
   if (options.plain) command += " --plain";
+  if (options.autopilot) command += " --autopilot";
   if (options.splits) command += " --splits";
   if (options.calm) command += " --calm";
   if (!options.break_name.empty()) command += " --break " + options.break_name;
@@ -293,6 +294,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--rollbacks", run.scenario.rollbacks,
                "as --durable, with failovers of the database that lose commits");
   app.add_flag("--plain", run.scenario.plain, "no workers, and no optional features of calls");
+  app.add_flag("--autopilot", run.scenario.autopilot, "The autopilot acts on a changing load.");
   app.add_flag("--splits", run.scenario.splits,
                "also split, merge and isolate, with crashes at each step");
   app.add_flag("--calm", run.scenario.calm, "a network that does nothing but what faults do to it");

@@ -33,6 +33,7 @@ constexpr std::uint64_t kFirewallSalt = 0xf12e3a11;
 constexpr std::uint64_t kFloodSalt = 0xf100d;
 constexpr std::uint64_t kLookupSalt = 0x100c0b;
 constexpr std::uint64_t kSplitsSalt = 0x5b117;
+constexpr std::uint64_t kAutopilotSalt = 0xa0709;
 constexpr std::uint64_t kStoreFaultsSalt = 0x5707e;
 
 // Of the quiet time before the last asks: whatever a silent link does not know yet, its pings tell.
@@ -87,7 +88,7 @@ class Scenario {
   WorldConfig make_config() {
     WorldConfig config;
     config.seed = options_.seed;
-    config.long_queues = options_.splits;
+    config.long_queues = options_.splits || options_.autopilot;
     config.breaks = breaks_named(options_.break_name);
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     options_.rollbacks =
@@ -124,6 +125,7 @@ class Scenario {
     draw_firewall(config);
     if (options_.splits && !config.durable)
       config.data.traits.features.emplace_back(kPartitionsFeature);
+    if (options_.autopilot) draw_autopilot(config);
     config.types = types_;
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
@@ -136,6 +138,22 @@ class Scenario {
   }
 
   [[nodiscard]] Duration safety_phase() const { return bank_ ? kDurableSafetyPhase : kSafetyPhase; }
+
+  void draw_autopilot(WorldConfig& config) {
+    Random random(options_.seed ^ kAutopilotSalt);
+    config.autopilot = {.mode = AutopilotMode::act, .changes_per_minute = 120, .merge_after = 1s};
+    config.invented_load = true;
+    NodeFeatures& features = config.data.traits.features;
+    for (const std::string_view feature : {kPartitionsFeature, kLoadFeature, kAutopilotFeature}) {
+      if (std::ranges::count(features, feature) == 0) features.emplace_back(feature);
+    }
+    // The others keep the default placement, which the autopilot overrides.
+    for (HostedType& type : types_) {
+      if (type.attached || random.chance(0.3)) continue;
+      type.placement.strategy = kLoadAware;
+      type.placement.rebalance.load_smoothing_seconds = 1;
+    }
+  }
 
   void draw_firewall(WorldConfig& config) const {
     if (config.lossless || config.resets_only) return;
@@ -194,7 +212,7 @@ class Scenario {
     Random random(options_.seed ^ kPeersSalt);
     if (random.chance(0.6)) clients_ = static_cast<int>(random.between(1, 3));
     if (random.chance(0.4)) workers_ = static_cast<int>(random.between(1, 4));
-    if (!config.workload.features.any() && !options_.splits)
+    if (!config.workload.features.any() && !options_.splits && !options_.autopilot)
       old_workers_ = random.chance(0.5) ? workers_ : workers_ / 2;
     types_.back().attached = workers_ > 0;
     // Clients take a share of the load instead of adding to it.
@@ -262,6 +280,10 @@ class Scenario {
     while (world_.now() < begin + kLivenessPhase && world_.run_for(100ms)) {
       if (world_.unsettled().empty()) {
         settled_after_ = world_.now() - begin;
+        if (options_.autopilot) {  // faults and orders may have kept it paused until now
+          world_.order({coordinator::OrderKind::resume, {}, {}, {}, {}});
+          if (!world_.run_for(4s)) return;
+        }
         return bank_ ? close_bank() : finish_work();
       }
       const bool late = world_.now() - begin > kOperatorAfter;
@@ -346,6 +368,8 @@ class Scenario {
     result.settled_after = settled_after_;
     result.trace_hash = world_.trace_hash();
     result.activity = world_.ledger().activity();
+    const auto decided = [](const auto& one) { return one.first.starts_with("autopilot."); };
+    if (std::ranges::any_of(result.activity, decided)) result.activity["autopilot_seeds"] = 1;
     result.marks = world_.marks();
     result.machines = world_.machines();
     return result;

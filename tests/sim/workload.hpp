@@ -54,6 +54,7 @@ class Workload {
   void quiet() { quiet_ = true; }
   // Nothing is sent at all, but handlers still take their time.
   void disable() { config_.entities = 0; }
+  [[nodiscard]] bool quieted() const { return quiet_; }
   [[nodiscard]] bool idle() const { return quiet_ || config_.entities == 0; }
 
   static std::vector<std::string> names(const WorkloadConfig& config,

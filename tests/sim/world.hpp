@@ -34,7 +34,9 @@ struct WorldConfig {
   Breaks breaks;
   downing::Rules downing;
   std::uint32_t min_members = 1;
-  bool hash_trace = false;                             // costs a text per output
+  AutopilotOptions autopilot;
+  bool invented_load = false;  // see invented_load.hpp; the autopilot then decides without delay
+  bool hash_trace = false;     // costs a text per output
   std::function<void(const std::string& line)> trace;  // empty: no trace
 };
 

@@ -20,6 +20,8 @@ void World::observe(const Node& node, const control::ControlOutput& output) {
   }
   const auto* event = std::get_if<control::Event>(&output);
   if (event != nullptr && event->name.starts_with("partition.")) ledger_.count(event->name);
+  if (event != nullptr && event->name == "autopilot.decided")
+    ledger_.count("autopilot." + event->text.substr(0, event->text.find(' ')));
   const auto* command = std::get_if<control::TellRegion>(&output);
   if (command != nullptr && config_.breaks.command_forged) forge(node, command->message);
 }

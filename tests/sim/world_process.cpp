@@ -3,6 +3,7 @@
 
 #include "base/hash.hpp"
 #include "base/model/text.hpp"
+#include "sim/invented_load.hpp"
 #include "sim/local_counter.hpp"
 #include "sim/node_port.hpp"
 #include "sim/world.hpp"
@@ -51,6 +52,8 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.downing = config_.downing;
   control.min_members = config_.min_members;
   control.traits = config_.data.traits;
+  control.autopilot = config_.autopilot;
+  if (config_.invented_load) control.autopilot_patience = Duration{};
   node.offered.clear();
   control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
@@ -322,6 +325,7 @@ void World::hand_over(Node& node) {
     node.driver->on_link_lost(here(node), lost);
   }
   if (auto busy = std::exchange(notes.busy, std::nullopt)) {
+    if (config_.invented_load) busy = invent_load(*this, node);
     node.control().on_busy(here(node), std::move(*busy));
   }
   if (auto hosted = std::exchange(notes.hosted, std::nullopt)) {
