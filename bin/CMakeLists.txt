@@ -47,6 +47,7 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
                ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
+               ctl/ask_members.cpp ctl/latency.cpp
                ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
                ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp
                ctl/bench/figures.cpp ctl/bench/floor.cpp ctl/bench/frozen_clients.cpp

@@ -12,6 +12,7 @@
 #include "common/duration.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/inspect.hpp"
+#include "ctl/latency.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
 #include "ctl/status.hpp"
@@ -48,16 +49,22 @@ void add_members(CLI::App& app, const Globals& globals) {
 void add_shards(CLI::App& app, const Globals& globals) {
   struct Arguments {
     std::string type;
+    bool latency = false;
   };
   auto arguments = std::make_shared<Arguments>();
   CLI::App& command = add_command(app, "shards", "Which node owns how many shards of which type.");
-  command.add_option("--type", arguments->type, "Only this type, with one row per shard.");
+  CLI::Option* const named =
+      command.add_option("TYPE", arguments->type, "Only this type, with one row per shard.");
+  command.add_option("--type", arguments->type, "The same as TYPE.")->excludes(named);
+  command.add_flag("--latency", arguments->latency)
+      ->description("Show P50, P95 and P99 of each shard's asks in the last minute instead.");
   on_parsed(command, arguments, [&globals](const Arguments& given) {
     Session session(globals);
     const Json type = given.type.empty() ? Json(nullptr) : Json(given.type);
     const Json found = session.ask_node("", "shards", {{"type", type}});
     if (found.empty()) require_cluster(session);
     if (found.empty() && !given.type.empty()) fail_no_such_type(session, given.type);
+    if (given.latency) return print_latency(session, found, type);
     print(globals, found,
           [&](const Json& types) { return render_shards(types, !given.type.empty()); });
   });

@@ -82,6 +82,19 @@ groups:
             {{ $value | humanizeDuration }} or more for their handler
           runbook: bin/docs/runbook.md#shardbuslongwaits
 
+      # By type, because the slowest shards change. A few slow asks a minute raise nothing.
+      - alert: ShardbusSlowShards
+        expr: |
+          max by (cluster, type) (shardbus_shard_latency_seconds{percentile="99"})
+          and sum by (cluster, type) (
+            shardbus_shard_recent_asks
+            and ignoring (percentile) shardbus_shard_latency_seconds{percentile="99"} > 1) >= 20
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.type }} has a P99 of {{ $value | humanizeDuration }}"
+          runbook: bin/docs/runbook.md#shardbusslowshards
+
       - alert: ShardbusHandlersFailing
         expr: |
           rate(shardbus_handler_failures_total[2m]) > 1 > 0.05 * rate(shardbus_delivered_total[2m])

@@ -137,6 +137,18 @@ void add_traffic(MetricsPage& page, const Json& traffic) {
   }
 }
 
+void add_latency(MetricsPage& page, const Json& slowest) {
+  for (const Json& row : slowest) {
+    const Labels of{{"type", row.at("type")}, {"shard", row.at("shard").dump()}};
+    page.gauge("shard_recent_asks", "Asks in the last 45 to 60 s; sampled.", row.at("asks"), of);
+    for (const std::string percentile : {"50", "95", "99"}) {
+      page.gauge("shard_latency_seconds", "Time from an ask's arrival to its reply; sampled.",
+                 row.at("p" + percentile + "_us").get<double>() / 1e6,
+                 {of[0], of[1], {"percentile", percentile}});
+    }
+  }
+}
+
 void add_cluster(MetricsPage& page, const ClusterTraffic& traffic) {
   page.gauge("cluster_busiest_node_message_rate", "Messages per second of the busiest node.",
              traffic.nodes.empty() ? 0 : traffic.nodes[0].rate);
@@ -175,12 +187,15 @@ Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExpo
   if (!traffic) return traffic.error();
   const Result<Json> workers = node.ask("", "workers");
   if (!workers) return workers.error();
+  const Result<Json> slowest = node.ask("", "latency", {{"limit", kShardSeries}});
+  if (!slowest) return slowest.error();
   MetricsPage page({{"cluster", status->at("cluster")}, {"node", status->at("node")}});
   add_status(page, *status);
   add_counters(page, status->at("counters"), meters->at("totals"));
   add_meters(page, *meters);
   if (gateway) add_gateway(page, gateway());
   add_traffic(page, *traffic);
+  add_latency(page, *slowest);
   add_workers(page, *workers, meters->at("types"));
   if (const Result<Json> store = node.store_status("")) add_store(page, *store, *meters);
   if (const auto cluster = node.traffic({.keys = 0, .shards = 1})) add_cluster(page, *cluster);

@@ -189,6 +189,16 @@ def test_a_move_is_shown_while_open_and_afterwards(page, nodes):
 
 
 @pytest.mark.full
+def test_the_slowest_shards_show_their_percentiles(page, nodes):
+    place = where(nodes, "timed", "echo")
+    with shardbus.connect(nodes["a"].address) as bus:
+        for _ in range(200):
+            bus.entity("echo", "timed").ask("get")
+    row = page.wait_for_row("#latency", Shard=f"echo:{place['shard']}", Node=place["owner"])
+    assert 0 < float(row["P50 ms"]) <= float(row["P99 ms"].replace(",", ""))
+
+
+@pytest.mark.full
 def test_the_keyboard_reaches_and_works_every_control(page):
     page.find("#pause").send_keys(Keys.SPACE)
     assert page.text("#connection") == "Paused"

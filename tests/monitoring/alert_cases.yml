@@ -255,3 +255,18 @@ workers restart during a deployment:
     shardbus_type_waiting_entities{type="stock"}: 0x8 40x2
     shardbus_outbox_oldest_seconds: 0x8 60+60x2
   fires: {}
+
+a slow key moves to another shard, beside rare slow asks and a short peak:
+  series:
+    shardbus_shard_latency_seconds{type="cart",shard="1",percentile="99"}: 2x5 stale
+    shardbus_shard_recent_asks{type="cart",shard="1"}: 500x5 stale
+    shardbus_shard_latency_seconds{type="cart",shard="9",percentile="99",node="b"}: _x6 2x10
+    shardbus_shard_recent_asks{type="cart",shard="9",node="b"}: _x6 500x10
+    shardbus_shard_latency_seconds{type="report",shard="1",percentile="99"}: 8
+    shardbus_shard_recent_asks{type="report",shard="1"}: 3
+    shardbus_shard_latency_seconds{type="report",shard="2",percentile="99"}: 0.9
+    shardbus_shard_recent_asks{type="report",shard="2"}: 9000
+    shardbus_shard_latency_seconds{type="stock",shard="1",percentile="99"}: 0.1x5 3x10
+    shardbus_shard_recent_asks{type="stock",shard="1"}: 9000
+  fires:
+    ShardbusSlowShards: {type: cart}

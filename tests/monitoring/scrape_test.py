@@ -13,7 +13,7 @@ import shardbus
 import yaml
 from daemons import ctl_json, free_port
 from http_cluster import fetch, three_nodes, traffic
-from raw_peer import wait_until
+from raw_peer import ask_once, wait_until
 from shipped import ALERTS, DASHBOARD, FOLDER, PANELS, RULES, promtool
 
 pytestmark = pytest.mark.full
@@ -120,7 +120,8 @@ def test_queries_use_only_exported_metrics(prometheus):
 
 
 @pytest.mark.parametrize("title", PANELS)
-def test_every_panel_has_data(title, prometheus):
+def test_every_panel_has_data(title, nodes, prometheus):
+    ask_once(nodes["a"].address, "echo", "e", "get")  # latencies are kept for only a minute
     for query in PANELS[title]:
         wait_until(lambda query=query: prometheus.query(query), query)
 

@@ -193,6 +193,21 @@ TEST_P(Tracing, FollowsBlockingAsksWhereTheyAreAllowed) {
   expect_chain(spans, {"a", "b"});
 }
 
+struct LatencyRow {
+  std::uint64_t samples = 0;
+  std::uint64_t p50_us = 0;
+  MSGPACK_DEFINE_MAP(samples, p50_us)
+};
+
+TEST_P(Tracing, TimesAsksUntilTheirReply) {
+  node.entity("hop", "a").tell("add", Add{}).check();
+  for (int i = 0; i < 3; ++i) node.entity("hop", "a").ask<std::string>("await", Await{}).value();
+  const auto rows = node.entity("$node", "").ask<std::vector<LatencyRow>>("latency").value();
+  ASSERT_EQ(rows.size(), 1U);
+  EXPECT_EQ(rows[0].samples, 3U);
+  EXPECT_GE(rows[0].p50_us, 1900U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Hosts, Tracing,
                          testing::Values(Hosting{0, Persistence::none},
                                          Hosting{2, Persistence::none},

@@ -16,7 +16,7 @@ ONE = {"amount": 1}
 OFFER = 73
 OPEN = ["where", "deduplicates"]
 MONITOR = ["status", "members", "shards", "owners", "load", "plan", "moves", "history", "stats",
-           "metrics", "store_status", "store_types"]
+           "metrics", "latency", "store_status", "store_types"]
 ADMIN = ["down", "order", "entities", "entity", "events", "traffic", "move_faults", "store_state",
          "store_events", "store_dead_letters", "store_remove_dead_letters", "store_part", "future"]
 

@@ -11,7 +11,7 @@ constexpr std::array kForEveryClient{"where", "deduplicates"};
 // A method that is in neither list needs `admin`, so a new one is closed by default.
 constexpr std::array kMonitoring{"status",       "members",     "shards",  "owners", "load",
                                  "plan",         "moves",       "history", "stats",  "metrics",
-                                 "store_status", "store_types", "workers"};
+                                 "store_status", "store_types", "workers", "latency"};
 constexpr std::array kAudited{"down",
                               "order",
                               "repartition",

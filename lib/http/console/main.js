@@ -6,6 +6,7 @@ import { find } from "./dom.js";
 import { FailuresPanel } from "./failures.js";
 import { Header } from "./header.js";
 import { HotKeysPanel } from "./hot_keys.js";
+import { LatencyPanel } from "./latency.js";
 import { LookupPanel } from "./lookup.js";
 import { MembersPanel } from "./members.js";
 import { MovesPanel } from "./moves.js";
@@ -33,6 +34,7 @@ const showShard = map.open.bind(map);
 const panels = [
   new SkewPanels(),
   new HotKeysPanel(lookup.open.bind(lookup), showShard),
+  new LatencyPanel(),
   new WorkersPanel(),
   new FailuresPanel(),
   new DeadLettersPanel(cluster.letters, lookup.open.bind(lookup)),

@@ -2,13 +2,14 @@
 
 import { ApiError, get, reasonOf } from "./api.js";
 
-/** @import {Failure, Member, Status, StoreStatus, Workers} from "./types.js" */
+/** @import {Failure, Latency, Member, Status, StoreStatus, Workers} from "./types.js" */
 /**
  * @typedef {{status?: Status, store?: StoreStatus, workers?: Workers, failures?: Failure[],
- *   error?: string}} Report
+ *   latency?: Latency[], error?: string}} Report
  */
 
 const MEMBERS_PER_ROUND = 10;
+export const SLOWEST_SHARDS = 20;
 
 export class Survey {
   /** By member name. @type {Map<string, Report>} */
@@ -32,11 +33,11 @@ export class Survey {
 }
 
 /** A member of an older release reports nothing. @param {string} node */
-async function askAboutWorkers(node) {
+async function askAboutHandlers(node) {
   try {
     const workers = await get("workers", { node });
     const failures = workers.failures.length > 0 ? await get("failures", { node }) : [];
-    return { workers, failures };
+    return { workers, failures, latency: await get("latency", { node, limit: SLOWEST_SHARDS }) };
   } catch (error) {
     if (error instanceof ApiError && error.code === "no_such_method") return {};
     throw error;
@@ -47,7 +48,7 @@ async function askAboutWorkers(node) {
 async function ask(node) {
   try {
     const status = await get("status", { node });
-    const report = { status, ...await askAboutWorkers(node) };
+    const report = { status, ...await askAboutHandlers(node) };
     // Only a node with a store has this gauge; any other refuses store_status.
     if (!("leases" in status.counters)) return report;
     return { ...report, store: await get("store_status", { node }) };

@@ -22,6 +22,8 @@
  *   reads: number, method: Bytes, remedy: string, advice: Bytes}} HotKey
  * @typedef {{rate: number, missing: string[], mean_node_rate: number, mean_shard_rate: number,
  *   nodes: NodeLoad[], shards: ShardLoad[], keys: HotKey[]}} Traffic
+ * @typedef {{type: Bytes, shard: number, asks: number, samples: number, p50_us: number,
+ *   p95_us: number, p99_us: number}} Latency
  *
  * @typedef {{type: Bytes, shard: number, from: string | null, to: string | null, why: string,
  *   actor: Bytes}} Move
@@ -53,7 +55,7 @@
  *
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
  *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
- *   workers: Workers, failures: Failure[], dead_letters: LetterPage,
+ *   workers: Workers, failures: Failure[], dead_letters: LetterPage, latency: Latency[],
  *   access: {admin: boolean}}} Replies
  */
 

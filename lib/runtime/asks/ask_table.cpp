@@ -38,6 +38,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
     const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
     return answer(node, slot, {reply.error, text, reply.payload});
   }
+  stop_timing({node.value, slot});
   if (node == context_.self()) return answer_own(slot, reply);
   const wire::Reply envelope{
       {{}, node, slot}, static_cast<std::uint16_t>(reply.error), reply.text, reply.payload};

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/delivery/pending_asks.hpp"
+#include "core/traffic/ask_timer.hpp"
 #include "runtime/asks/ask_origin.hpp"
 #include "runtime/asks/early_replies.hpp"
 #include "runtime/net/sessions.hpp"
@@ -47,6 +48,12 @@ class AskTable {
   void fail_target(NodeKey target, Errc code, std::string_view text);
   // Ends every ask: in `code` if it was not sent, else in unknown_outcome.
   void abandon(Errc code, std::string_view text);
+
+  // For asks to this node's entities, whichever node they wait on. `answer` stops their timing.
+  [[nodiscard]] core::AskTimer& timer() { return timer_; }
+  void stop_timing(const ReplyAddress& caller) {
+    timer_.stop(caller.node, caller.slot, [this] { return context_.exact_time(); });
+  }
 
   // Callbacks that were put off to keep the stack shallow. Counts `budget` down.
   void run_deferred(std::size_t& budget);
@@ -90,6 +97,7 @@ class AskTable {
   std::deque<Deferred> deferred_;
   std::uint32_t callback_depth_ = 0;
   EarlyReplies early_replies_;
+  core::AskTimer timer_;
 };
 
 }  // namespace shardbus::runtime

@@ -185,7 +185,8 @@ void Calls::answer(Call& call, const ReplyView& reply) {
   const auto send = [&](const Caller& caller, const ReplyView& answer) {
     // The caller's node reports that itself, and would count this one as a late reply.
     const bool timed_out = reply.error == Errc::timeout && caller.deadline <= context_.now;
-    if (caller.address.valid() && !timed_out) asks_.answer(caller.address, answer);
+    if (timed_out) return on_expired(caller);
+    if (caller.address.valid()) asks_.answer(caller.address, answer);
   };
   send(std::exchange(call.caller, {}), reply);
   const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};

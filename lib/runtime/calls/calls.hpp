@@ -53,6 +53,8 @@ class Calls {
   // entities.
   std::set<std::string> fail_assigned(std::optional<NodeKey> worker,
                                       std::optional<std::uint64_t> shard, std::string_view text);
+  // The caller's deadline has passed, so it gets no answer from here.
+  void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
 
  private:
   void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);

@@ -40,6 +40,9 @@ class DataInspector {
   [[nodiscard]] RecentTraffic recent_traffic(std::size_t keys) {
     return parts_.entities.traffic.recent(keys);
   }
+  [[nodiscard]] std::vector<ShardLatency> latencies() {
+    return parts_.entities.traffic.latencies();
+  }
   // See owed_messages. The count includes the tells that have found no owner.
   [[nodiscard]] bool owes(Time began) const {
     return owes_messages(parts_.entities.table, began, parts_.context.now);

@@ -20,7 +20,7 @@ constexpr std::string_view kBacklogFull =
 [[gnu::flatten]] void Admission::deliver(EntityShard& shard, std::uint64_t sender,
                                          const wire::Message& message, Time deadline) {
   context_.count(Count::delivered);
-  traffic_.count(shard, message);
+  traffic_.count(shard, message, deadline);
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
   if (!shard.direct || shard.strict || !wire::are_plain(message.headers) ||

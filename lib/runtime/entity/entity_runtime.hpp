@@ -18,6 +18,7 @@ struct EntityRuntime {
       : context(data),
         calls(data, asks),
         table(data, outputs, std::move(node), pooled),
+        traffic(data, table, asks),
         cycles(data, asks, table, turns),
         admission(data, asks, table, scheduler, cycles, traffic, tracer) {}
 
@@ -40,7 +41,7 @@ struct EntityRuntime {
   Activations activations{context, table};
   MoveFaults faults{context};
   DrainDeadlines deadlines{context};
-  TrafficMeter traffic{context, table};
+  TrafficMeter traffic;
   BusyMeter busy{table};
   Tracer tracer{context};
   Turns turns{context, {table, activations, calls, outputs, faults, traffic, tracer}};

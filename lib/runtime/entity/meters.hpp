@@ -6,6 +6,7 @@
 
 #include "base/error_counts.hpp"
 #include "base/latency_histogram.hpp"
+#include "core/traffic/recent_latency.hpp"
 
 namespace shardbus::runtime {
 
@@ -31,10 +32,13 @@ struct ShardMeters {
   [[nodiscard]] std::uint64_t messages() const { return before + this_second; }
 
   std::uint64_t this_second = 0;
+  std::uint32_t timed_up_to = UINT32_MAX;  // an ask is timed if its random number is at most this
   std::uint64_t before = 0;
   double wait_seconds = 0;
   double handler_seconds = 0;
   double typical_handler_seconds = 0;  // a moving average
+  std::uint64_t last_second = 0;       // messages in the last second in which it had any
+  core::RecentLatency latency;
 };
 
 }  // namespace shardbus::runtime

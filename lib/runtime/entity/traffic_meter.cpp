@@ -14,6 +14,8 @@ constexpr Duration kPastSeconds = std::chrono::seconds(4);
 constexpr std::uint32_t kKeySamplesPerDoubling = 256;
 constexpr std::size_t kKeysKeptPerSecond = 128;
 constexpr std::uint64_t kAlwaysInspected = 16;
+constexpr std::uint64_t kTimedAsksPerSecond = 256;
+constexpr std::uint64_t kTimedAtLeastOneIn = 64;
 
 bool only_reads(const EntityKind& kind, const wire::Message& message) {
   if (message.kind != wire::Kind::ask) return false;
@@ -30,9 +32,10 @@ bool only_reads(const EntityKind& kind, const wire::Message& message) {
 
 }  // namespace
 
-TrafficMeter::TrafficMeter(DataContext& context, EntityTable& table)
+TrafficMeter::TrafficMeter(DataContext& context, EntityTable& table, AskTable& asks)
     : context_(context),
       table_(table),
+      asks_(asks),
       sampler_(kKeySamplesPerDoubling),
       sketch_(context.config.id_secret) {}
 
@@ -42,6 +45,8 @@ TrafficMeter::TrafficMeter(DataContext& context, EntityTable& table)
   const Time second = std::chrono::floor<std::chrono::seconds>(now);
   if (second == second_) return;
   if (!touched_.empty()) close_second();
+  if (second > second_ + std::chrono::seconds(1)) last_second_ = {};
+  estimated_this_second_ = 0;
   second_ = second;
   samples_this_second_ = 0;
   for (EntityKind& kind : table_.kinds()) kind.timings.restart();
@@ -51,7 +56,10 @@ TrafficMeter::TrafficMeter(DataContext& context, EntityTable& table)
 void TrafficMeter::close_second() {
   Second& closed = past_.emplace_back(Second{second_, {}, sketch_.top(kKeysKeptPerSecond)});
   sketch_.clear();
+  last_second_ = {0, touched_.size()};
   for (EntityShard* const shard : touched_) {
+    last_second_.messages += shard->load.this_second;
+    shard->load.last_second = shard->load.this_second;
     shard->load.before += shard->load.this_second;
     closed.shards.emplace_back(shard, std::exchange(shard->load.this_second, 0));
   }
@@ -60,6 +68,50 @@ void TrafficMeter::close_second() {
 
 [[gnu::noinline]] void TrafficMeter::touch(EntityShard& shard) {
   touched_.push_back(&shard);
+  choose_timed_share(shard.load);
+}
+
+// A shard gets its part of the node's samples, or an equal part if that is more. Otherwise a quiet
+// shard beside a flood would have none.
+void TrafficMeter::choose_timed_share(ShardMeters& load) const {
+  const std::uint64_t of_node = std::max(last_second_.messages, estimated_this_second_);
+  const std::uint64_t if_all_alike = std::max(load.last_second, load.this_second) *
+                                     std::max<std::uint64_t>(last_second_.shards, touched_.size());
+  const std::uint64_t one_in = 1 + std::min(of_node, if_all_alike) / (kTimedAsksPerSecond + 1);
+  load.timed_up_to = static_cast<std::uint32_t>(UINT32_MAX / std::min(one_in, kTimedAtLeastOneIn));
+}
+
+[[gnu::noinline]] void TrafficMeter::time_ask(EntityShard& shard, const wire::Message& message,
+                                              Time deadline) {
+  const std::uint32_t weight = UINT32_MAX / shard.load.timed_up_to;
+  estimated_this_second_ += weight;
+  choose_timed_share(shard.load);
+  // A watch waits on purpose, and no caller waits for the message of an outbox.
+  if (message.kind != wire::Kind::ask || message.method.starts_with('$')) return;
+  if (!message.headers.empty() && traits_of(shard.kind, message).outbox) return;
+  const wire::Correlation& caller = message.correlation;
+  asks_.timer().start(
+      {caller.node.value, caller.slot, arrival_of(caller), deadline, &shard.load.latency, weight});
+}
+
+// Behind a slow inline handler, the queue is in the socket.
+Time TrafficMeter::arrival_of(const wire::Correlation& caller) const {
+  if (context_.in_user_code) return context_.recent();
+  if (context_.frame_age.count() > 0 && caller.node == context_.self()) {
+    const Asks::Ask* const own = asks_.slots().find(caller.slot);
+    if (own == nullptr || own->origin.session == 0) return context_.now;  // it came in no frame
+  }
+  return context_.now - context_.frame_age;
+}
+
+std::vector<ShardLatency> TrafficMeter::latencies() {
+  asks_.timer().advance(context_.now);
+  std::vector<ShardLatency> all;
+  for (const EntityShard* const shard : table_.shards()) {
+    if (shard->load.latency.buckets() > 0) all.push_back({shard, shard->load.latency.summary()});
+  }
+  std::ranges::stable_sort(all, std::greater{}, [](const auto& one) { return one.asks.p99_us; });
+  return all;
 }
 
 [[gnu::noinline]] void TrafficMeter::sample(const EntityShard& shard,

@@ -28,22 +28,32 @@ struct RecentTraffic {
   std::vector<Key> keys;      // busiest first
 };
 
+struct ShardLatency {
+  const EntityShard* shard = nullptr;
+  core::RecentLatency::Summary asks;
+};
+
 class TrafficMeter {
  public:
-  TrafficMeter(DataContext& context, EntityTable& table);
+  TrafficMeter(DataContext& context, EntityTable& table, AskTable& asks);
 
-  void count(EntityShard& shard, const wire::Message& message) {
+  void count(EntityShard& shard, const wire::Message& message, Time deadline) {
     advance();
     if (shard.load.this_second++ == 0) [[unlikely]]
       touch(shard);
     if (sampler_.due()) [[unlikely]]
       sample(shard, message);
+    draw_ *= 0x2c9277b5U;  // a multiplicative generator, of which the high bits decide
+    if (draw_ <= shard.load.timed_up_to) [[unlikely]]
+      time_ask(shard, message, deadline);
   }
   // For a sample of EntityKind::timings. The handler has just ended.
   void time(EntityShard& shard, std::string_view id, std::uint32_t weight, Time queued,
             Time started);
 
   [[nodiscard]] RecentTraffic recent(std::size_t keys);
+  // Of the shards here that have answered asks in the last 45 to 60 s; the highest P99 first.
+  [[nodiscard]] std::vector<ShardLatency> latencies();
 
  private:
   struct Second {
@@ -60,9 +70,19 @@ class TrafficMeter {
   void close_second();
   void touch(EntityShard& shard);
   void sample(const EntityShard& shard, const wire::Message& message);
+  void time_ask(EntityShard& shard, const wire::Message& message, Time deadline);
+  void choose_timed_share(ShardMeters& load) const;
+  [[nodiscard]] Time arrival_of(const wire::Correlation& caller) const;
 
   DataContext& context_;
   EntityTable& table_;
+  AskTable& asks_;
+  std::uint32_t draw_ = 1;
+  struct Flow {
+    std::uint64_t messages = 0;
+    std::uint64_t shards = 0;
+  } last_second_;
+  std::uint64_t estimated_this_second_ = 0;  // messages
   core::Sampler sampler_;
   core::KeySketch sketch_;
   Time next_slice_{};

@@ -317,6 +317,7 @@ void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view t
 // The caller's own node reports the timeout.
 void Turns::drop_expired(std::unique_ptr<Letter> letter) {
   context_.count(Count::expired_unstarted);
+  parts_.calls.on_expired(letter->caller());
   letter->kind->totals.refusals.add(Errc::expired);
   parts_.tracer.end(*letter, kNever, "expired: the deadline passed before the handler started");
   parts_.table.recycle(std::move(letter));

@@ -359,13 +359,15 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return answer_result(plane, to, admin_entity(call.payload, plane));
   } else if (call.method == "traffic") {
     return answer_result(plane, to, admin_traffic(call.payload, plane));
+  } else if (call.method == "latency") {
+    return answer_result(plane, to, admin_latency(call.payload, plane));
   } else if (call.method == "metrics") {
     return answer_result(plane, to, admin_metrics(plane));
   } else {
     return plane.answer(
         to,
         {Errc::no_such_method,
-         "$node has status, members, shards, where, load, down, order, plan, "
+         "$node has status, members, shards, where, load, latency, down, order, plan, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});

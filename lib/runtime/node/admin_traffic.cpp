@@ -10,11 +10,20 @@ namespace {
 
 constexpr std::uint32_t kTrafficKeysMax = 100;
 constexpr std::uint32_t kTrafficShardsMax = 8192;  // fits a frame
+constexpr std::uint32_t kLatencyRowsMax = 4096;    // likewise
 
 struct TrafficArguments {
   std::optional<std::uint32_t> keys;
   std::optional<std::uint32_t> shards;
   MSGPACK_DEFINE_MAP(keys, shards)
+};
+
+struct LatencyArguments {
+  std::optional<std::string> type;
+  std::optional<std::uint32_t> first;
+  std::optional<std::uint32_t> last;
+  std::optional<std::uint32_t> limit;
+  MSGPACK_DEFINE_MAP(type, first, last, limit)
 };
 
 std::uint64_t owned_shards(const Type& type) {
@@ -137,6 +146,37 @@ Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
   out.value(std::string_view("keys"));
   out.array(traffic.keys.size());
   for (const RecentTraffic::Key& key : traffic.keys) write_key_traffic(out, key);
+  return std::string(out.result());
+}
+
+Result<std::string> admin_latency(std::string_view payload, DataPlane& plane) {
+  const auto given = unpack<LatencyArguments>(payload);
+  if (!given) return given.error();
+  const std::uint32_t limit = given->limit.value_or(kLatencyRowsMax);
+  if (limit > kLatencyRowsMax) {
+    return Status(Errc::invalid_argument,
+                  "limit is " + std::to_string(limit) + "; allowed: at most 4096");
+  }
+  const std::string type = given->type.value_or("");
+  std::vector<ShardLatency> rows = plane.inspect().latencies();
+  std::erase_if(rows, [&](const ShardLatency& row) {
+    const std::uint32_t shard = row.shard->id.value;
+    return (!type.empty() && row.shard->kind.info->name != type) ||
+           shard < given->first.value_or(0) || shard > given->last.value_or(UINT32_MAX);
+  });
+  if (rows.size() > limit) rows.resize(limit);
+  AdminWriter out;
+  out.array(rows.size());
+  for (const ShardLatency& row : rows) {
+    out.map(7);
+    out.entry("type", row.shard->kind.info->name);
+    out.entry("shard", row.shard->id.value);
+    out.entry("asks", row.asks.events);
+    out.entry("samples", row.asks.samples);
+    out.entry("p50_us", row.asks.p50_us);
+    out.entry("p95_us", row.asks.p95_us);
+    out.entry("p99_us", row.asks.p99_us);
+  }
   return std::string(out.result());
 }
 

@@ -1,4 +1,4 @@
-// Answers to `traffic` and `metrics`. Layout: lib/wire/METRICS.md.
+// Answers to `traffic`, `latency` and `metrics`. Layout: lib/wire/METRICS.md.
 #pragma once
 
 #include <string>
@@ -10,6 +10,7 @@ namespace shardbus::runtime {
 
 // Errors: decode_failed, invalid_argument.
 Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane);
+Result<std::string> admin_latency(std::string_view payload, DataPlane& plane);
 std::string admin_metrics(DataPlane& plane);
 
 }  // namespace shardbus::runtime

@@ -5,12 +5,80 @@
 
 #include "base/latency_histogram.hpp"
 #include "base/random.hpp"
+#include "core/traffic/ask_timer.hpp"
 #include "core/traffic/key_sketch.hpp"
 #include "core/traffic/remedy.hpp"
 #include "core/traffic/sampler.hpp"
 
 namespace shardbus::core {
 namespace {
+
+TEST(RecentLatency, KeepsEveryDurationWithinItsPrecisionInBoundedMemory) {
+  RecentLatency all;
+  for (std::int64_t us = 1; us < 4'000'000'000; us += 1 + us / 100) {
+    RecentLatency one;
+    one.add(std::chrono::microseconds(us), 1);
+    ASSERT_NEAR(static_cast<double>(one.summary().p50_us) / static_cast<double>(us), 1, 0.032);
+    all.add(std::chrono::microseconds(us), 1);
+  }
+  all.add(Duration::max(), 1);
+  all.add(milliseconds(-1), 1);
+  EXPECT_LE(all.buckets(), 464U);
+}
+
+TEST(RecentLatency, RanksByWeight) {
+  RecentLatency latency;
+  for (const auto& [us, weight] : {std::pair{30, 1U}, {20, 4U}, {5, 50U}, {10, 45U}})
+    latency.add(std::chrono::microseconds(us), weight);
+  const RecentLatency::Summary got = latency.summary();
+  EXPECT_EQ((std::vector{got.events, got.samples, got.p50_us, got.p95_us, got.p99_us}),
+            (std::vector<std::uint64_t>{100, 4, 5, 10, 20}));
+}
+
+struct AskTimerTest : testing::Test {
+  void start(std::uint64_t slot, Time deadline = kNever) {
+    timer.start({7, slot, now, deadline, &latency});
+  }
+  void stop(std::uint64_t slot, std::uint64_t node = 7) {
+    timer.stop(node, slot, [this] { return now; });
+  }
+
+  RecentLatency latency;
+  AskTimer timer;
+  Time now = Time{} + std::chrono::hours(1);
+};
+
+TEST_F(AskTimerTest, CountsOnlyTheFirstReplyToItsAddressAndStopsAtTheDeadline) {
+  start(1, now + std::chrono::microseconds(20));
+  stop(2);
+  stop(1, 8);
+  now += milliseconds(1);
+  stop(1);
+  stop(1);
+  EXPECT_EQ(latency.summary().samples, 1U);
+  EXPECT_EQ(latency.summary().p50_us, 20U);
+}
+
+TEST_F(AskTimerTest, ForgetsASampleAfterAMinute) {
+  for (int round = 0; round < 2; ++round, now += std::chrono::hours(100)) {
+    start(1);
+    stop(1);
+    timer.advance(now + std::chrono::seconds(45));
+    EXPECT_EQ(latency.summary().samples, 1U);
+    timer.advance(now + std::chrono::seconds(60));
+    EXPECT_EQ(latency.buckets(), 0U);
+  }
+}
+
+TEST_F(AskTimerTest, IsBoundedAndRecoversFromAsksThatAreNeverAnswered) {
+  constexpr std::uint64_t kMany = AskTimer::kOpenMax + 100;
+  for (std::uint64_t slot = 0; slot < kMany; ++slot) start(kMany + slot);
+  now += std::chrono::minutes(6);
+  for (std::uint64_t slot = 0; slot < kMany; ++slot) start(slot);
+  for (std::uint64_t slot = 0; slot < 2 * kMany; ++slot) stop(slot);
+  EXPECT_EQ(latency.summary().samples, AskTimer::kOpenMax);
+  EXPECT_EQ(latency.summary().p99_us, 1U);
+}
 
 TEST(Sampler, TakesEveryEventOfATrickle) {
   Sampler sampler(16);

@@ -1,0 +1,157 @@
+"""Percentiles per shard. Only the full run sets upper bounds, as they depend on the machine."""
+
+import asyncio
+import concurrent.futures
+import math
+import re
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+import shardbus
+from cluster import Cluster
+from daemons import ctl
+from http_cluster import HTTP
+from observed import api, scrape
+from postgres import Postgres
+from proxy import Proxy
+from waiting import wait_until
+
+ROUNDING = 0.96
+
+
+def sleeper(name: str, shards: int = 1, **options: Any) -> type:
+    @shardbus.host(name, shards=shards, **options)
+    class Sleeper:
+        def __init__(self, ctx: shardbus.Context) -> None:
+            self.naps = 0
+
+        def save(self) -> int:
+            return self.naps
+
+        def load(self, naps: int) -> None:
+            self.naps = naps
+
+        async def nap(self, seconds: float) -> None:
+            self.naps += 1
+            await asyncio.sleep(seconds)
+
+    return Sleeper
+
+
+def latency(cluster: Cluster, *type_name: str) -> list[dict[str, Any]]:
+    report = cluster.ctl_json("shards", *type_name, "--latency")
+    assert report["missing"] == []
+    return report["shards"]
+
+
+@pytest.fixture(scope="module")
+def pair() -> Iterator[Cluster]:
+    """Asks enter at the node a, and the worker is at b."""
+    with Cluster(*HTTP, "--min-members", "2", fixed=True) as cluster:
+        cluster.start("a", "b")
+        names = ["queue", "late", "idle", "quiet"]
+        cluster.worker(cluster["b"], [sleeper(name) for name in names])
+        cluster.wait(types=names)
+        yield cluster
+
+
+def test_a_workers_queue_counts_and_every_tool_shows_it(pair: Cluster) -> None:
+    entity = pair["a"].client.entity("queue", "q")
+    entity.tell("nap", 1)
+    for _ in range(4):
+        entity.ask("nap", 0.02)
+    (row,) = latency(pair, "queue")
+    assert (row.pop("node"), row["shard"], row["asks"], row["samples"]) == ("b", 0, 4, 4)
+    assert row["p50_us"] >= 20_000 * ROUNDING and row["p99_us"] >= 100_000
+    assert api(pair["a"].daemon, "latency?node=b&type=queue") == [row]
+    metric = scrape(pair["b"].daemon)
+    assert metric("shard_latency_seconds", type="queue", percentile="99") == pytest.approx(
+        row["p99_us"] / 1e6)
+    assert re.search(rf"\nqueue +0 +b +4 +4 +{row['p50_us'] / 1000:.3f} ",
+                     pair.ctl("shards", "--latency").stdout)
+
+
+def test_an_ask_that_times_out_counts(pair: Cluster) -> None:
+    with pytest.raises(shardbus.Error):
+        pair["a"].client.entity("late", "l").ask("nap", 3, timeout=2)
+    (row,) = wait_until(lambda: latency(pair, "late"), "a sample")
+    assert row["p50_us"] >= 100_000
+
+
+def test_no_asks_and_wrong_arguments_are_explained(pair: Cluster) -> None:
+    assert pair.ctl("shards", "idle", "--latency").stdout.startswith("No asks")
+    assert pair.ctl_json("shards", "idle") == pair.ctl_json("shards", "--type", "idle")
+    unknown = ctl("shards", "nope", "--latency", node=pair.address)
+    assert unknown.returncode != 0 and "nope" in unknown.stderr
+    with pytest.raises(shardbus.InvalidArgument, match="limit is 4097"):
+        pair["a"].client.entity("$node", "").ask("latency", {"limit": 4097})
+
+
+def test_a_quiet_shard_is_timed_beside_a_flood(pair: Cluster) -> None:
+    bus = pair["b"].client
+    hot = next(key for key in map(str, range(99)) if pair.where("echo", key)["owner"] == "b")
+    for _ in range(10):
+        for future in [bus.entity("echo", hot).ask_future("get") for _ in range(500)]:
+            future.result()
+        bus.entity("quiet", "q").ask("nap", 0)
+    assert latency(pair, "quiet")[0]["samples"] == 10
+    assert latency(pair, "echo")[0]["asks"] == pytest.approx(5000, rel=0.3)
+
+
+def test_all_shards_are_listed_but_only_the_slowest_exported() -> None:
+    with Cluster(*HTTP) as cluster:
+        node = cluster.add("a")
+        cluster.worker(node, [sleeper("wide", 5000)])
+        cluster.wait(types=["wide"])
+        entities = [node.client.entity("wide", f"{n}-key") for n in range(40)]
+        for entity in entities:
+            entity.ask("nap", 0)
+        rows = latency(cluster, "wide")
+        assert sorted(row["shard"] for row in rows) == sorted({one.shard_id() for one in entities})
+        assert max(row["shard"] for row in rows) > 4096 and len(latency(cluster)) == len(rows)
+        exported = [round(one.value * 1e6) for one in scrape(node.daemon).samples
+                    if one.labels.get("percentile") == "99"]
+        assert exported == [row["p99_us"] for row in rows[:16]]
+
+
+class SlowDatabase(Proxy):
+    delay = 0.0
+
+    def forwarding(self, connection: object, inbound: bool, data: bytes) -> None:
+        time.sleep(self.delay if inbound else 0)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("type_name", "callers", "one_id", "asks", "commit_delay"), [
+    pytest.param("plain", 1, True, 20, 0, id="worker-low-rate"),
+    pytest.param("plain", 4, True, 40, 0, id="worker-queue"),
+    pytest.param("plain", 100, False, 4000, 0, id="worker-sampled"),
+    pytest.param("stored", 4, False, 40, 0.1, id="worker-commit"),
+    pytest.param("counter", 4, True, 60, 0.1, id="local-commit")])
+def test_the_node_agrees_with_a_client(type_name: str, callers: int, one_id: bool, asks: int,
+                                       commit_delay: float) -> None:
+    with (Postgres() as server, SlowDatabase(server.port) as proxy,
+          Cluster("--store", server.url.replace(f":{server.port}/", f":{proxy.port}/")) as cluster):
+        node = cluster.add("a")
+        cluster.worker(node, [sleeper("plain"), sleeper("stored", persistence="state")])
+        cluster.wait(types=["plain", "stored"])
+        bus, proxy.delay = node.client, commit_delay
+
+        def timed(number: int) -> float:
+            nap = 0.4 if number % 40 == 0 else 0.2 if number % 8 == 0 else 0.1
+            call = ("add", {"amount": 1}) if type_name == "counter" else ("nap", nap)
+            began = time.monotonic()
+            bus.entity(type_name, "one" if one_id else str(number)).ask(*call)
+            return (time.monotonic() - began) * 1000
+
+        with concurrent.futures.ThreadPoolExecutor(callers) as pool:
+            times = sorted(pool.map(timed, range(asks)))
+        (row,) = latency(cluster, type_name)
+        proxy.delay = 0
+    at_client = [round(times[math.ceil(asks * p / 100) - 1], 1) for p in (50, 95, 99)]
+    at_node = [round(row[f"p{p}_us"] / 1000, 1) for p in (50, 95, 99)]
+    print(f"\n{type_name}, {callers} callers, {row['samples']} of {asks} asks timed: "
+          f"P50, P95 and P99 are {at_node} ms at the node, {at_client} ms at the client")
+    assert at_node[0] >= 100 * ROUNDING and at_node == pytest.approx(at_client, rel=0.1)
