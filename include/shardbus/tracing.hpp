@@ -26,6 +26,9 @@ struct TraceSpan {
   std::string method{};
   bool is_ask = false;
   std::string error{};  // why it was refused or its handler threw; empty: neither
+  // Instead, it is the child of such a span, from the handler's end to the end of the commit that
+  // follows. `method` is "$commit", and `wait` is the part before the commit was sent.
+  bool is_commit = false;
 };
 
 // Called on the polling thread, one span at a time. Must not block or call the library; what it

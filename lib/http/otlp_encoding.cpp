@@ -35,6 +35,7 @@ enum Span : std::uint8_t {
 };
 enum Status : std::uint8_t { message = 2, code = 3 };
 constexpr int kKindServer = 2;
+constexpr int kKindClient = 3;
 constexpr int kKindConsumer = 5;
 constexpr int kStatusError = 2;
 }  // namespace otlp
@@ -63,7 +64,8 @@ void add_span(Message& to, const TraceSpan& span) {
   out.add_string(otlp::trace_state, as_utf8(span.tracestate));
   add_id(out, otlp::parent_span_id, span.parent_id);
   out.add_string(otlp::name, as_utf8(span.type + "/" + span.method));
-  out.add_enum(otlp::kind, span.is_ask ? otlp::kKindServer : otlp::kKindConsumer);
+  const int of_message = span.is_ask ? otlp::kKindServer : otlp::kKindConsumer;
+  out.add_enum(otlp::kind, span.is_commit ? otlp::kKindClient : of_message);
   const std::chrono::nanoseconds start = span.start.time_since_epoch();
   out.add_fixed64(otlp::start_time, static_cast<std::uint64_t>(start.count()));
   out.add_fixed64(otlp::end_time, static_cast<std::uint64_t>((start + span.duration).count()));

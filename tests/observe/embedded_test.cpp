@@ -37,7 +37,8 @@ class Spans {
   SpanSink sink() {
     return [this](TraceSpan span) {
       const std::lock_guard lock(mutex_);
-      all_.push_back(std::move(span));
+      std::vector<TraceSpan>& list = span.is_commit ? commits_ : all_;
+      list.push_back(std::move(span));
       changed_.notify_all();
     };
   }
@@ -49,6 +50,10 @@ class Spans {
       throw std::runtime_error("no span of " + id);
     return *find();
   }
+  std::vector<TraceSpan> commits() {
+    const std::lock_guard lock(mutex_);
+    return commits_;
+  }
   std::size_t size() {
     const std::lock_guard lock(mutex_);
     return all_.size();
@@ -58,6 +63,7 @@ class Spans {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<TraceSpan> all_;
+  std::vector<TraceSpan> commits_;
 };
 
 // Each call visits the entities of `path` in turn; the last one answers with its traceparent.
@@ -155,6 +161,20 @@ TEST_P(Tracing, FollowsTellsAndLeavesOtherMessagesOut) {
   EXPECT_FALSE(spans.of("c").is_ask);
   EXPECT_EQ(node.entity("hop", "a").ask<std::string>("await", Await{{"b"}}).value(), "");
   EXPECT_EQ(spans.size(), 3U);
+}
+
+TEST_P(Tracing, ACommitIsAChildOfItsMessage) {
+  node.entity("hop", "untraced").ask<int>("add", Add{}).value();
+  traced.ask<int>("add", Add{}).value();
+  const TraceSpan message = spans.of("a");
+  ASSERT_EQ(spans.commits().size(), GetParam().persistence == Persistence::none ? 0U : 1U);
+  for (const TraceSpan& commit : spans.commits()) {
+    EXPECT_EQ(hex(commit.trace_id), kTraceId);
+    EXPECT_EQ(commit.parent_id, message.span_id);
+    EXPECT_NE(commit.span_id, message.span_id);
+    EXPECT_EQ(commit.id + commit.method + commit.error, "a$commit");
+    EXPECT_LT(commit.wait, commit.duration);
+  }
 }
 
 TEST_P(Tracing, RecordsWhatAHandlerThrew) {

@@ -16,6 +16,7 @@ import shardbus
 from certificates import make_certificate
 from daemons import Daemon, environment, free_port, run_daemon
 from observed import cluster, scrape, worker
+from postgres import Postgres
 from waiting import wait_until
 
 sys.path.insert(0, pypi.opentelemetry())
@@ -87,6 +88,22 @@ def test_a_trace_crosses_three_nodes():
             assert given["shardbus.id"] == "x\\xff"
             parent = span.span_id.hex()
         assert {one["service.instance.id"] for one in server.resources} == {"n0", "n1", "n2"}
+
+
+@pytest.mark.full
+def test_a_commit_has_a_span_that_shows_its_failure():
+    with (collector() as server, Postgres() as database,
+          cluster(1, "--otlp-endpoint", server.url, "--store", database.url) as (node,),
+          shardbus.connect(node.address) as bus, shardbus.trace_context(f"00-{TRACE}-{CALLER}-01")):
+        bus.entity("counter", "c").ask("add", {"amount": 1})
+        database.pause()
+        with pytest.raises(shardbus.Error):
+            bus.entity("counter", "c").ask("add", {"amount": 1})
+        wait_until(lambda: len(server.spans) == 4)
+        database.resume()
+    assert [span.name for span in server.spans] == ["counter/add", "counter/$commit"] * 2
+    assert [bool(span.status.message) for span in server.spans] == [False, False, False, True]
+    assert server.spans[1].kind == trace_pb2.Span.SPAN_KIND_CLIENT
 
 
 def test_a_node_starts_traces_and_flushes_them_when_it_stops():

@@ -20,6 +20,7 @@ void Committer::gather() {
     std::unique_ptr<Batch> batch = take(*shard);
     if (batch == nullptr) continue;
     shard->sent = batch.get();
+    if (!batch->traces.empty()) batch->sent = context_.exact_time();
     commit.shards.push_back({shard->fence(), std::move(batch->writes), batch->release});
     batches_.push_back(std::move(batch));
   }

@@ -28,6 +28,12 @@ void DurableTable::hold(Record& record, CallPtr call) {
   outputs_.submit(record.shard.entities.output, open.barrier, std::move(call));
 }
 
+void DurableTable::trace_commit(DurableShard& shard, const TraceSpan& message) {
+  Batch& open = batch(shard);
+  open.usage.add(0, sizeof(MessageTrace) + message.id.size() + message.tracestate.size());
+  open.traces.push_back(tracer_.begin_commit(message));
+}
+
 Mail& DurableTable::mail(Record& record) {
   if (record.mail == nullptr) record.mail = std::make_unique<Mail>(outbox_);
   return *record.mail;

@@ -14,6 +14,7 @@
 #include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
+#include "runtime/entity/tracer.hpp"
 
 namespace shardbus::runtime {
 
@@ -111,6 +112,8 @@ struct Batch {
   UsageShare usage;
   bool release = false;  // it ends the lease
   CommitLane lane = CommitLane::small;
+  std::vector<MessageTrace> traces;  // of the sampled messages that wait for it
+  Time sent = kNever;
 };
 
 struct DurableShard {
@@ -158,9 +161,10 @@ struct DurableShard {
 
 class DurableTable {
  public:
-  DurableTable(DataContext& context, Outputs& outputs, bool has_lanes)
+  DurableTable(DataContext& context, Outputs& outputs, Tracer& tracer, bool has_lanes)
       : context_(context),
         outputs_(outputs),
+        tracer_(tracer),
         large_bytes_(has_lanes ? context.config.large_value_bytes : SIZE_MAX) {}
 
   DurableShard& shard(EntityShard& entities) {
@@ -191,9 +195,12 @@ class DurableTable {
   void hold(Record& record, CallPtr call);
   // Tells Outputs how the batch has ended.
   void end(Batch& batch, Errc code, std::string_view why = {}) {
+    for (MessageTrace& trace : batch.traces) tracer_.record(trace, batch.sent, why);
     if (batch.barrier != 0)
       outputs_.end(batch.shard.entities.output, std::exchange(batch.barrier, 0), code, why);
   }
+  // Starts a child of the span, which ends with the shard's open batch.
+  void trace_commit(DurableShard& shard, const TraceSpan& message);
   [[nodiscard]] bool has_batches(std::uint32_t database, CommitLane lane) const {
     return !commits_[database].batched[static_cast<std::size_t>(lane)].empty();
   }
@@ -228,6 +235,7 @@ class DurableTable {
 
   DataContext& context_;
   Outputs& outputs_;
+  Tracer& tracer_;
   const std::size_t large_bytes_;
   Usage outbox_, hashes_;
   std::deque<NextCommit> commits_{1};  // by database

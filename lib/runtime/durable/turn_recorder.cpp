@@ -250,6 +250,9 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
       parts_.calls.set_reply(*call, {});
     if (call->from_outbox && call->reply->code == Errc::ok) finish_tick(record, letter, *call);
     parts_.table.hold(record, std::move(call));
+    if (letter.trace == nullptr) continue;
+    if (const std::optional<TraceSpan>& span = letter.trace->span)
+      parts_.table.trace_commit(record.shard, *span);
   }
   for (Changes::Reply& other : changes.replies)
     parts_.table.hold(record, late_reply(other.to, std::move(other.reply)));

@@ -70,6 +70,18 @@ void Tracer::begin(const EntityShard& shard, Letter& letter) {
   trace.traceparent = own.text();
 }
 
+MessageTrace Tracer::begin_commit(TraceSpan message) {
+  MessageTrace trace;
+  trace.arrived = context_.exact_time();
+  TraceSpan& span = trace.span.emplace(std::move(message));
+  span.parent_id = span.span_id;
+  fill_trace_id(random_, span.span_id);
+  span.start = context_.config.wall_clock();
+  span.method = "$commit";
+  span.is_commit = true;
+  return trace;
+}
+
 void Tracer::record(MessageTrace& trace, Time started, std::string_view error) {
   std::optional<TraceSpan> span = std::exchange(trace.span, std::nullopt);
   if (!span) return;

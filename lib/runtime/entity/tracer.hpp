@@ -22,9 +22,11 @@ class Tracer {
   void end(Letter& letter, Time started, std::string_view error) {
     if (letter.trace != nullptr) record(*letter.trace, started, error);
   }
+  // For a message that starts to wait for a commit. `record` ends it.
+  [[nodiscard]] MessageTrace begin_commit(TraceSpan message);
+  void record(MessageTrace& trace, Time started, std::string_view error);
 
  private:
-  void record(MessageTrace& trace, Time started, std::string_view error);
   void draw_next_root();
 
   DataContext& context_;
