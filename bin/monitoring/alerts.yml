@@ -276,3 +276,15 @@ groups:
             A tenth of the commits of {{ $labels.node }} take {{ $value | humanizeDuration }}
             or more
           runbook: bin/docs/runbook.md#shardbusslowcommits
+
+      # Any steady load keeps one connection busy, as each commit takes what has accumulated.
+      - alert: ShardbusStorePoolBusy
+        expr: |
+          rate(shardbus_store_pool_busy_seconds_total[2m]) / (shardbus_store_pool_size > 1) > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.node }} uses {{ $value | humanizePercentage }} of its connections to
+            database {{ $labels.database }}
+          runbook: bin/docs/runbook.md#shardbusstorepoolbusy

@@ -259,12 +259,20 @@ struct Description {
   bool views = false;            // it keeps EntityWrite::view, and has Store::scan
 };
 
+// The connections to one database that commits and loads can use.
+struct PoolLoad {
+  std::uint32_t database = 0;  // its number; 0 is the first
+  std::uint32_t size = 0;
+  double busy_seconds = 0;  // of all of them together, since the database was opened
+};
+
 struct Health {
   bool available = true;  // false while the circuit breaker is open
   std::string last_error{};
   std::uint32_t connections = 0;
   std::uint64_t queued = 0;       // calls
   std::uint64_t rolled_back = 0;  // times that the database lost commits which it had acknowledged
+  std::vector<PoolLoad> pools{};
 };
 
 }  // namespace shardbus::store

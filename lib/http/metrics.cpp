@@ -104,6 +104,14 @@ void add_store(MetricsPage& page, const Json& store, const Json& meters) {
                store.at("rolled_back"));
   page.histogram("commit_seconds", "Time of a store commit, with its retries.",
                  meters.at("bounds_us"), meters.at("commit"));
+  page.sizes("commit_batch_size", "Entity writes in a commit.", meters.at("batches"));
+  for (const Json& pool : meters.at("store_pools")) {
+    const Labels of{{"database", pool.at("database").dump()}};
+    page.gauge("store_pool_size", "Connections that commits and loads can use.", pool.at("size"),
+               of);
+    page.counter("store_pool_busy_seconds", "Busy time of those connections.",
+                 pool.at("busy_seconds"), of);
+  }
 }
 
 void add_traffic(MetricsPage& page, const Json& traffic) {

@@ -30,13 +30,22 @@ void MetricsPage::counter(const std::string& name, const std::string& help, doub
 
 void MetricsPage::histogram(const std::string& name, const std::string& help, const Json& bounds_us,
                             const Json& histogram, const Labels& labels) {
+  Json bounds = bounds_us;
+  for (Json& bound : bounds) bound = bound.get<double>() / 1e6;
+  sizes(name, help,
+        {{"bounds", bounds}, {"counts", histogram.at("counts")}, {"sum", histogram.at("seconds")}},
+        labels);
+}
+
+void MetricsPage::sizes(const std::string& name, const std::string& help, const Json& histogram,
+                        const Labels& labels) {
   auto& out = add(name, help, prometheus::MetricType::Histogram, labels).histogram;
-  out.sample_sum = histogram.at("seconds");
+  out.sample_sum = histogram.at("sum");
+  const Json& bounds = histogram.at("bounds");
   const Json& counts = histogram.at("counts");
   for (std::size_t i = 0; i < counts.size(); ++i) {
     out.sample_count += counts[i].get<std::uint64_t>();
-    if (i < bounds_us.size())
-      out.bucket.push_back({out.sample_count, bounds_us[i].get<double>() / 1e6});
+    if (i < bounds.size()) out.bucket.push_back({out.sample_count, bounds[i].get<double>()});
   }
 }
 

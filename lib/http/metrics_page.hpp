@@ -26,6 +26,9 @@ class MetricsPage {
   // Both as in the reply to `metrics`.
   void histogram(const std::string& name, const std::string& help, const Json& bounds_us,
                  const Json& histogram, const Labels& labels = {});
+  // A histogram of plain numbers, with `bounds`, `counts` and `sum`.
+  void sizes(const std::string& name, const std::string& help, const Json& histogram,
+             const Labels& labels = {});
 
   [[nodiscard]] std::string text() const;
 

@@ -4,6 +4,7 @@
 
 #include "store/call_queue.hpp"
 #include "store/drivers.hpp"
+#include "store/lane_meter.hpp"
 #include "store/session_pool.hpp"
 #include "transport/threads.hpp"
 
@@ -33,6 +34,7 @@ class LaneQueues {
       : lanes_(options.lanes), queues_(lanes_.size()), read_only_(options.read_only) {}
 
   std::vector<CallQueue>& all() { return queues_; }
+  [[nodiscard]] std::uint32_t threads(std::size_t lane) const { return lanes_[lane].threads; }
 
   void push(std::shared_ptr<Call> call) {
     if (read_only_ && call->writes()) {
@@ -69,9 +71,7 @@ class PooledStore final : public SessionStore {
   void start(const PoolOptions& options) {
     for (std::size_t lane = 0; lane < options.lanes.size(); ++lane) {
       for (std::uint32_t i = 0; i < options.lanes[lane].threads; ++i) {
-        threads_.push_back(transport::start_thread("sb-store", [this, lane] {
-          while (const auto call = queues_->all()[lane].pop()) call->finish(pool_.run(*call));
-        }));
+        threads_.push_back(transport::start_thread("sb-store", [this, lane] { serve(lane); }));
       }
     }
     if (options.read_only) return;
@@ -88,6 +88,7 @@ class PooledStore final : public SessionStore {
     Health health = pool_.health();
     for (const CallQueue& queue : queues_->all()) health.queued += queue.size();
     if (history_) health.rolled_back = history_->rollbacks();
+    health.pools.push_back({0, queues_->threads(0), first_lane_.busy_seconds()});
     return health;
   }
 
@@ -109,6 +110,15 @@ class PooledStore final : public SessionStore {
 
  private:
   void submit(std::shared_ptr<Call> call) override { queues_->push(std::move(call)); }
+
+  void serve(std::size_t lane) {
+    while (const auto call = queues_->all()[lane].pop()) {
+      if (lane == 0) first_lane_.on_started();
+      Status status = pool_.run(*call);
+      if (lane == 0) first_lane_.on_ended();
+      call->finish(std::move(status));
+    }
+  }
 
   // This also keeps the health of an idle store current.
   void keep_pruning() {
@@ -132,6 +142,7 @@ class PooledStore final : public SessionStore {
   std::shared_ptr<LaneQueues> queues_;
   std::shared_ptr<History> history_;
   std::uint64_t database_;
+  LaneMeter first_lane_;
   std::promise<void> closing_;
   std::future<void> closed_ = closing_.get_future();
   std::vector<std::thread> threads_;

@@ -270,3 +270,14 @@ a slow key moves to another shard, beside rare slow asks and a short peak:
     shardbus_shard_recent_asks{type="stock",shard="1"}: 9000
   fires:
     ShardbusSlowShards: {type: cart}
+
+pools at 72% and 68%, and a single busy connection:
+  series:
+    shardbus_store_pool_size{database="0"}: 10
+    shardbus_store_pool_busy_seconds_total{database="0"}: 0+408x20
+    shardbus_store_pool_size{database="1"}: 2
+    shardbus_store_pool_busy_seconds_total{database="1"}: 0+86x20
+    shardbus_store_pool_size{database="0",node="b"}: 1
+    shardbus_store_pool_busy_seconds_total{database="0",node="b"}: 0+60x20
+  fires:
+    ShardbusStorePoolBusy: {node: a, database: "1"}

@@ -116,6 +116,16 @@ def test_all_shards_are_listed_but_only_the_slowest_exported() -> None:
         assert exported == [row["p99_us"] for row in rows[:16]]
 
 
+def test_idle_passivations_and_renewals_are_counted() -> None:
+    with Cluster(*HTTP, "--store", "memory") as cluster:
+        node = cluster.add("a")
+        cluster.worker(node, [sleeper("brief", persistence="state", idle_timeout=0.2)])
+        cluster.wait(types=["brief"])
+        node.ask("brief", "b", "nap", 0)
+        wait_until(lambda: node.counter("idle_passivations") > 0, "a passivation")
+        wait_until(lambda: node.counter("lease_renewals") > 0, "a renewal")
+
+
 class SlowDatabase(Proxy):
     delay = 0.0
 

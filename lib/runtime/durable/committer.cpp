@@ -99,6 +99,9 @@ void Committer::on_failure(const Status& error) {
 void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
   context_.count(Count::commits);
   context_.meters.commit.add(context_.exact_time() - sent_);
+  std::uint64_t writes = 0;
+  for (const store::ShardCommit& shard : commit_->shards) writes += shard.writes.size();
+  context_.meters.count_batch(writes);
   for (std::size_t i = 0; i < batches_.size(); ++i) {
     Batch& batch = *batches_[i];
     if (outcomes.at(i) == store::Outcome::committed) {

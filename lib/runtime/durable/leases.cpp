@@ -269,6 +269,7 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
   Calling& calling = calling_[shard.database];
   ++held_;
   ++calling.held;
+  context_.count(Count::lease_acquisitions);
   shard.epoch = lease.epoch;
   shard.owner = context_.self().value;
   shard.timeline = {link_.database(shard.database)->timeline().database, lease.timeline};
@@ -358,7 +359,9 @@ void Leases::renew(std::uint32_t database) {
     for (std::size_t i = 0; i < asked.size(); ++i) {
       DurableShard& shard = *asked[i].first;
       if (shard.epoch != asked[i].second || shard.database != database || shard.releasing) continue;
-      result->results.at(i) == store::Outcome::committed ? extend(shard, sent) : on_stale(shard);
+      const bool renewed = result->results.at(i) == store::Outcome::committed;
+      if (renewed) context_.count(Count::lease_renewals);
+      renewed ? extend(shard, sent) : on_stale(shard);
     }
   };
   link_.renew(database, fences_.at(database), done);

@@ -85,6 +85,7 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
     timers_.cancel_all(shard.key(), cell.id());
     ++(failed ? shard.kind.totals.restarts : shard.kind.totals.passivations);
     context_.count(failed ? Count::restarts : Count::passivations);
+    if (reason == StopReason::idle) context_.count(Count::idle_passivations);
   }
   if (context_.now >= trace_until_) return;
   static constexpr std::array kReasons{"moved", "idle", "evicted", "requested", "failed"};

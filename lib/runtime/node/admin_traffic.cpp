@@ -4,6 +4,7 @@
 
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
+#include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -121,6 +122,23 @@ void write_pools(AdminWriter& out, const std::vector<PoolUse>& pools) {
   }
 }
 
+void write_store_meters(AdminWriter& out, const NodeMeters& meters, const Store* opened) {
+  out.value(std::string_view("batches"));
+  out.map(3);
+  out.entry("bounds", NodeMeters::kBatchBounds);
+  out.entry("counts", meters.batches);
+  out.entry("sum", meters.batched_writes);
+  const store::Health health = opened == nullptr ? store::Health{} : opened->health();
+  out.value(std::string_view("store_pools"));
+  out.array(health.pools.size());
+  for (const store::PoolLoad& pool : health.pools) {
+    out.map(3);
+    out.entry("database", pool.database);
+    out.entry("size", pool.size);
+    out.entry("busy_seconds", pool.busy_seconds);
+  }
+}
+
 }  // namespace
 
 Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
@@ -186,12 +204,13 @@ std::string admin_metrics(DataPlane& plane) {
                                "poll_net_catches", "auth_failures", "handshakes_closed"});
   const NodeMeters& meters = plane.parts().context.meters;
   AdminWriter out;
-  out.map(7);
+  out.map(9);
   out.entry("totals", totals);
   out.entry("bounds_us", LatencyHistogram::kBoundsUs);
   out.entry("failed_asks", meters.failed_asks.by_name);
   out.entry("refused_tells", meters.refused_tells.by_name);
   write_histogram(out, "commit", meters.commit);
+  write_store_meters(out, meters, plane.config().store.custom.get());
   out.value(std::string_view("pools"));
   write_pools(out, plane.config().pools());
   const std::vector<TypeStats> types = plane.inspect().type_stats();

@@ -87,6 +87,16 @@ struct NodeMeters {
   ErrorCounts failed_asks;    // of its own callers and clients
   ErrorCounts refused_tells;  // at the call, or dropped later
   LatencyHistogram commit;
+  // Commits by their number of entity writes. The bounds are inclusive.
+  static constexpr std::array<std::uint64_t, 9> kBatchBounds{0, 1, 2, 4, 16, 64, 256, 1024, 4096};
+  std::array<std::uint64_t, kBatchBounds.size() + 1> batches{};
+  std::uint64_t batched_writes = 0;
+
+  void count_batch(std::uint64_t writes) {
+    const auto bucket = std::ranges::lower_bound(kBatchBounds, writes) - kBatchBounds.begin();
+    ++batches[static_cast<std::size_t>(bucket)];
+    batched_writes += writes;
+  }
 };
 
 // Reasons and outcomes that are counted; names are what operators see in `status`.
@@ -113,6 +123,7 @@ enum class Count : std::uint8_t {
   states_lost,
   refused_releases,
   passivations,
+  idle_passivations,
   restarts,
   slow_handlers,
   expired_unstarted,
@@ -125,6 +136,8 @@ enum class Count : std::uint8_t {
   commit_failures,
   stale_commits,
   lease_retries,
+  lease_acquisitions,
+  lease_renewals,
   leases_lost,
   rollbacks,
   recovery_failures,
@@ -166,6 +179,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "states_lost",
         "refused_releases",
         "passivations",
+        "idle_passivations",
         "restarts",
         "slow_handlers",
         "expired_unstarted",
@@ -178,6 +192,8 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Count::co
         "commit_failures",
         "stale_commits",
         "lease_retries",
+        "lease_acquisitions",
+        "lease_renewals",
         "leases_lost",
         "rollbacks",
         "recovery_failures",

@@ -281,6 +281,8 @@ class RoutedStore final : public Store, public DatabaseSet {
       all.connections += one.connections;
       all.queued += one.queued;
       all.rolled_back += one.rolled_back;
+      for (const PoolLoad& pool : one.pools)
+        all.pools.push_back({number, pool.size, pool.busy_seconds});
     }
     return all;
   }
