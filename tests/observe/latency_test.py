@@ -74,7 +74,7 @@ def test_a_workers_queue_counts_and_every_tool_shows_it(pair: Cluster) -> None:
 
 
 def test_an_ask_that_times_out_counts(pair: Cluster) -> None:
-    with pytest.raises(shardbus.Error):
+    with pytest.raises(shardbus.ShardbusError):
         pair["a"].client.entity("late", "l").ask("nap", 3, timeout=2)
     (row,) = wait_until(lambda: latency(pair, "late"), "a sample")
     assert row["p50_us"] >= 100_000

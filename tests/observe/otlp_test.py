@@ -97,7 +97,7 @@ def test_a_commit_has_a_span_that_shows_its_failure():
           shardbus.connect(node.address) as bus, shardbus.trace_context(f"00-{TRACE}-{CALLER}-01")):
         bus.entity("counter", "c").ask("add", {"amount": 1})
         database.pause()
-        with pytest.raises(shardbus.Error):
+        with pytest.raises(shardbus.ShardbusError):
             bus.entity("counter", "c").ask("add", {"amount": 1})
         wait_until(lambda: len(server.spans) == 4)
         database.resume()
