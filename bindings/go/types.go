@@ -166,6 +166,8 @@ type eventCodec struct {
 
 // kind is a validated Type without its type parameter. Its states are pointers.
 type kind struct {
+	source Hosted // the *Type that it was compiled from
+
 	name                           string
 	shards, version, snapshotEvery int
 	persistence                    Persistence
@@ -208,7 +210,7 @@ func (t *Type[S]) compile() (*kind, *Error) {
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		saving: storing, loading: storing, behaviour: t.behaviour(),
+		source: t, saving: storing, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
 		stateless: typeOf[S]().Size() == 0}

@@ -38,8 +38,8 @@ func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, 
 		if err != nil {
 			return nil, err
 		}
-		if hosted[k.name] != nil {
-			return nil, fail(ErrInvalidArgument, "type %s is given twice", k.name)
+		if first := hosted[k.name]; first != nil && first.source != k.source {
+			return nil, fail(ErrInvalidArgument, "two types are named %s; rename one", k.name)
 		}
 		k.saving.portable = config.PortableValues
 		hosted[k.name] = k

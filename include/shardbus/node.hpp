@@ -47,6 +47,19 @@ class SHARDBUS_EXPORT Node {
   Status host(std::string name, TypeOptions options, Method<M>... methods) {
     return host(entity_type<T>(std::move(name), std::move(options), std::move(methods)...));
   }
+  // As `host`, but if this node hosts the type already with the same options, it succeeds and
+  // changes nothing. Code cannot be compared, so the first class or factory stays in use. Errors:
+  // those of `host`; config_mismatch if the options differ.
+  Status ensure_hosted(EntityType type);
+  template <class T, class... M>
+  Status ensure_hosted(std::string name, Method<M>... methods) {
+    return ensure_hosted(entity_type<T>(std::move(name), TypeOptions{}, std::move(methods)...));
+  }
+  template <class T, class... M>
+  Status ensure_hosted(std::string name, TypeOptions options, Method<M>... methods) {
+    return ensure_hosted(
+        entity_type<T>(std::move(name), std::move(options), std::move(methods)...));
+  }
 
   // Address of an entity anywhere in the cluster.
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;

@@ -45,6 +45,10 @@ Status Node::host(EntityType type) {
   return impl_->core->host(std::move(type));
 }
 
+Status Node::ensure_hosted(EntityType type) {
+  return impl_->core->host(std::move(type), /*may_repeat=*/true);
+}
+
 EntityRef Node::entity(std::string type, std::string id) const {
   return {impl_->messenger, std::move(type), std::move(id)};
 }

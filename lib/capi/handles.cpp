@@ -123,6 +123,13 @@ shardbus_errc shardbus_node_host(shardbus_node* node, const shardbus_entity_type
   });
 }
 
+shardbus_errc shardbus_node_ensure_hosted(shardbus_node* node, const shardbus_entity_type* type) {
+  return capi::guarded([&] {
+    return capi::required(node, "node")
+        ->running.ensure_hosted(capi::entity_type_of(capi::read_sized(type, "type")));
+  });
+}
+
 shardbus_errc shardbus_node_wait_ready(shardbus_node* node, uint32_t timeout_ms, uint32_t members) {
   return capi::guarded([&] {
     return capi::required(node, "node")

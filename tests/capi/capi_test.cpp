@@ -215,6 +215,17 @@ TEST_F(CApi, ATimerFiresAndTheStateMovesWithItsShard) {
   EXPECT_EQ(shardbus_node_close(next), shardbus_ok);
 }
 
+TEST_F(CApi, ATypeCanBeEnsuredAgainWithTheSameSettings) {
+  shardbus_entity_type type = log_type("log", shardbus_persist_none);
+  call("log", "a", "append", "kept");
+  EXPECT_EQ(shardbus_node_ensure_hosted(node, &type), shardbus_ok);
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_errc_invalid_argument);
+  type.max_active = 7;
+  EXPECT_EQ(shardbus_node_ensure_hosted(node, &type), shardbus_errc_config_mismatch);
+  EXPECT_THAT(shardbus_last_error(), HasSubstr("differs in lifecycle"));
+  EXPECT_EQ(call("log", "a", "get"), "kept");
+}
+
 TEST_F(CApi, WrongArgumentsAreNamed) {
   shardbus_caller* const caller = shardbus_client_caller(client);
   EXPECT_EQ(ask(nullptr, message("log", "a", "get")), "invalid_argument: caller is null");

@@ -234,6 +234,21 @@ INSTANTIATE_TEST_SUITE_P(Hosts, Tracing,
                                          Hosting{0, Persistence::state},
                                          Hosting{2, Persistence::state}));
 
+TEST(EnsureHosted, SucceedsOnEveryThreadUnlessTheOptionsDiffer) {
+  Node node = start_hops({});
+  const auto ensure = [&] { return node.ensure_hosted<Hop>("again", on<Add>("add")); };
+  std::array<std::future<Status>, 4> calls;
+  for (auto& call : calls) call = std::async(std::launch::async, ensure);
+  for (auto& call : calls) call.get().check();
+  EXPECT_EQ(node.entity("again", "a").ask<int>("add", Add{}).value(), 1);
+  for (const TypeOptions& other :
+       {TypeOptions{.shard_count = 3}, TypeOptions{.role = "x"}, TypeOptions{.remember = true}})
+    EXPECT_EQ(node.ensure_hosted<Hop>("again", other, on<Add>("add")).code(),
+              Errc::config_mismatch);
+  ensure().check();
+  EXPECT_EQ(node.entity("again", "a").ask<int>("add", Add{}).value(), 2);
+}
+
 TEST(Sampling, StartsTracesAtTheGivenRatio) {
   for (const double ratio : {0.1, 1.0}) {
     Spans spans;

@@ -52,7 +52,7 @@ def pair() -> Iterator[Cluster]:
     with Cluster(*HTTP, "--min-members", "2", fixed=True) as cluster:
         cluster.start("a", "b")
         names = ["queue", "late", "idle", "quiet"]
-        cluster.worker(cluster["b"], [sleeper(name) for name in names])
+        cluster.worker(cluster["b"], [sleeper(name) for name in names] * 2)  # repeats are allowed
         cluster.wait(types=names)
         yield cluster
 

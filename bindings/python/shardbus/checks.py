@@ -93,7 +93,7 @@ def hosted(classes: Iterable[type]) -> dict:
         if mark is None:
             name = getattr(cls, "__name__", repr(cls))
             raise InvalidArgument(f"{name} is not marked with @shardbus.host(...)")
-        if mark.name in found:
+        if mark.name in found and found[mark.name][0] is not cls:
             raise InvalidArgument(f"two classes are type {mark.name!r}: "
                                   f"{found[mark.name][0].__name__} and {cls.__name__}")
         found[mark.name] = (cls, mark)

@@ -47,7 +47,7 @@ export class Worker implements AsyncDisposable {
     for (const type of Array.isArray(types) ? types as unknown[] : []) {
       if (type instanceof EntityType) this.#types.set(type.name, type as EntityType);
     }
-    if (!this.#types.size || this.#types.size !== types.length) {
+    if (!this.#types.size || this.#types.size !== new Set(types).size) {
       throw check.invalid("types", types, "list results of defineEntity, with distinct names");
     }
     this.#warn = escaping(options.warn);
@@ -57,7 +57,7 @@ export class Worker implements AsyncDisposable {
     const hello = {
       role: "worker", features: views ? [...FEATURES, "views"] : FEATURES, credit: WINDOW,
       process: describeProcess(parseAddresses(addresses).length, this.#maxPauseMs),
-      types: types.map(({ hosted }) => hosted),
+      types: [...this.#types.values()].map(({ hosted }) => hosted),
       behaviours: Object.fromEntries(types.map(({ name, behaviour }) => [name, behaviour])),
     };
     this.#dialer = new Dialer(addresses, options, hello, {

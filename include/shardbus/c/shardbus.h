@@ -202,6 +202,9 @@ typedef struct shardbus_entity_type {
 
 // Errors: config_mismatch (the cluster has other settings for the type), exhausted, stopped.
 shardbus_errc shardbus_node_host(shardbus_node* node, const shardbus_entity_type* type);
+// The same, but a type that the node hosts already with the same settings is no error. The first
+// callbacks and their `user` stay in use. Errors: also config_mismatch if the settings differ.
+shardbus_errc shardbus_node_ensure_hosted(shardbus_node* node, const shardbus_entity_type* type);
 
 // Notes why the callback fails, and returns `code`. `text` is optional.
 shardbus_errc shardbus_fail(shardbus_context* context, shardbus_errc code, const char* text);

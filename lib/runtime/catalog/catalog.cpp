@@ -92,6 +92,19 @@ HostedType hosted_type(const EntityType& definition,
            partitioner == nullptr ? "" : partitioner->id, options.rebalance}};
 }
 
+std::string_view differing_option(const EntityType& first, const EntityType& second) {
+  const TypeOptions& one = first.options;
+  const TypeOptions& other = second.options;
+  if (one.shard_count != other.shard_count) return "shard_count";
+  if (hosted_type(first, {}) != hosted_type(second, {})) return "placement, roles or consistency";
+  if (one.lifecycle != other.lifecycle) return "lifecycle";
+  if (one.mailbox_messages != other.mailbox_messages) return "mailbox_messages";
+  if (first.methods != second.methods || first.hooks != second.hooks) return "methods or hooks";
+  if (one.strict_state != other.strict_state) return "strict_state";
+  if (static_cast<bool>(one.upgrade) != static_cast<bool>(other.upgrade)) return "upgrade";
+  return behaviour_of(first) == behaviour_of(second) ? "" : "storage options";
+}
+
 TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   if (!has_room(shard_count)) return nullptr;
   shards_ += shard_count;

@@ -69,6 +69,8 @@ struct TypeInfo {
 // What a node tells others of a type.
 HostedType hosted_type(const EntityType& definition,
                        const std::vector<CustomPartitioner>& partitioners = {});
+// Names what differs between two definitions of a type, apart from their code; empty: nothing.
+std::string_view differing_option(const EntityType& first, const EntityType& second);
 
 class Catalog {
  public:

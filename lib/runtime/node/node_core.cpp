@@ -268,23 +268,34 @@ void NodeCore::renew(const NodeInfo& self) {
 }
 
 // Logged too, because a program that ignores the status would only see no_such_type later.
-Status NodeCore::host(EntityType type) {
+Status NodeCore::host(EntityType type, bool may_repeat) {
   const std::string name = type.name.substr(0, wire::kTypeBytesMax);
   const std::string subject = "type=" + name + " ";
   for (const std::string& warning : type.warnings)
     log_.write(LogLevel::warn, "host.warning", subject + warning);
-  Status hosted = try_host(std::move(type));
+  Status hosted = try_host(std::move(type), may_repeat);
   if (!hosted) log_.write(LogLevel::error, "host.failed", subject + "error=" + hosted.message());
   return hosted;
 }
 
-Status NodeCore::try_host(EntityType type) {
+Status NodeCore::try_host(EntityType type, bool may_repeat) {
   Status valid = transport::validate(type);
   if (!valid) return valid;
   if (stopped_.load()) return Status(Errc::stopped);
+  bool repeats = false;
   {
     const std::lock_guard lock(hosted_mutex_);
-    hosted_.push_back(type);
+    const auto first = std::ranges::find(hosted_, type.name, &EntityType::name);
+    repeats = may_repeat && first != hosted_.end();
+    if (!repeats) {
+      hosted_.push_back(type);
+    } else if (const std::string option(differing_option(*first, type)); !option.empty()) {
+      return {Errc::config_mismatch, "type " + type.name +
+                                         " is hosted by this node already, and differs in " +
+                                         option + "; give the same options, or another name"};
+    } else {
+      type = *first;  // the first call may still be on its way, on another thread
+    }
   }
   Errc outcome = Errc::ok;
   const std::string name = type.name;
@@ -303,11 +314,16 @@ Status NodeCore::try_host(EntityType type) {
   if (!ran) link_->run_and_wait(host_on);
   if (outcome == Errc::ok) return {};
   const std::lock_guard lock(hosted_mutex_);
+  const bool already = outcome == Errc::invalid_argument && differs.empty();
+  // A sole definition is this one, which a repeat or a rejoin has hosted meanwhile.
+  if (already && (may_repeat || std::ranges::count(hosted_, name, &EntityType::name) == 1))
+    return {};
   const auto refused = std::find_if(hosted_.rbegin(), hosted_.rend(),
                                     [&](const EntityType& hosted) { return hosted.name == name; });
-  if (refused != hosted_.rend()) hosted_.erase(std::next(refused).base());
-  if (outcome == Errc::invalid_argument && differs.empty()) {
-    return {outcome, "type " + name + " is hosted by this node already"};
+  if (!repeats && refused != hosted_.rend()) hosted_.erase(std::next(refused).base());
+  if (already) {
+    return {outcome,
+            "type " + name + " is hosted by this node already; ensure_hosted allows a repeat"};
   }
   if (outcome == Errc::exhausted)
     return {outcome, "with type " + name + " there would be more types or shards than allowed"};

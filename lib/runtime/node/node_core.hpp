@@ -32,7 +32,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   explicit NodeCore(NodeOptions options);
   ~NodeCore() override;
 
-  Status host(EntityType type);
+  Status host(EntityType type, bool may_repeat = false);
   Status tell(const Outgoing& message) override;
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override;
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override;
@@ -66,7 +66,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
  private:
   using Answering = void (DataPlane::*)(const ReplyAddress& to, const ReplyView& reply);
   Status answer_with(Answering how, const ReplyAddress& to, const ReplyView& reply);
-  Status try_host(EntityType type);
+  Status try_host(EntityType type, bool may_repeat);
   Status leave_by(Time deadline);
   // Returns the outcome of the leave that stopped the node, or `stopped` if none did.
   Status halt(const GracefulStop* leave = nullptr);

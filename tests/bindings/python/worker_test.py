@@ -513,7 +513,7 @@ def test_workers_begin_at_different_addresses_of_their_list():
     ([Gate], "Gate is not marked"),
     ([], "no class is given"),
     (Cart, "Cart is one class"),
-    ([Cart, Cart], "two classes are type 'cart': Cart and Cart"),
+    ([Cart, Cart, type("Other", (Cart,), {})], "two classes are type 'cart': Cart and Other"),
 ])
 def test_wrong_classes_are_named(classes, named):
     with pytest.raises(shardbus.InvalidArgument, match=named):

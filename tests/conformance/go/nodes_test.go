@@ -59,7 +59,8 @@ func connect(t *testing.T, addresses ...string) *shardbus.Client {
 }
 
 func host(t *testing.T, hosted shardbus.Hosted, addresses ...string) *shardbus.Worker {
-	worker, err := shardbus.StartWorker(patience(t), shardbus.Config{Addresses: addresses}, hosted)
+	worker, err := shardbus.StartWorker(patience(t), shardbus.Config{Addresses: addresses},
+		hosted, hosted) // a repeat is allowed
 	check(t, err)
 	t.Cleanup(func() { _ = worker.Stop(patience(t)) })
 	return worker

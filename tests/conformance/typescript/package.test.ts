@@ -299,7 +299,7 @@ await test("stop reports a state that it could not save", async () => {
     state: () => new class Tags extends Set<string> {}(),
     handlers: { add: ({ state }, tag: string) => state.add(tag).size },
   });
-  const worker = await Worker.start(ADDRESS, [tags], QUIET);
+  const worker = await Worker.start(ADDRESS, [tags, tags], QUIET); // a repeat is allowed
   await client.entity(tags, "t").ask("add", "a", LONG);
   await assert.rejects(worker.stop(LONG), { code: "unknown_outcome", text: /tags "t" was not/ });
 });

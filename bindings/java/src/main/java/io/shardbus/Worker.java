@@ -29,7 +29,7 @@ public final class Worker extends Caller {
    */
   public static Worker start(Options options, EntityType<?>... types)
       throws InterruptedException {
-    Host host = new Host(List.of(types), options);
+    Host host = new Host(List.of(types).stream().distinct().toList(), options);
     return new Worker(Link.open(options, host), host);
   }
 

@@ -91,7 +91,7 @@ class ApplicationCheck {
   }
 
   private Worker host(Node node, EntityType<?> type) throws InterruptedException {
-    return keep(Worker.start(options(node.address), type));
+    return keep(Worker.start(options(node.address), type, type)); // a repeat is allowed
   }
 
   private Client connect(Node node) throws InterruptedException {
