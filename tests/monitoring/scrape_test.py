@@ -13,6 +13,7 @@ import shardbus
 import yaml
 from daemons import ctl_json, free_port
 from http_cluster import fetch, three_nodes, traffic
+from postgres import Postgres
 from raw_peer import ask_once, wait_until
 from shipped import ALERTS, DASHBOARD, FOLDER, PANELS, RULES, promtool
 
@@ -68,7 +69,8 @@ def write_configuration(folder, nodes):
 
 @pytest.fixture(scope="module")
 def nodes():
-    with three_nodes("--cluster", "shop", "--workers", "1", "--store", "memory") as nodes:
+    with (Postgres() as database,
+          three_nodes("--cluster", "shop", "--workers", "1", "--store", database.url) as nodes):
         rates = {b"front-page": 3000, **{b"cart-%d" % number: 2 for number in range(100)}}
         with traffic(nodes["a"].address, rates), shardbus.Worker(nodes["b"].address, [Till]) as bus:
             with pytest.raises(shardbus.HandlerFailed):

@@ -60,8 +60,6 @@ def test_metrics_count_what_happened(node):
     assert metric("commit_batch_size_sum") >= 12
     assert metric("lease_acquisitions_total") >= metric("leases") >= 3
     assert metric("idle_passivations_total") == 0
-    assert metric("store_pool_size", database="0") == 1
-    assert metric("store_pool_busy_seconds_total") > 0
     assert metric("store_available") == metric("ready") == 1
     assert metric("pool_threads", pool="handlers") == 2
     assert metric("pool_busy_seconds_total", pool="handlers") > 0

@@ -6,6 +6,7 @@ import math
 import re
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -116,14 +117,17 @@ def test_all_shards_are_listed_but_only_the_slowest_exported() -> None:
         assert exported == [row["p99_us"] for row in rows[:16]]
 
 
-def test_idle_passivations_and_renewals_are_counted() -> None:
-    with Cluster(*HTTP, "--store", "memory") as cluster:
+def test_idle_passivations_renewals_and_pool_use_are_counted(tmp_path: Path) -> None:
+    with Cluster(*HTTP, "--store", f"sqlite:{tmp_path}/db") as cluster:
         node = cluster.add("a")
         cluster.worker(node, [sleeper("brief", persistence="state", idle_timeout=0.2)])
         cluster.wait(types=["brief"])
         node.ask("brief", "b", "nap", 0)
         wait_until(lambda: node.counter("idle_passivations") > 0, "a passivation")
         wait_until(lambda: node.counter("lease_renewals") > 0, "a renewal")
+        metric = scrape(node.daemon)
+        assert metric("store_pool_size", database="0") == 1
+        assert metric("store_pool_busy_seconds_total", database="0") > 0
 
 
 class SlowDatabase(Proxy):

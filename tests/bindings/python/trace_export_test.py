@@ -78,14 +78,14 @@ def test_each_span_has_the_right_parent(collector, tmp_path):
         cluster.start().ask("stock", "tea", "reserve")  # is in no trace
         with TRACER.start_as_current_span("request") as request:
             above_own_work, own_work = cluster.ask("order", "7", "place")
-        wait_until(lambda: len(collector.spans) >= 4, "the spans are exported")
+        wait_until(lambda: len(collector.spans) >= 5, "the spans are exported")
     caller = request.get_span_context()
     assert [int.from_bytes(span.trace_id, "big") for span in collector.spans] == [
-        caller.trace_id] * 4
+        caller.trace_id] * 5
     names = {int.from_bytes(span.span_id, "big"): span.name for span in collector.spans}
     names.update({caller.span_id: "request", own_work: "own work"})
     assert names[above_own_work] == "order/place"
     assert {span.name: names[int.from_bytes(span.parent_span_id, "big")]
             for span in collector.spans} == {
         "order/place": "request", "stock/audit": "order/place", "stock/reserve": "own work",
-        "counter/add": "stock/reserve"}
+        "counter/add": "stock/reserve", "order/$commit": "order/place"}
