@@ -82,6 +82,19 @@ groups:
             {{ $value | humanizeDuration }} or more for their handler
           runbook: bin/docs/runbook.md#shardbuslongwaits
 
+      # By type, because the slowest shards change. A few slow asks a minute raise nothing.
+      - alert: ShardbusSlowShards
+        expr: |
+          max by (cluster, type) (shardbus_shard_latency_seconds{percentile="99"})
+          and sum by (cluster, type) (
+            shardbus_shard_recent_asks
+            and ignoring (percentile) shardbus_shard_latency_seconds{percentile="99"} > 1) >= 20
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.type }} has a P99 of {{ $value | humanizeDuration }}"
+          runbook: bin/docs/runbook.md#shardbusslowshards
+
       - alert: ShardbusHandlersFailing
         expr: |
           rate(shardbus_handler_failures_total[2m]) > 1 > 0.05 * rate(shardbus_delivered_total[2m])
@@ -263,3 +276,15 @@ groups:
             A tenth of the commits of {{ $labels.node }} take {{ $value | humanizeDuration }}
             or more
           runbook: bin/docs/runbook.md#shardbusslowcommits
+
+      # Any steady load keeps one connection busy, as each commit takes what has accumulated.
+      - alert: ShardbusStorePoolBusy
+        expr: |
+          rate(shardbus_store_pool_busy_seconds_total[2m]) / (shardbus_store_pool_size > 1) > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.node }} uses {{ $value | humanizePercentage }} of its connections to
+            database {{ $labels.database }}
+          runbook: bin/docs/runbook.md#shardbusstorepoolbusy

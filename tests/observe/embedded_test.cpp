@@ -37,7 +37,8 @@ class Spans {
   SpanSink sink() {
     return [this](TraceSpan span) {
       const std::lock_guard lock(mutex_);
-      all_.push_back(std::move(span));
+      std::vector<TraceSpan>& list = span.is_commit ? commits_ : all_;
+      list.push_back(std::move(span));
       changed_.notify_all();
     };
   }
@@ -49,6 +50,10 @@ class Spans {
       throw std::runtime_error("no span of " + id);
     return *find();
   }
+  std::vector<TraceSpan> commits() {
+    const std::lock_guard lock(mutex_);
+    return commits_;
+  }
   std::size_t size() {
     const std::lock_guard lock(mutex_);
     return all_.size();
@@ -58,6 +63,7 @@ class Spans {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<TraceSpan> all_;
+  std::vector<TraceSpan> commits_;
 };
 
 // Each call visits the entities of `path` in turn; the last one answers with its traceparent.
@@ -157,6 +163,20 @@ TEST_P(Tracing, FollowsTellsAndLeavesOtherMessagesOut) {
   EXPECT_EQ(spans.size(), 3U);
 }
 
+TEST_P(Tracing, ACommitIsAChildOfItsMessage) {
+  node.entity("hop", "untraced").ask<int>("add", Add{}).value();
+  traced.ask<int>("add", Add{}).value();
+  const TraceSpan message = spans.of("a");
+  ASSERT_EQ(spans.commits().size(), GetParam().persistence == Persistence::none ? 0U : 1U);
+  for (const TraceSpan& commit : spans.commits()) {
+    EXPECT_EQ(hex(commit.trace_id), kTraceId);
+    EXPECT_EQ(commit.parent_id, message.span_id);
+    EXPECT_NE(commit.span_id, message.span_id);
+    EXPECT_EQ(commit.id + commit.method + commit.error, "a$commit");
+    EXPECT_LT(commit.wait, commit.duration);
+  }
+}
+
 TEST_P(Tracing, RecordsWhatAHandlerThrew) {
   EXPECT_EQ(traced.ask<void>("throw", Throw{}).error().code(), Errc::handler_failed);
   EXPECT_THAT(spans.of("a").error, HasSubstr("out of stock"));
@@ -193,11 +213,41 @@ TEST_P(Tracing, FollowsBlockingAsksWhereTheyAreAllowed) {
   expect_chain(spans, {"a", "b"});
 }
 
+struct LatencyRow {
+  std::uint64_t samples = 0;
+  std::uint64_t p50_us = 0;
+  MSGPACK_DEFINE_MAP(samples, p50_us)
+};
+
+TEST_P(Tracing, TimesAsksUntilTheirReply) {
+  node.entity("hop", "a").tell("add", Add{}).check();
+  for (int i = 0; i < 3; ++i) node.entity("hop", "a").ask<std::string>("await", Await{}).value();
+  const auto rows = node.entity("$node", "").ask<std::vector<LatencyRow>>("latency").value();
+  ASSERT_EQ(rows.size(), 1U);
+  EXPECT_EQ(rows[0].samples, 3U);
+  EXPECT_GE(rows[0].p50_us, 1900U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Hosts, Tracing,
                          testing::Values(Hosting{0, Persistence::none},
                                          Hosting{2, Persistence::none},
                                          Hosting{0, Persistence::state},
                                          Hosting{2, Persistence::state}));
+
+TEST(EnsureHosted, SucceedsOnEveryThreadUnlessTheOptionsDiffer) {
+  Node node = start_hops({});
+  const auto ensure = [&] { return node.ensure_hosted<Hop>("again", on<Add>("add")); };
+  std::array<std::future<Status>, 4> calls;
+  for (auto& call : calls) call = std::async(std::launch::async, ensure);
+  for (auto& call : calls) call.get().check();
+  EXPECT_EQ(node.entity("again", "a").ask<int>("add", Add{}).value(), 1);
+  for (const TypeOptions& other :
+       {TypeOptions{.shard_count = 3}, TypeOptions{.role = "x"}, TypeOptions{.remember = true}})
+    EXPECT_EQ(node.ensure_hosted<Hop>("again", other, on<Add>("add")).code(),
+              Errc::config_mismatch);
+  ensure().check();
+  EXPECT_EQ(node.entity("again", "a").ask<int>("add", Add{}).value(), 2);
+}
 
 TEST(Sampling, StartsTracesAtTheGivenRatio) {
   for (const double ratio : {0.1, 1.0}) {

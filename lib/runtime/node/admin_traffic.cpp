@@ -4,17 +4,27 @@
 
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
+#include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
 namespace {
 
 constexpr std::uint32_t kTrafficKeysMax = 100;
 constexpr std::uint32_t kTrafficShardsMax = 8192;  // fits a frame
+constexpr std::uint32_t kLatencyRowsMax = 4096;    // likewise
 
 struct TrafficArguments {
   std::optional<std::uint32_t> keys;
   std::optional<std::uint32_t> shards;
   MSGPACK_DEFINE_MAP(keys, shards)
+};
+
+struct LatencyArguments {
+  std::optional<std::string> type;
+  std::optional<std::uint32_t> first;
+  std::optional<std::uint32_t> last;
+  std::optional<std::uint32_t> limit;
+  MSGPACK_DEFINE_MAP(type, first, last, limit)
 };
 
 std::uint64_t owned_shards(const Type& type) {
@@ -112,6 +122,23 @@ void write_pools(AdminWriter& out, const std::vector<PoolUse>& pools) {
   }
 }
 
+void write_store_meters(AdminWriter& out, const NodeMeters& meters, const Store* opened) {
+  out.value(std::string_view("batches"));
+  out.map(3);
+  out.entry("bounds", NodeMeters::kBatchBounds);
+  out.entry("counts", meters.batches);
+  out.entry("sum", meters.batched_writes);
+  const store::Health health = opened == nullptr ? store::Health{} : opened->health();
+  out.value(std::string_view("store_pools"));
+  out.array(health.pools.size());
+  for (const store::PoolLoad& pool : health.pools) {
+    out.map(3);
+    out.entry("database", pool.database);
+    out.entry("size", pool.size);
+    out.entry("busy_seconds", pool.busy_seconds);
+  }
+}
+
 }  // namespace
 
 Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
@@ -140,18 +167,50 @@ Result<std::string> admin_traffic(std::string_view payload, DataPlane& plane) {
   return std::string(out.result());
 }
 
+Result<std::string> admin_latency(std::string_view payload, DataPlane& plane) {
+  const auto given = unpack<LatencyArguments>(payload);
+  if (!given) return given.error();
+  const std::uint32_t limit = given->limit.value_or(kLatencyRowsMax);
+  if (limit > kLatencyRowsMax) {
+    return Status(Errc::invalid_argument,
+                  "limit is " + std::to_string(limit) + "; allowed: at most 4096");
+  }
+  const std::string type = given->type.value_or("");
+  std::vector<ShardLatency> rows = plane.inspect().latencies();
+  std::erase_if(rows, [&](const ShardLatency& row) {
+    const std::uint32_t shard = row.shard->id.value;
+    return (!type.empty() && row.shard->kind.info->name != type) ||
+           shard < given->first.value_or(0) || shard > given->last.value_or(UINT32_MAX);
+  });
+  if (rows.size() > limit) rows.resize(limit);
+  AdminWriter out;
+  out.array(rows.size());
+  for (const ShardLatency& row : rows) {
+    out.map(7);
+    out.entry("type", row.shard->kind.info->name);
+    out.entry("shard", row.shard->id.value);
+    out.entry("asks", row.asks.events);
+    out.entry("samples", row.asks.samples);
+    out.entry("p50_us", row.asks.p50_us);
+    out.entry("p95_us", row.asks.p95_us);
+    out.entry("p99_us", row.asks.p99_us);
+  }
+  return std::string(out.result());
+}
+
 std::string admin_metrics(DataPlane& plane) {
   std::vector<std::string_view> totals(kCountNames.begin(), kCountNames.end());
   totals.insert(totals.end(), {"stale_commands", "stream_repeats", "stream_gaps",
                                "poll_net_catches", "auth_failures", "handshakes_closed"});
   const NodeMeters& meters = plane.parts().context.meters;
   AdminWriter out;
-  out.map(7);
+  out.map(9);
   out.entry("totals", totals);
   out.entry("bounds_us", LatencyHistogram::kBoundsUs);
   out.entry("failed_asks", meters.failed_asks.by_name);
   out.entry("refused_tells", meters.refused_tells.by_name);
   write_histogram(out, "commit", meters.commit);
+  write_store_meters(out, meters, plane.config().store.custom.get());
   out.value(std::string_view("pools"));
   write_pools(out, plane.config().pools());
   const std::vector<TypeStats> types = plane.inspect().type_stats();
