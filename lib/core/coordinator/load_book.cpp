@@ -118,6 +118,7 @@ void LoadBook::transfer(const MapChange& change) {
   all.resize(std::max<std::size_t>({all.size(), change.from.value + 1, change.to.value + 1}));
   Estimate& from = all[change.from.value];
   Estimate& to = all[change.to.value];
+  if (change.kind == OrderKind::split || change.kind == OrderKind::isolate) to = {};
   double moved = from.value;
   if (change.kind == OrderKind::split) moved /= 2;
   if (change.kind == OrderKind::isolate) moved *= from.key == change.key ? from.key_share : 0;

@@ -188,14 +188,13 @@ void Pilot::move_neighbours(Time now, Type& type, const MapChange& isolation) {
   PlacementSnapshot view = measure(now, type);
   const std::uint32_t shard = isolation.from.value;
   if (!view.rebalance || view.fixed[shard] || view.pins[shard] != kNoNode) return;
-  std::erase_if(view.nodes, [&](const PlacementNode& node) { return node.key == isolation.node; });
   std::map<NodeKey, double> busy;
   for (std::size_t i = 0; i < view.load.shards.size(); ++i)
-    busy[view.owners[i]] += view.load.shards[i];
+    busy[view.owners[i]] += i == shard ? 0 : view.load.shards[i];
   const auto lowest = std::ranges::min_element(view.nodes, {}, [&busy](const PlacementNode& node) {
     return (node.busy + busy[node.key]) / std::max<double>(node.traits.capacity, 1);
   });
-  if (lowest == view.nodes.end()) return;
+  if (lowest == view.nodes.end() || lowest->key == isolation.node) return;
   type.shards[shard].wanted = PlannedMove{{view.type, isolation.from}, isolation.node, lowest->key};
   type.shards[shard].wanted_by = std::string(kAutopilotActor) + ": away from a hot key";
 }
