@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "wire/client_map.hpp"
+
 namespace shardbus::client {
 
 void SplitRoute::on_map(const TypeTable& rows) {
@@ -32,6 +34,14 @@ void SplitRoute::on_way_lost(NodeKey node) {
 
 void SplitRoute::on_fence_answer(NodeKey via, std::uint64_t id) {
   if (id == fence_id_) awaited_.erase(via);
+}
+
+SplitRoute::Lane& SplitRoute::lane_of(std::string_view id) {
+  const std::string digest = wire::key_digest(hash_tag(id));
+  for (const Cut& cut : cuts_) {
+    if (cut.key == digest) return lanes_[cut.shard];
+  }
+  return lanes_[leaf_of(cuts_, root_, id)];
 }
 
 // One fence follows all that the family has sent through the node.

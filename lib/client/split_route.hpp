@@ -44,7 +44,7 @@ class SplitRoute {
   void on_fence_answer(NodeKey via, std::uint64_t id);
 
   // The caller sets `via` with the first message.
-  [[nodiscard]] Lane& lane_of(std::string_view id) { return lanes_[leaf_of(cuts_, root_, id)]; }
+  [[nodiscard]] Lane& lane_of(std::string_view id);
   // The shard is whole again and nothing is under way, so its ordinary route can take over.
   [[nodiscard]] bool ended() const { return cuts_.empty() && awaited_.empty(); }
 

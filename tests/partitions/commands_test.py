@@ -138,8 +138,8 @@ def test_asks_take_one_hop_after_a_split(boxes):
         return sum(node.counter("forwarded") for node in boxes) - before
 
     boxes.all("get")
-    for shard in (0, 2):
-        change = boxes.ctl_json("split", f"box:{shard}")
+    for order in (("split", "box:0"), ("split", "box:2"), ("isolate", "box", IDS[0])):
+        change = boxes.ctl_json(*order)
         boxes.ctl_json("move", f"box:{change['to']}", "n2" if change["node"] == "n1" else "n1")
         assert change["to"] in boxes.shards()
         wait_until(lambda: forwarded() == 0, "no ask is forwarded")

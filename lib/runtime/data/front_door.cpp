@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "shardbus/version.hpp"
+#include "wire/client_map.hpp"
 #include "wire/diagnosis.hpp"
 
 namespace shardbus::runtime {
@@ -22,13 +23,6 @@ bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
          kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect ||
          kind == wire::Kind::part || kind == wire::Kind::part_ack;
-}
-
-// A map names the isolated keys, which are ids of entities.
-bool gets_partition_map(const FrontSession& session, std::string_view type) {
-  const access::Rights* const rights = session.rights.get();
-  return session.maps && (rights == nullptr || rights->admin || rights->call.contains(type) ||
-                          rights->call.contains(access::kAny));
 }
 
 }  // namespace
@@ -425,9 +419,8 @@ void FrontDoor::send_table(FrontSession& session) {
   // Without the map, the owner of an original shard forwards for those split off it.
   for (TypeTable& type : table.table.types) {
     type.unsettled.clear();
-    if (gets_partition_map(session, type.name)) continue;
-    type.entries.resize(type.shard_count);
-    type.map = {};
+    if (!session.maps) type.entries.resize(type.shard_count);
+    type.map = session.maps ? wire::client_map(type.map) : PartitionMap{};
   }
   table.nodes = links_.nodes();
   table.nodes.push_back(context_.config.self);

@@ -3,6 +3,7 @@
 import pytest
 from owners_world import SHARDS, Node, World, entity_of
 from shardbus import hashing, wire
+from shardbus.session.partitions import digest_and_bits
 from shardbus.session.session import Call
 from shardbus.wire import Kind
 
@@ -13,10 +14,11 @@ def isolate(world: World, owner: Node, source: str = "a", shard: int = SHARDS) -
     """Gives the id that `world.tell` uses a shard of its own. All others stay at a."""
     world.version += 1
     rows = [[0, 1, 0, 1]] * SHARDS + [[1, 1, 0, world.version]]
+    digest, _ = digest_and_bits(entity_of(0))
     world.table = None
     world.nodes[source].send(wire.envelope(
         Kind.TABLE, [node.info for node in world.nodes.values()], [1, world.a.key, world.version],
-        [world.a.key, owner.key], [["t", SHARDS, rows, [1, [[shard, 0, 0, 1, entity_of(0)]]], []]]))
+        [world.a.key, owner.key], [["t", SHARDS, rows, [1, [[shard, 0, 0, 1, digest]]], []]]))
     world.run()
 
 

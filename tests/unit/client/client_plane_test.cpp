@@ -11,6 +11,7 @@
 #include <stdexcept>
 
 #include "base/hash.hpp"
+#include "wire/client_map.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::client {
@@ -373,7 +374,7 @@ class SplitShard : public ClientPlaneTest {
   void isolate(NodeKey owner, std::uint64_t counter, const std::string& source = "a") {
     const Generation generation{Term{1}, a_.key, counter};
     TypeTable rows{"cart", 1, {{a_.key, generation}, {owner, generation}}};
-    rows.map = {1, {Cut{ShardId{1}, ShardId{0}, ShardId{0}, 1, "x"}}};
+    rows.map = wire::client_map({1, {Cut{ShardId{1}, ShardId{0}, ShardId{0}, 1, "x"}}});
     receive(source, wire::ClientTable{{a_, b_}, {TableVersion{Term{1}, a_.key, counter}, {rows}}});
   }
   void use_both() {

@@ -13,7 +13,7 @@ from ..wire import ID_BYTES, SHARD_COUNT, as_bytes, as_int, as_list
 class Cut(NamedTuple):
     shard: int
     parent: int
-    key: bytes  # empty for a half
+    key: bytes  # the digest of an isolated key; empty for a half
 
 
 class Family:
@@ -25,11 +25,11 @@ class Family:
         self.owners: dict[int, int | None] = {}  # by shard
 
     def shard_of(self, entity_id: bytes) -> int:
-        tag = hashing.hash_tag(entity_id)
-        shard, bits = self.root, _halving_bits(tag)
+        digest, bits = digest_and_bits(entity_id)
+        shard = self.root
         for cut in self.cuts:
             if cut.key:
-                if cut.key == tag:
+                if cut.key == digest:
                     return cut.shard
             elif cut.parent == shard:
                 if bits & 1:
@@ -50,8 +50,10 @@ def read_families(value: object, owner_of: Callable[[int], int | None]) -> dict[
 
 
 @functools.lru_cache(maxsize=4096)
-def _halving_bits(tag: bytes) -> int:
-    bits = hashing.fnv1a64(tag)
+def digest_and_bits(entity_id: bytes) -> tuple[bytes, int]:
+    """Gives what stands for the id's key in a map, and the bits that choose its halves."""
+    bits = hashing.fnv1a64(hashing.hash_tag(entity_id))
+    digest = ((bits ^ (bits >> 32)) & 0xFFFFFFFF).to_bytes(4, "big")
     for factor in (0xFF51AFD7ED558CCD, 0xC4CEB9FE1A85EC53):
         bits = (bits ^ (bits >> 33)) * factor % (1 << 64)
-    return bits ^ (bits >> 33)
+    return digest, bits ^ (bits >> 33)
