@@ -18,8 +18,9 @@
 #include "base/byte_lease.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "client/batch_hold.hpp"
 #include "client/receipts.hpp"
-#include "core/delivery/credit.hpp"
+#include "core/delivery/outbound_session.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
 #include "wire/calls_codec.hpp"
@@ -68,12 +69,9 @@ class ClientSessions {
   ClientSessions(SessionSettings settings, ClientPort& port, SessionEvents& events)
       : settings_(std::move(settings)), port_(port), events_(events) {}
 
-  void begin(Time now) {
-    now_ = now;
-    hurry_ = false;
-  }
+  void begin(Time now) { now_ = now; }
   // Somebody outside of callbacks sends: this pass holds nothing back.
-  void hurry() { hurry_ = true; }
+  void hurry() { hold_.hurry(); }
   // Starts a session with the node at `address`, if there is none yet.
   void open(const std::string& address);
   // Ends sessions with nodes that are not in `addresses`.
@@ -85,6 +83,11 @@ class ClientSessions {
   [[nodiscard]] bool stays(NodeKey node) {
     const Session* const session = find_ready(node);
     return session != nullptr && !session->leaving;
+  }
+  // Whether its tables have the partition maps.
+  [[nodiscard]] bool sends_maps(NodeKey node) {
+    const Session* const session = find_ready(node);
+    return session != nullptr && session->maps;
   }
   [[nodiscard]] bool any_ready() const { return !by_node_.empty(); }
   // Any ready session whose node stays, the oldest first; kNoNode if there is none.
@@ -108,9 +111,9 @@ class ClientSessions {
       const Errc outcome = commit(*session, before, envelope.kind);
       if (outcome != Errc::ok) return outcome;
       session->receipts.on_accepted(envelope.kind == wire::Kind::tell);
-      if (envelope.kind == wire::Kind::ask) ++session->asked;
       return outcome;
     } else {
+      hurry();
       return commit(*session, before, wire::Kind::fence);
     }
   }
@@ -130,7 +133,7 @@ class ClientSessions {
   [[nodiscard]] bool tells_lack_credit() const;
   void flush();
   // When it is due again, for what the last one held back.
-  [[nodiscard]] Time next_flush() const { return next_flush_; }
+  [[nodiscard]] Time next_flush() const { return hold_.until(); }
   // Takes back the wanted messages that still wait to be sent to a leaving node, in order.
   std::vector<std::string> take_from_leavers(
       const std::function<bool(const wire::Message&)>& wanted);
@@ -153,44 +156,33 @@ class ClientSessions {
   [[nodiscard]] std::string_view lockout() const;
 
  private:
-  enum class State : std::uint8_t { down, greeting, ready };
   struct Waiting {
     std::string envelope;
     wire::Kind kind = wire::Kind::tell;
     ByteLease room{};
   };
-  struct Session {
+  struct Session : core::OutboundSession {
     std::uint64_t peer = 0;
     std::string address;
-    State state = State::down;
     NodeKey node;
     std::uint64_t order = 0;
     std::size_t frame_bytes = wire::kFrameBytesMax;
     std::uint32_t batch_max = wire::kBatchMax;
-    core::CreditUse credit;
     Duration ping{};
-    std::string batch;
-    std::uint32_t batch_count = 0;
     std::uint32_t asked = 0;  // asks in the batch
-    std::uint32_t owed = 0;   // asks that went out since the node last said something
-    std::deque<std::string> blocked;
     std::size_t waiting_bytes = 0;
     std::deque<Waiting> waiting;
     std::set<std::string, std::less<>> withdrawn;  // correlations, until `waiting` is filtered
     bool calls = false;                            // the feature, from WELCOME
+    bool maps = false;                             // likewise
     Receipts receipts;
-    Time heard{}, sent{}, pinged{}, doubted{};
+    Time doubted{};
     Time down_since{};
-    Time next_hello = kNever;
     Status trouble;
     bool lifecycle = false;  // the feature, from WELCOME
     bool leaving = false;    // the node said goodbye: it answers what it has
     bool refused = false;    // for good: the node would have to be changed
-    // Whoever sends without pause hears nothing by that, and must ask as well.
-    [[nodiscard]] Time quiet_since() const { return std::max(std::min(sent, heard), pinged); }
     [[nodiscard]] Time next_ping() const;
-    // When the batch goes at the latest.
-    [[nodiscard]] Time held_until() const;
     // When it is taken for gone if nothing comes.
     [[nodiscard]] Time gone_at() const;
   };
@@ -229,8 +221,7 @@ class ClientSessions {
   std::map<std::uint64_t, Session> sessions_;  // by peer number
   std::map<NodeKey, Session*> by_node_;        // ready ones, one per node
   Session* last_ready_ = nullptr;              // one of by_node_
-  Time next_flush_ = kNever;
-  bool hurry_ = false;
+  BatchHold hold_;
   bool locked_out_ = false;  // as last reported
   std::uint64_t peers_ = 0;
   std::uint64_t closed_ = 0;  // sessions that are no more

@@ -104,6 +104,14 @@ void add_store(MetricsPage& page, const Json& store, const Json& meters) {
                store.at("rolled_back"));
   page.histogram("commit_seconds", "Time of a store commit, with its retries.",
                  meters.at("bounds_us"), meters.at("commit"));
+  page.sizes("commit_batch_size", "Entity writes in a commit.", meters.at("batches"));
+  for (const Json& pool : meters.at("store_pools")) {
+    const Labels of{{"database", pool.at("database").dump()}};
+    page.gauge("store_pool_size", "Connections that commits and loads can use.", pool.at("size"),
+               of);
+    page.counter("store_pool_busy_seconds", "Busy time of those connections.",
+                 pool.at("busy_seconds"), of);
+  }
 }
 
 void add_traffic(MetricsPage& page, const Json& traffic) {
@@ -134,6 +142,18 @@ void add_traffic(MetricsPage& page, const Json& traffic) {
     page.counter("shard_messages", "Messages for its entities.", row.at(6), of);
     page.counter("shard_wait_seconds", "Time that messages waited; sampled.", row.at(7), of);
     page.counter("shard_handler_seconds", "Time in handlers; sampled.", row.at(8), of);
+  }
+}
+
+void add_latency(MetricsPage& page, const Json& slowest) {
+  for (const Json& row : slowest) {
+    const Labels of{{"type", row.at("type")}, {"shard", row.at("shard").dump()}};
+    page.gauge("shard_recent_asks", "Asks in the last 45 to 60 s; sampled.", row.at("asks"), of);
+    for (const std::string percentile : {"50", "95", "99"}) {
+      page.gauge("shard_latency_seconds", "Time from an ask's arrival to its reply; sampled.",
+                 row.at("p" + percentile + "_us").get<double>() / 1e6,
+                 {of[0], of[1], {"percentile", percentile}});
+    }
   }
 }
 
@@ -175,12 +195,15 @@ Result<std::string> scrape(const NodeQueries& node, const std::optional<OtlpExpo
   if (!traffic) return traffic.error();
   const Result<Json> workers = node.ask("", "workers");
   if (!workers) return workers.error();
+  const Result<Json> slowest = node.ask("", "latency", {{"limit", kShardSeries}});
+  if (!slowest) return slowest.error();
   MetricsPage page({{"cluster", status->at("cluster")}, {"node", status->at("node")}});
   add_status(page, *status);
   add_counters(page, status->at("counters"), meters->at("totals"));
   add_meters(page, *meters);
   if (gateway) add_gateway(page, gateway());
   add_traffic(page, *traffic);
+  add_latency(page, *slowest);
   add_workers(page, *workers, meters->at("types"));
   if (const Result<Json> store = node.store_status("")) add_store(page, *store, *meters);
   if (const auto cluster = node.traffic({.keys = 0, .shards = 1})) add_cluster(page, *cluster);

@@ -4,6 +4,7 @@
 
 #include "store/call_queue.hpp"
 #include "store/drivers.hpp"
+#include "store/lane_meter.hpp"
 #include "store/session_pool.hpp"
 #include "transport/threads.hpp"
 
@@ -73,9 +74,7 @@ class PooledStore final : public SessionStore {
       const bool scans = options.lanes[lane].kinds == std::vector{CallKind::scan};
       (scans ? extra_ : reserved_) += options.lanes[lane].threads;
       for (std::uint32_t i = 0; i < options.lanes[lane].threads; ++i) {
-        threads_.push_back(transport::start_thread("sb-store", [this, lane] {
-          while (const auto call = queues_->all()[lane].pop()) call->finish(pool_.run(*call));
-        }));
+        threads_.push_back(transport::start_thread("sb-store", [this, lane] { serve(lane, 0); }));
       }
     }
     if (options.read_only) return;
@@ -92,6 +91,7 @@ class PooledStore final : public SessionStore {
     Health health = pool_.health();
     for (const CallQueue& queue : queues_->all()) health.queued += queue.size();
     if (history_) health.rolled_back = history_->rollbacks();
+    health.pools.push_back({0, width_.load(), first_lane_.busy_seconds()});
     return health;
   }
 
@@ -127,16 +127,23 @@ class PooledStore final : public SessionStore {
   }
 
   // Threads beyond the width rest after their next call.
+  void serve(std::size_t lane, std::uint32_t index) {
+    while (auto call = queues_->all()[lane].pop()) {
+      if (lane == 0) first_lane_.on_started();
+      Status status = pool_.run(*call);
+      if (lane == 0) first_lane_.on_ended();
+      call->finish(std::move(status));
+      if (index < width_) continue;
+      call.reset();
+      std::unique_lock lock(width_mutex_);
+      width_changed_.wait(lock, [&] { return index < width_; });
+    }
+  }
+
   void widen(std::uint32_t width) {
     for (; started_ < width; ++started_) {
-      threads_.push_back(transport::start_thread("sb-store", [this, index = started_] {
-        while (const auto call = queues_->all().front().pop()) {
-          call->finish(pool_.run(*call));
-          if (index < width_) continue;
-          std::unique_lock lock(width_mutex_);
-          width_changed_.wait(lock, [&] { return index < width_; });
-        }
-      }));
+      threads_.push_back(
+          transport::start_thread("sb-store", [this, index = started_] { serve(0, index); }));
     }
     set_width(width);
   }
@@ -169,6 +176,7 @@ class PooledStore final : public SessionStore {
   std::shared_ptr<LaneQueues> queues_;
   std::shared_ptr<History> history_;
   std::uint64_t database_;
+  LaneMeter first_lane_;
   std::promise<void> closing_;
   std::future<void> closed_ = closing_.get_future();
   std::mutex width_mutex_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "shardbus/version.hpp"
+#include "wire/client_map.hpp"
 #include "wire/diagnosis.hpp"
 
 namespace shardbus::runtime {
@@ -328,6 +329,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->calls = hello.calls;
   session->patches = hello.patches;
   session->views = hello.views;
+  session->maps = hello.maps;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
@@ -377,6 +379,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.calls = session.calls;
   answer.patches = session.patches;
   answer.views = session.views;
+  answer.maps = session.maps;
   answer.workers = session.workers;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
@@ -413,10 +416,11 @@ void FrontDoor::send_table(FrontSession& session) {
     std::erase_if(table.table.types,
                   [&](const TypeTable& type) { return type.name == custom.type; });
   }
-  // Clients know only the original shards. The owner of each forwards for those split off it.
+  // Without the map, the owner of an original shard forwards for those split off it.
   for (TypeTable& type : table.table.types) {
-    type.entries.resize(type.shard_count);
-    type.map = {};
+    type.unsettled.clear();
+    if (!session.maps) type.entries.resize(type.shard_count);
+    type.map = session.maps ? wire::client_map(type.map) : PartitionMap{};
   }
   table.nodes = links_.nodes();
   table.nodes.push_back(context_.config.self);

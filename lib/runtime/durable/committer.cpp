@@ -20,6 +20,7 @@ void Committer::gather() {
     std::unique_ptr<Batch> batch = take(*shard);
     if (batch == nullptr) continue;
     shard->sent = batch.get();
+    if (!batch->traces.empty()) batch->sent = context_.exact_time();
     commit.shards.push_back({shard->fence(), std::move(batch->writes), batch->release});
     batches_.push_back(std::move(batch));
   }
@@ -98,6 +99,9 @@ void Committer::on_failure(const Status& error) {
 void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
   context_.count(Count::commits);
   context_.meters.commit.add(context_.exact_time() - sent_);
+  std::uint64_t writes = 0;
+  for (const store::ShardCommit& shard : commit_->shards) writes += shard.writes.size();
+  context_.meters.count_batch(writes);
   for (std::size_t i = 0; i < batches_.size(); ++i) {
     Batch& batch = *batches_[i];
     if (outcomes.at(i) == store::Outcome::committed) {
