@@ -14,6 +14,7 @@
 #include "daemon/failure.hpp"
 #include "daemon/hangups.hpp"
 #include "daemon/lifecycle.hpp"
+#include "daemon/log.hpp"
 #include "daemon/resources.hpp"
 
 namespace shardbusd {
@@ -51,9 +52,9 @@ Exit check_resources(const Config& config) {
       continue;
     }
     const auto skipped = shardbus::check_seed_file(path);
-    if (!skipped) return fail(Exit::usage, "seeds: " + skipped.error().text());
+    if (!skipped) return fail(Exit::usage, "seeds: " + one_line(skipped.error().text()));
     if (!skipped->empty())
-      std::fprintf(stderr, "shardbusd: warning: seeds: %s\n", skipped->c_str());
+      std::fprintf(stderr, "shardbusd: warning: seeds: %s\n", one_line(*skipped).c_str());
   }
   for (const std::string& warning : config.warnings)
     std::fprintf(stderr, "shardbusd: warning: %s\n", warning.c_str());
