@@ -42,6 +42,7 @@ def test_either_rule_keeps_an_archive():
     assert list(listed()) == sorted(FOLDER.glob("*.sbb")) == made[1:]
     assert [backup("--keep-for", "1ms")] == list(FOLDER.glob("*.sbb"))
     assert ctl(*BACKUP, "--keep", "0").returncode == 2
+    assert "months" in ctl(*BACKUP, "--keep-for", "6M").stderr
     assert "folder" in ctl("store", "backup", "file", *BACKUP[3:], "--keep", "1").stderr
 
 
@@ -55,7 +56,7 @@ def test_foreign_files_are_not_pruned():
     before = set(FOLDER.iterdir())
     result = ctl_json(*BACKUP, "--keep", "1")
     assert before - set(FOLDER.iterdir()) == {ours}
-    assert (result["pruned"], len(result["warnings"])) == ([ours.name], 2)
+    assert (result["pruned"], len(result["warnings"])) == ([ours.name], 3)
 
 
 def test_the_last_good_archive_outlasts_failed_and_damaged_backups():
@@ -70,6 +71,15 @@ def test_the_last_good_archive_outlasts_failed_and_damaged_backups():
     pathlib.Path("data.db").unlink()
     assert ctl(*BACKUP, "--keep-for", "1ms").returncode == 1
     assert listed()[good] == "present"
+
+
+def test_backups_of_a_wiped_database_do_not_displace_the_last_full_one():
+    full = backup()
+    database = sqlite3.connect("data.db")
+    database.executescript("DELETE FROM states; DELETE FROM entities")
+    database.close()
+    backup("--keep", "1")
+    assert [full, backup("--keep", "1")] == list(listed())
 
 
 def test_format_1_is_read_and_a_bad_catalogue_changes_nothing():

@@ -170,6 +170,14 @@ std::string as_archive_count(std::string& text) {
   return "";
 }
 
+std::string check_not_months(const std::string& text) {
+  const std::size_t unit = text.find_first_not_of("0123456789. ");
+  if (unit == std::string::npos || unit != text.find_last_not_of(' ') ||
+      (text[unit] != 'm' && text[unit] != 'M'))
+    return "";
+  return "'" + text + "' could mean minutes or months; write it in s, h or d, such as 180d";
+}
+
 void run_folder_backup(const Globals& globals, const BackupArguments& given) {
   const FolderBackup done = back_up_into(given.file, backup_options(globals, given), given.cluster,
                                          given.retention, watch_backup(globals));
@@ -227,7 +235,8 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
   backup.add_option("--keep", out->retention.count, "In a folder, keep this many of the newest.")
       ->transform(CLI::Validator(&as_archive_count, ""));
   add_duration(backup, "--keep-for", out->retention.age, "")
-      ->description("In a folder, keep those that are younger than this.");
+      ->description("In a folder, keep those that are younger than this.")
+      ->check(CLI::Validator(&check_not_months, ""));
   backup.callback([&globals, out] { run_backup(globals, *out); });
 
   CLI::App& list = add_command(store, "backups", "List the catalogue of a folder of backups.");

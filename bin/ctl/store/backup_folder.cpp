@@ -60,12 +60,21 @@ void prune_archives(const std::filesystem::path& folder, const Catalogue& catalo
   const CatalogueEntry& newest = catalogue.back();
   const auto age = static_cast<std::uint64_t>(retention.age.count());
   std::uint32_t seen = 1;
+  bool kept_larger = false;
   for (auto entry = catalogue.rbegin() + 1; entry != catalogue.rend(); ++entry) {
     if (entry->cluster != newest.cluster || entry->store != newest.store) continue;
     const std::string path = folder / entry->file;
     bool intact = archive_state(folder, *entry) == ArchiveState::present;
     if (intact) {
-      if (++seen <= retention.count || (age > 0 && entry->time_ms + age > newest.time_ms)) continue;
+      // A wiped database gives a valid archive too.
+      if (entry->damaged == 0 && entry->entities > 2 * newest.entities &&
+          !std::exchange(kept_larger, true)) {
+        result.warnings.push_back(
+            entry->file + " has over twice the entities of the new archive, so it is not pruned");
+        continue;
+      }
+      if (entry->damaged == 0) ++seen;
+      if (seen <= retention.count || (age > 0 && entry->time_ms + age > newest.time_ms)) continue;
       const auto found = shardbus::verify_backup(path, progress);
       if (!progress(0)) return;
       intact = found && std::cmp_equal(found->time_ms, entry->time_ms);
@@ -79,6 +88,19 @@ void prune_archives(const std::filesystem::path& folder, const Catalogue& catalo
       fail_on_file("prune", path);
     }
   }
+}
+
+void warn_of_strays(const std::filesystem::path& folder, const Catalogue& catalogue,
+                    FolderBackup& result) {
+  std::ptrdiff_t strays =
+      -std::ranges::count(catalogue, catalogue.back().store, &CatalogueEntry::store);
+  std::error_code unreadable;
+  for (const auto& file : std::filesystem::directory_iterator(folder, unreadable))
+    strays += file.path().filename().string().starts_with("backup-") ? 1 : 0;
+  if (strays <= 0) return;
+  result.warnings.push_back(std::to_string(strays) +
+                            " of the files backup-* are unlisted or from another --store, so this "
+                            "command never prunes them");
 }
 
 }  // namespace
@@ -101,6 +123,7 @@ FolderBackup back_up_into(const std::filesystem::path& folder, const shardbus::S
   catalogue.push_back(catalogue_entry(name, *info));
   write_catalogue(folder, catalogue);
   if (!retention.prunes()) return result;
+  warn_of_strays(folder, catalogue, result);
   if (info->damaged > 0) {
     result.warnings.emplace_back("nothing is pruned while the store has damaged rows");
     return result;
