@@ -12,9 +12,9 @@ namespace shardbus::http {
 namespace {
 
 // None of these changes anything, starts an entity or reveals its state.
-constexpr std::array<std::string_view, 10> kPassedQueries{"status",  "members", "owners", "where",
-                                                          "moves",   "history", "stats",  "entity",
-                                                          "workers", "latency"};
+constexpr std::array<std::string_view, 11> kPassedQueries{
+    "status", "members", "owners",  "where",   "moves",        "history",
+    "stats",  "entity",  "workers", "latency", "database_plan"};
 
 std::optional<std::string> parameter(const Target& request, const std::string& name) {
   const auto found = request.parameters.find(name);

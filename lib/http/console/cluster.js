@@ -81,6 +81,8 @@ export class Cluster {
     const coordinator = this.status?.coordinator;
     const node = coordinator && !this.unreachable.includes(coordinator) ? coordinator : "";
     const recent = await get("history", { node, limit: RECENT_MOVES });
-    return { recent, current: node ? await get("moves", { node }) : undefined };
+    const current = node ? await get("moves", { node }) : undefined;
+    if (current?.autopilot) current.databases = await get("database_plan", { node });
+    return { recent, current };
   }
 }

@@ -7,7 +7,7 @@ import { showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
 /** @import {Column} from "./table.js" */
-/** @import {Decision, Move, Moves, OpenMove, PastMove} from "./types.js" */
+/** @import {DatabaseMove, Decision, Move, Moves, OpenMove, PastMove} from "./types.js" */
 
 const OPEN_ROWS_MAX = 200;
 
@@ -15,7 +15,7 @@ const OPEN_ROWS_MAX = 200;
 const shardOf = (move) => `${showName(move.type)}:${move.shard}`;
 
 /** @param {Moves} moves */
-function describe({ open, waiting, pins, suspended, autopilot }) {
+function describe({ open, waiting, pins, suspended, autopilot, databases }) {
   return [
     `${number(open.length)} in progress`,
     waiting > 0 && `${number(waiting)} waiting`,
@@ -23,6 +23,8 @@ function describe({ open, waiting, pins, suspended, autopilot }) {
     suspended && "rebalancing suspended",
     autopilot && `autopilot: ${showText(autopilot.mode)}`,
     autopilot?.paused && `paused: ${showText(autopilot.paused)}`,
+    databases?.note && `databases: ${showText(databases.note)}`,
+    databases?.error && showText(databases.error),
   ].filter(Boolean).join(" · ");
 }
 
@@ -33,6 +35,16 @@ export class MovesPanel {
   #recent;
   /** @type {Table<Decision>} */
   #decisions;
+  #databases = new Table(find("#moves-databases"), "Moves between databases",
+    (/** @type {DatabaseMove} */ move) => showName(move.type), [
+      { title: "Type", kind: "clip", text: (move) => showName(move.type) },
+      { title: "Shards", kind: "number", text: (move) => number(move.shards.length) },
+      { title: "From", kind: "clip", text: (move) => showName(move.from) },
+      { title: "To", kind: "clip", text: (move) => showName(move.to) },
+      { title: "Why", text: (move) => showText(move.why) },
+      { title: "Load", kind: "number", text: (move) => number(move.load) },
+      { title: "Mean", kind: "number", text: (move) => number(move.mean) },
+    ]);
 
   /** @param {(type: string, shard: number) => void} showShard */
   constructor(showShard) {
@@ -78,6 +90,8 @@ export class MovesPanel {
     this.#recent.show([...(value?.recent ?? [])].reverse(), "No move is known.");
     find("#moves-autopilot").hidden = !current?.autopilot;
     this.#decisions.show(current?.autopilot?.decisions ?? [], "Nothing to divide or merge.");
+    find("#moves-databases").hidden = !current?.databases;
+    this.#databases.show(current?.databases?.moves ?? [], "Nothing to move.");
     setText(find("#moves header p"), current ? describe(current) : "");
   }
 }

@@ -31,7 +31,10 @@
  * @typedef {Move & {ago_ms: number, generation: unknown}} PastMove
  * @typedef {{order: string, type: Bytes, shard: number, busy: number, level: number,
  *   waits: string}} Decision
+ * @typedef {{type: Bytes, from: string, to: string, why: string, load: number, mean: number,
+ *   shards: number[]}} DatabaseMove
  * @typedef {{open: OpenMove[], waiting: number, suspended: boolean, pins: unknown[],
+ *   databases?: {note: Bytes, error: Bytes, moves: DatabaseMove[]} | null,
  *   autopilot?: {mode: string, paused: string, decisions: Decision[]}}} Moves
  *
  * @typedef {{kind: string, location: Bytes, available: boolean, last_error: Bytes,
