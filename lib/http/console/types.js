@@ -62,7 +62,7 @@
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
  *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
  *   workers: Workers, failures: Failure[], dead_letters: LetterPage, latency: Latency[],
- *   access: {admin: boolean}}} Replies
+ *   access: {admin: boolean}, database_plan: Moves["databases"]}} Replies
  */
 
 export {};
