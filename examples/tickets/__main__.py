@@ -54,7 +54,7 @@ def print_order(order: OrderState) -> int:
 
 def print_report(office: BoxOffice) -> None:
     for show, sales in office.shows():
-        print(show, f"{sales.sold} of {sales.seats} sold for", sales.revenue_cents * values.CENT)
+        print(show, f"{sales.sold} of {sales.seats} sold for {sales.revenue}")
     for order in office.orders(Status.NEEDS_REVIEW):
         print("order", order.id, "needs review")
 

@@ -137,7 +137,7 @@ class Order:
         return self.state
 
     def view(self) -> dict[str, object]:
-        return {"status": self.state.status, "total_cents": cents(self.state.total)}
+        return {"status": self.state.status, "total": self.state.total}
 
     def _buy_seats(self, charge: int) -> None:
         self.state.status, self.state.charge = Status.BUYING, charge

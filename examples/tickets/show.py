@@ -9,8 +9,6 @@ from decimal import Decimal
 import shardbus
 from shardbus import Rejected
 
-from .values import cents
-
 
 @dataclass
 class Seat:
@@ -25,7 +23,7 @@ class Sales:
     seats: int
     sold: int
     sold_out: bool
-    revenue_cents: int  # a Decimal would be sorted as text
+    revenue: Decimal
 
 
 @dataclass
@@ -43,7 +41,7 @@ class ShowState:
     prices: shardbus.Map[str, Decimal] = field(default_factory=shardbus.Map)  # by seat
     holds: dict[str, Hold] = field(default_factory=dict)  # by cart
     sold: shardbus.Map[str, str] = field(default_factory=shardbus.Map)  # the order, by seat
-    revenue: Decimal = Decimal(0)  # of those seats, so that the view need not add them up
+    revenue: Decimal = Decimal("0.00")  # of those seats, so that the view need not add them up
 
     def taken(self, cart: str = "", among: list[str] | None = None) -> set[str]:
         """Returns the seats that are sold, or held for any other cart than this one."""
@@ -118,7 +116,7 @@ class Show:
         if state.starts is None:
             return None
         seats, sold = len(state.prices), len(state.sold)
-        return Sales(state.starts, seats, sold, sold == seats, cents(state.revenue))
+        return Sales(state.starts, seats, sold, sold == seats, state.revenue)
 
     @shardbus.read_only
     def get(self) -> ShowState:

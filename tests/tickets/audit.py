@@ -34,10 +34,10 @@ def check_views(office, shows, orders):
     for show, sales in rows:
         sold = office.show(show).sold
         assert (sales.sold, sales.sold_out) == (len(sold), len(sold) == len(PRICES)), show
-        assert sales.revenue_cents == 100 * sum(PRICES[seat] for seat in sold), show
+        assert sales.revenue == sum(PRICES[seat] for seat in sold), show
     for status in set(Status) - {Status.NOT_PLACED}:
-        assert {cart: view["total_cents"] for cart, view in office.orders(status)} == {
-            cart: 100 * order.total for cart, order in orders.items() if order.status is status}
+        assert {cart: view["total"] for cart, view in office.orders(status)} == {
+            cart: str(order.total) for cart, order in orders.items() if order.status is status}
 
 
 def check_seats(office, shows, orders):

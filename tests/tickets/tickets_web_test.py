@@ -130,4 +130,4 @@ def test_the_webhook_takes_effect_once(shop):
     assert webhook("second", charge=2, amount=3000) == (422, "not_payable")
     shop.wait_outboxes_empty()
     assert shop.office.wait_for_order("ann").status is Status.CONFIRMED
-    assert [(sales.sold, sales.revenue_cents) for _, sales in shop.office.shows()] == [(1, 3000)]
+    assert [(sales.sold, sales.revenue) for _, sales in shop.office.shows()] == [(1, 30)]

@@ -78,14 +78,14 @@ async function refreshReport() {
 }
 
 async function drawReport() {
-  const order = { order_by: "revenue_cents", descending: "true" };
+  const order = { order_by: "revenue", descending: "true" };
   const shows = await query("show",
     byId("sold-out").checked ? { ...order, where: "sold_out=true" } : order);
   byId("sales").replaceChildren(...shows.map(({ id, view }) => element("tr", ...[
     id,
     new Date(view.starts).toLocaleString([], { dateStyle: "medium", timeStyle: "short" }),
     `${view.sold} of ${view.seats}`,
-    (view.revenue_cents / 100).toFixed(2),
+    view.revenue,
   ].map((text) => element("td", text)))));
 }
 
