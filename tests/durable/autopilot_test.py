@@ -8,9 +8,10 @@ import time
 import pytest
 import shardbus
 from counter_load import ONE, Writers, ask_all, summary
-from daemons import PATIENCE, SLOWER, ctl, ctl_json, read_line
+from daemons import PATIENCE, SLOWER, Daemon, ctl, ctl_json, read_line
 from load import Load
 from postgres import program
+from replicated import Replicated
 from several import sql, stored_states
 from stored import BUILTIN_SHARDS
 from waiting import wait_until
@@ -93,6 +94,15 @@ def test_an_interrupted_move_is_resumed(start, several, how):
     rows = [one["rows"] for one in plan(other)["loads"]]
     assert sum(rows) == several.first.count("entities") == 1200 and max(rows) < 620
     assert set(ask_all(other, names, "get").values()) == {1}
+
+
+@full
+def test_it_does_not_work_through_a_pooler():
+    with Replicated() as database:
+        database.add_pooler()
+        with Daemon("--store", database.url_with(), "--autopilot", "act") as node:
+            node.ready().wait_for_log("autopilot.database_failed")
+            assert "is a connection pooler" in plan(node)["error"]
 
 
 @full
