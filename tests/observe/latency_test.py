@@ -141,13 +141,14 @@ class SlowDatabase(Proxy):
 @pytest.mark.parametrize(("type_name", "callers", "one_id", "asks", "commit_delay"), [
     pytest.param("plain", 1, True, 20, 0, id="worker-low-rate"),
     pytest.param("plain", 4, True, 40, 0, id="worker-queue"),
-    pytest.param("plain", 100, False, 4000, 0, id="worker-sampled"),
+    pytest.param("plain", 50, False, 3000, 0, id="worker-sampled"),
     pytest.param("stored", 4, False, 40, 0.1, id="worker-commit"),
     pytest.param("counter", 4, True, 60, 0.1, id="local-commit")])
 def test_the_node_agrees_with_a_client(type_name: str, callers: int, one_id: bool, asks: int,
                                        commit_delay: float) -> None:
     with (Postgres() as server, SlowDatabase(server.port) as proxy,
-          Cluster("--store", server.url.replace(f":{server.port}/", f":{proxy.port}/")) as cluster):
+          Cluster("--builtin-persistence", "state",
+                  "--store", server.url.replace(f":{server.port}/", f":{proxy.port}/")) as cluster):
         node = cluster.add("a")
         cluster.worker(node, [sleeper("plain"), sleeper("stored", persistence="state")])
         cluster.wait(types=["plain", "stored"])

@@ -93,7 +93,8 @@ def test_a_trace_crosses_three_nodes():
 @pytest.mark.full
 def test_a_commit_has_a_span_that_shows_its_failure():
     with (collector() as server, Postgres() as database,
-          cluster(1, "--otlp-endpoint", server.url, "--store", database.url) as (node,),
+          cluster(1, "--otlp-endpoint", server.url, "--store", database.url,
+                  "--builtin-persistence", "state") as (node,),
           shardbus.connect(node.address) as bus, shardbus.trace_context(f"00-{TRACE}-{CALLER}-01")):
         bus.entity("counter", "c").ask("add", {"amount": 1})
         database.pause()
