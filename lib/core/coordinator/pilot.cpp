@@ -160,7 +160,7 @@ void Pilot::carry_out(Time now, Course& course) {
   }
   autopilot_.begun(now, *due);
   tenure_.notes.push_back({"autopilot.decided", log_line(*due)});
-  tenure_.wake_at(now);
+  tenure_.wake_at(now + milliseconds(1));  // the next tick takes its first step
   course.ticket = answer.change->ticket;
   course.running = *due;
   course.decisions.erase(due);
