@@ -25,14 +25,14 @@ def test_two_shards_spread_over_six_nodes_and_merge_when_the_load_ends() -> None
     with Piloted("--autopilot", "act", "--autopilot-merge-after", "10s") as cluster:
         cluster.host(NODES, 2)
         began = time.monotonic()
-        with cluster.load({str(key): 1 for key in range(1000)}, rate=400):
+        with cluster.load({str(key): 1 for key in range(1000)}, rate=300):
             time.sleep(100)
             ended, shards = time.monotonic(), 2 + len(cluster.cuts())
             ago = min(change["ago_ms"] for change in cluster.admin("history", {}))
         last = ended - began - ago / 1000
         before = busiest_over_mean(cluster.between(began, began + 4))
         after = busiest_over_mean(cluster.between(began + 60, ended))
-        wait_until(lambda: not cluster.cuts(), "the shards have merged", 120)
+        wait_until(lambda: time.sleep(1) or not cluster.cuts(), "the shards have merged", 120)
         print(f"\nbusiest node {before:.2f}x the mean, then {after:.2f}x with {shards} shards; "
               f"last change at {last:.0f} s; merged {time.monotonic() - ended:.0f} s after the "
               f"load; {len(cluster.calls)} asks, each once and in order")

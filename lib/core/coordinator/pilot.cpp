@@ -135,7 +135,7 @@ Survey Pilot::survey(const Type& type, PlacementSnapshot view, bool loaded) cons
     if (node == view.nodes.end()) continue;
     const auto host = static_cast<std::size_t>(node - view.nodes.begin());
     out.hosts[host].busy += part.busy;
-    if (!view.fixed[id.value] && type.shards[id.value].retry_wait == Duration{}) part.host = host;
+    if (!view.fixed[id.value]) part.host = host;
   }
   for (const Pin& pin : book_.table().orders.pins) {
     if (pin.shard.type == view.type && pin.shard.shard.value < out.shards.size())
