@@ -42,14 +42,15 @@ def fixture_shop(tmp_path, monkeypatch, tokens):
         provider.report = shop.transfers.append
         shop.add("a", "--gateway-listen", settings.GATEWAY, "--gateway-files", EXAMPLE / "web",
                  *(access_flags(tmp_path) if tokens else ()), listen=free_address())
-        shop.join()
+        shop.host = shop.join()
         shop.office.open_show("hamlet", STARTS, PRICES, 3600)
         yield shop
 
 
 def restart(shop):
+    shop.host.close()
     shop["a"].restart()
-    shop.wait(types=("cart", "order", "show"))
+    shop.host = shop.join()
 
 
 def wait_for_seat(page, seat, status):

@@ -5,10 +5,12 @@ const PAUSE_MS = 1000;
 const TRANSIENT = [429, 502, 503, 504];
 
 export class Problem extends Error {
-  /** @param {{status: number, detail: string, name?: string, details?: unknown}} body */
+  /** @param {{status: number, code: string, detail: string, name?: string, details?: any}} body */
   constructor(body) {
     super(body.name ? `${body.name.replaceAll("_", " ")}: ${body.details}` : body.detail);
     this.status = body.status;
+    // A restarted broker may not know a type until its worker is back.
+    this.transient = TRANSIENT.includes(body.status) || body.code === "no_such_type";
   }
 }
 
@@ -22,7 +24,7 @@ export const randomId = () => Array.from(crypto.getRandomValues(new Uint8Array(1
 const pathOf = (parts) => `/v1/${parts.map(encodeURIComponent).join("/")}`;
 
 /** @param {unknown} error */
-const isFinal = (error) => error instanceof Problem && !TRANSIENT.includes(error.status);
+const isFinal = (error) => error instanceof Problem && !error.transient;
 
 const pause = () => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 

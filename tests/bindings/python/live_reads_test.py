@@ -76,6 +76,17 @@ def test_dataclass_views_are_compared_sorted_and_paged(world, monkeypatch):
     assert set(world.bus.stored_ids(Lending, timeout=PATIENCE)) >= set(names)
 
 
+def test_reindex_fills_the_views_of_an_earlier_release(world):
+    old, new = (shardbus.host("lease", shards=1, persistence="state", view=view)(
+        type("Lease", (Lending,), {})) for view in (False, True))
+    with shardbus.Worker(world.address, [old]):
+        world.ask("lease", "a", "extend", 2)
+    with shardbus.Worker(world.address, [new]):
+        assert not list(world.bus.query(new, timeout=PATIENCE))
+        world.ctl("reindex", "lease")
+        assert [row.id for row in world.bus.query(new, {"days": 2}, timeout=PATIENCE)] == ["a"]
+
+
 def test_a_handler_may_watch(world):
     loan(world.bus, "seen").call.extend(3)
     assert loan(world.bus, "reader").call.peek("seen") == 3
