@@ -37,6 +37,8 @@ def test_every_store_sorts_and_compares_alike(cluster, url):
         ([("=", None)], ["missing", "null"]), ([("!=", None), ("!=", False)], names[1:]),
     ]:
         assert ids(node, *(("a.b", *one) for one in where), order_by="a.b") == expected, where
+    for noon in ("T12:00Z", "T12:00", "T12:00:00", "T14:00:00 02:00", "T11:00-01:00"):
+        assert ids(node, ("a.b", "=", "2027-03-01" + noon)) == [names[16]], noon
     quoted = "it's; -- \"$1\""
     put(node, {"q": {quoted: quoted}})
     assert ids(node, (quoted, "=", quoted), order_by=quoted) == ["q"]
@@ -77,7 +79,7 @@ def test_mistakes_get_a_clear_error_from_any_node(cluster, server):
         ({"where": [["a", "~", 1]]}, "operator"), ({"where": [["a", "<", None]]}, "never"),
         ({"where": [["a", "=", [1]]]}, "compared"), ({"order_by": ""}, "name"),
         ({"where": [["a", "=", float("nan")]]}, "finite"), ({"after": b"x"}, "after"),
-        ({"after": by_id, "order_by": "a"}, "after"),
+        ({"after": by_id, "order_by": "a"}, "after"), ({"order_by": "-a"}, "descending"),
     ]:
         with pytest.raises(NoReply, match=text):
             rows(a, **query)
@@ -91,7 +93,8 @@ def test_shardbusctl_queries_and_lists_ids(cluster):
         "rows": [{"id": "c", "view": {"n": 2, "t": "x=y"}}]}
     top = node.ctl_json("query", "doc", "--order-by", "n", "--descending", "--limit", "2")
     assert [row["id"] for row in top["rows"]] == [{"$bin": "ff"}, "c"]
-    assert node.ctl("query", "doc", "--where", "n").returncode == 2
+    for wrong in ("n", "n<>1", "n=>1", "n>1 and t=x"):
+        assert node.ctl("query", "doc", "--where", wrong).returncode == 2, wrong
     listing = ("entities", "doc", "--stored", "--limit", "1")
     assert node.ctl_json(*listing, "--after", "a b") == {"entities": [{"id": "c"}], "next": "c"}
     assert len(node.ctl_json(*listing, "--all")["entities"]) == 3

@@ -1,6 +1,7 @@
 // `query`.
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
@@ -18,14 +19,19 @@ struct QueryArguments {
 
 shardbus::ViewCondition parse_view_condition(const std::string& text) {
   const std::size_t at = std::min(text.find_first_of("=!<>"), text.size());
-  const std::string sign = text.substr(at, at < text.size() && text[at + 1] == '=' ? 2 : 1);
-  if (at == 0 || sign.empty() || sign == "!" || sign == "==")
+  const std::string sign = text.substr(at, text.find_first_not_of("=!<>", at) - at);
+  if (at == 0 || !std::set<std::string>{"=", "!=", "<", "<=", ">", ">="}.contains(sign))
     fail(Exit::usage,
          "--where " + text + " is no condition; write FIELD=VALUE, or use !=, <, <=, > or >=");
   const std::string value = CLI::detail::trim_copy(text.substr(at + sign.size()));
   shardbus::ViewCondition condition(CLI::detail::trim_copy(text.substr(0, at)), sign, value);
-  if (const auto packed = json_to_msgpack(value); packed && !value.empty())
+  if (const auto packed = json_to_msgpack(value); packed && !value.empty()) {
     condition.value = *packed;
+  } else if (value.find_first_of("=<>", CLI::detail::to_lower(value).find(" and ")) !=
+             std::string::npos) {
+    fail(Exit::usage,
+         "--where " + text + " has two conditions; repeat --where, or quote the value as JSON");
+  }
   return condition;
 }
 

@@ -71,12 +71,22 @@ OrderKey number_key(const msgpack::object& value) {
   return {};
 }
 
-OrderKey time_key(const msgpack::object& value) {
+// Forms leave out the seconds and the zone, and a URL turns the plus of an offset into a space.
+std::string completed_time(std::string text) {
+  if (text[16] != ':') text.insert(16, ":00");
+  const std::size_t zone = text.find_first_of("Zz+- ", 19);
+  if (zone == std::string::npos) return text + 'Z';
+  if (text[zone] == ' ') text[zone] = '+';
+  return text;
+}
+
+OrderKey time_key(msgpack::object value) {
+  std::string completed;
   if (value.type == msgpack::type::STR) {  // spares most texts the exception
     const auto text = value.as<std::string_view>();
-    if (text.size() < 20 || text[4] != '-' || text[13] != ':' ||
-        text.find_first_of("Zz+-", 19) == std::string_view::npos)
-      return {};
+    if (text.size() < 16 || text[4] != '-' || text[13] != ':') return {};
+    completed = completed_time(std::string(text));
+    value = msgpack::object(completed);
   } else if (value.type != msgpack::type::EXT) {
     return {};
   }

@@ -57,6 +57,8 @@ void read_query_key(std::string_view key, std::string_view value, QueryRequest& 
     require_of_query(in.ok(), "`where` must be a list of at most 32 conditions");
   } else if (key == "order_by" && out.views) {
     out.order_by = read_field_name(in);
+    require_of_query(!out.order_by.starts_with('-'),
+                     "`order_by` starts with a minus; name the field alone, and set `descending`");
   } else if (key == "descending" && out.views) {
     out.descending = in.boolean();
     require_of_query(in.ok(), "`descending` must be true or false");
