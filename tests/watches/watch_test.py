@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+from decimal import Decimal
 
 import msgpack
 import pytest
@@ -105,6 +106,36 @@ def test_an_invented_cursor_starts_again(node, cursor):
     with RawPeer(node.address) as peer:
         peer.send(poll(1, "invented", cursor))
         assert msgpack.unpackb(peer.receive(REPLY, ERROR)[3])[1] == b"\0"
+
+
+def test_a_watch_outlasts_a_release_that_cannot_recover_its_entity(node):
+    @shardbus.host("fragile", persistence="state", shards=1)
+    class Fragile:
+        value, failures = 0, 0
+
+        def add(self):
+            self.value += 1
+
+        @shardbus.read_only
+        def get(self) -> Decimal:
+            return Decimal(self.value)
+
+        def save(self):
+            return self.value
+
+        def load(self, value):
+            Fragile.failures += 1
+            assert Fragile.failures > 2
+            self.value = value + 1
+
+    entity = node.client.entity(Fragile, "x")
+    with entity.watch("get") as watch:
+        with shardbus.Worker(node.address, [Fragile]):
+            node.cluster.wait(types=["fragile"])
+            entity.ask("add", timeout=PATIENCE)
+            assert watch.next(timeout=PATIENCE) == Decimal(1)
+        node.cluster.worker(node, [Fragile])
+        assert watch.next(timeout=PATIENCE) == Decimal(2)
 
 
 def test_a_withdrawn_ask_is_answered(node):

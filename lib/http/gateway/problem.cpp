@@ -74,7 +74,11 @@ Response problem(int status, const Status& error) {
 }
 
 Response problem(const Status& error) {
-  Response response = problem(status_of(error), error);
+  std::string text = error.text();
+  if (status_of(error) == 405) text.insert(0, "use POST if the call changes the entity: ");
+  if (error.code() == Errc::operation_conflict)
+    text = "this Idempotency-Key was used for another call to the entity; send a new key";
+  Response response = problem(status_of(error), {error.code(), text, error.details()});
   if (response.status == 405) response.headers.emplace_back("Allow", "POST");
   return response;
 }

@@ -176,9 +176,9 @@ void FeedTable::answer_without_value(const Waiter& waiter, const Status& why) {
   if (why.ok())
     return answer(waiter,
                   {Errc::ok, {}, wire::packed(wire::WatchAnswer{wire::packed(waiter.cursor)})});
-  // A type that has given a value is not misspelt, so its workers may come back.
-  const bool passes =
-      why.code() == Errc::stopped || (why.code() == Errc::no_such_type && waiter.cursor.hash != 0);
+  // An entity that has given a value may do so again, once its deployment is repaired.
+  const bool unhosted = why.code() == Errc::no_such_type || why.code() == Errc::recovery_failed;
+  const bool passes = why.code() == Errc::stopped || (unhosted && waiter.cursor.hash != 0);
   answer(waiter, {passes ? Errc::not_ready : why.code(), why.text(), why.details()});
 }
 

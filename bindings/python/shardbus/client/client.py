@@ -34,7 +34,7 @@ from ..concurrency.scope import SCOPE
 from ..session.send_queue import WaitingTell
 from ..session.session import MAX_WAITING_BYTES, Session, Settings
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
-from .typed_calls import Calls, type_name_of
+from .typed_calls import Calls, reply_reader, type_name_of
 from ..values import convert, packing
 from .watch import AsyncWatch, Watch
 
@@ -445,6 +445,13 @@ class _HasClass(Entity, Generic[Hosted]):
         other._options = self._options | {key: one for key, one in given.items()
                                           if one is not _KEEP}
         return other
+
+    def _watched(self, method: str, payload: Any, reply_type: Any) -> tuple:
+        caller, call, decode = super()._watched(method, payload, reply_type)
+        if reply_type is not None or not hasattr(self._cls, method):
+            return caller, call, decode
+        read = reply_reader(self._cls, method)
+        return caller, call, lambda data: read(decode(data))
 
     @property
     def call_async(self) -> Hosted:

@@ -74,6 +74,11 @@ def _is_port(hint: Any, names: hints.Names) -> bool:
 _method: Callable[[type, str], _Method] = functools.lru_cache(maxsize=4096)(_Method)
 
 
+def reply_reader(cls: type, method: str) -> Callable[[Any], Any]:
+    """Returns what converts a decoded reply to the method's annotated type."""
+    return _method(cls, method).reply
+
+
 class Calls(Generic[_Hosted, _Awaits]):
     """Has a function for each handler of the class. It is awaitable if `ask` is."""
 

@@ -46,9 +46,11 @@ class Difference(NamedTuple):
     def describe(self, root: str, declaration: str) -> str:
         place, old, new = place_of(root, self.path), type(self.old), type(self.new)
         if self.loss is Loss.TYPE:
+            hint = "; a handler's parameter becomes an enum with `validate=True`"
             return (f"{place} has the type {old.__qualname__}, but would come back as "
                     f"{new.__qualname__}; declare its exact type in {declaration}, or store a "
-                    f"value of the type {new.__qualname__}")
+                    f"value of the type {new.__qualname__}"
+                    + (hint if issubclass(new, enum.Enum) else ""))
         if self.loss is Loss.SETTING:
             setting = "maxlen" if old is collections.deque else "default_factory"
             return (f"{place} would lose its {setting}; make it a field whose default has the "
