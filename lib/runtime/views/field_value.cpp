@@ -86,7 +86,7 @@ OrderKey time_key(msgpack::object value) {
     const auto text = value.as<std::string_view>();
     if (text.size() < 16 || text[4] != '-' || text[13] != ':') return {};
     completed = completed_time(std::string(text));
-    value = msgpack::object(completed);
+    value.via.str = {static_cast<std::uint32_t>(completed.size()), completed.data()};
   } else if (value.type != msgpack::type::EXT) {
     return {};
   }
