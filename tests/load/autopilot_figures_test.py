@@ -25,7 +25,7 @@ def test_two_shards_spread_over_six_nodes_and_merge_when_the_load_ends() -> None
     with Piloted("--autopilot", "act", "--autopilot-merge-after", "10s") as cluster:
         cluster.host(NODES, 2)
         began = time.monotonic()
-        with cluster.load({str(key): 1 for key in range(1000)}, rate=300):
+        with cluster.load({str(key): 1 for key in range(1000)}, rate=250):
             time.sleep(100)
             ended, shards = time.monotonic(), 2 + len(cluster.cuts())
             ago = min(change["ago_ms"] for change in cluster.admin("history", {}))
@@ -42,7 +42,7 @@ def test_two_shards_spread_over_six_nodes_and_merge_when_the_load_ends() -> None
 def test_under_zipf_the_hottest_key_is_isolated_and_its_neighbours_gain() -> None:
     """Each node runs one handler at a time, and that of the hottest key starts out saturated."""
     with Piloted("--autopilot", "act") as cluster:
-        cluster.host(NODES, 6, max_concurrency=1)
+        cluster.host(NODES, 2, max_concurrency=1)
         cluster.rebalance("suspend")
         weights = {f"key-{rank}": rank ** -1.1 for rank in range(1, 101)}
         shards = {key: cluster.where("nap", key)["shard"] for key in weights}

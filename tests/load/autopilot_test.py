@@ -11,7 +11,7 @@ def test_a_hot_key_is_shown_isolated_and_released() -> None:
     with Piloted("--autopilot", "act", "--autopilot-merge-after", "1s") as cluster:
         cluster.host("ab", 1, rebalance=shardbus.RebalancePolicy(load_smoothing_seconds=2))
         cluster.rebalance("suspend")
-        with cluster.load({"hot": 8, "x": 1, "y": 1}, rate=25):
+        with cluster.load({"hot": 8, "x": 1, "y": 1}, rate=15):
             due = re.compile(r"act, paused: .*suspended\n.*\nisolate +nap:0 +[\d.]+ +2.00x +-")
             wait_until(lambda: due.search(cluster.ctl("plan").stdout), "plan has the decision")
             assert cluster.cuts() == []

@@ -15,7 +15,7 @@ from cluster import PATIENT, Cluster
 from daemons import PATIENCE
 from waiting import wait_until
 
-NAP = 0.02
+NAP = 0.04  # long, so that the way to a worker and back adds little
 
 
 @dataclasses.dataclass
@@ -57,7 +57,7 @@ class Piloted(Cluster):
 
     def host(self, names: str, shards: int, **options: Any) -> None:
         for node in self.start(*names):
-            self.worker(node, [nap_type(node.name, shards=shards, **options)], threads=16)
+            self.worker(node, [nap_type(node.name, shards=shards, **options)], threads=32)
         wait_until(lambda: len(set(self.owners("nap")) - {None}) == min(shards, len(names)),
                    "the shards are spread")
 
