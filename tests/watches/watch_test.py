@@ -111,7 +111,10 @@ def test_an_invented_cursor_starts_again(node, cursor):
 def test_a_watch_outlasts_a_release_that_cannot_recover_its_entity(node):
     @shardbus.host("fragile", persistence="state", shards=1)
     class Fragile:
-        value, failures = 0, 0
+        failures = 0
+
+        def __init__(self, _):
+            self.value = 0
 
         def add(self):
             self.value += 1
