@@ -85,6 +85,7 @@ class Ledger {
   // Its process ended: nothing of it comes to an end any more.
   // A node that has left could not wait for all answers. Their messages must still be handled.
   void gave_up_answers(Time now) { excused_until_ = now + std::chrono::milliseconds(100); }
+  [[nodiscard]] bool excuses_answers(Time now) const { return now < excused_until_; }
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
   void clock_went_back() { config_.lossless = false; }
