@@ -82,6 +82,15 @@ def test_backups_of_a_wiped_database_do_not_displace_the_last_full_one():
     assert [full, backup("--keep", "1")] == list(listed())
 
 
+def test_a_small_backup_does_not_take_over_the_protection_of_a_large_one():
+    large, small = backup(), backup()
+    catalogue = json.loads(CATALOGUE.read_text())
+    for entry, times in zip(catalogue["archives"], (100, 10), strict=True):
+        entry["entities"] *= times
+    CATALOGUE.write_text(json.dumps(catalogue))
+    assert [large, small, backup("--keep", "1")] == list(listed())
+
+
 def test_format_1_is_read_and_a_bad_catalogue_changes_nothing():
     FOLDER.mkdir()
     text = FIXTURE.read_text()

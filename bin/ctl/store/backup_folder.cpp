@@ -60,15 +60,15 @@ void prune_archives(const std::filesystem::path& folder, const Catalogue& catalo
   const CatalogueEntry& newest = catalogue.back();
   const auto age = static_cast<std::uint64_t>(retention.age.count());
   std::uint32_t seen = 1;
-  bool kept_larger = false;
+  std::uint64_t largest = newest.entities;
   for (auto entry = catalogue.rbegin() + 1; entry != catalogue.rend(); ++entry) {
     if (entry->cluster != newest.cluster || entry->store != newest.store) continue;
     const std::string path = folder / entry->file;
     bool intact = archive_state(folder, *entry) == ArchiveState::present;
     if (intact) {
       // A wiped database gives a valid archive too.
-      if (entry->damaged == 0 && entry->entities > 2 * newest.entities &&
-          !std::exchange(kept_larger, true)) {
+      if (entry->damaged == 0 && entry->entities > 2 * largest) {
+        largest = entry->entities;
         result.warnings.push_back(
             entry->file + " has over twice the entities of the new archive, so it is not pruned");
         continue;
