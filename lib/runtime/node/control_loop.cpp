@@ -7,6 +7,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/model/features.hpp"
 #include "runtime/node/admin.hpp"
 #include "runtime/node/admin_orders.hpp"
 #include "runtime/node/database_pilot.hpp"
@@ -320,7 +321,10 @@ void ControlLoop::steer_databases(const ClusterView& view) {
   if (!options_.databases) return;
   if (view.status.authority == Authority::none || view.status.leaving)
     return options_.databases->set_role(Role::none);
-  options_.databases->set_role(view.table->orders.suspended ? Role::suspended : Role::deciding);
+  // During a rollout, not every member may be ready for a move.
+  const bool paused =
+      view.table->orders.suspended || driver_.control().member_lacks(kAutopilotFeature);
+  options_.databases->set_role(paused ? Role::suspended : Role::deciding);
 }
 
 void ControlLoop::answer_database_plan(const AdminCall& call) {

@@ -80,7 +80,8 @@ void DatabasePilot::serve(Role role, const std::stop_token& stop) {
     balancing::Advice advice = counted
                                    ? balancer.on_census(began, census)
                                    : balancing::Advice{.note = "the databases cannot be counted"};
-    if (role == Role::suspended && advice.due) advice.note = "rebalancing is suspended";
+    if (role == Role::suspended && advice.due)
+      advice.note = "rebalancing is suspended, or a member runs without the autopilot";
     publish(census, advice);
     if (advice.due && role == Role::deciding && options_.mode == AutopilotMode::act) {
       const bool moved = carry_out(surveyor->admin(), census.directory, advice, stop);
