@@ -12,11 +12,10 @@ def test_the_breaker_opens_only_after_its_number_of_failures(database):
     def health(node):
         return msgpack.unpackb(bytes.fromhex(status(node)["$bin"]))
 
-    flags = ("--store", database.url, "--store-breaker-failures", "30")
+    flags = ("--store", database.url, "--store-breaker-failures")
     name = database.url.rpartition("/")[2]
-    with Daemon(*flags, "--store-breaker-backoff-max", "1ms") as hasty, \
-            Daemon(*flags, "--store-breaker-backoff", "10m", "--store-breaker-backoff-max", "10m") \
-            as patient:
+    with Daemon(*flags, "30", "--store-breaker-backoff-max", "1ms") as hasty, \
+            Daemon(*flags, "1000", "--store-breaker-backoff", "800ms") as patient:
         hasty.ready()
         patient.ready()
         database.server.sql(f"ALTER DATABASE {name} ALLOW_CONNECTIONS false")

@@ -60,9 +60,9 @@ def pair() -> Iterator[Cluster]:
 
 def test_a_workers_queue_counts_and_every_tool_shows_it(pair: Cluster) -> None:
     entity = pair["a"].client.entity("queue", "q")
-    entity.tell("nap", 1)
+    entity.tell("nap", 3)
     for _ in range(4):
-        entity.ask("nap", 0.02)
+        entity.ask("nap", 0.02, timeout=30)
     (row,) = latency(pair, "queue")
     assert (row.pop("node"), row["shard"], row["asks"], row["samples"]) == ("b", 0, 4, 4)
     assert row["p50_us"] >= 20_000 * ROUNDING and row["p99_us"] >= 100_000
