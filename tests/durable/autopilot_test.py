@@ -97,6 +97,17 @@ def test_an_interrupted_move_is_resumed(start, several, how):
 
 
 @full
+def test_it_waits_for_a_member_that_runs_without_it(start, several):
+    cluster, _ = piloted(start, 1, "act", 1200)
+    with Daemon("--seeds", cluster[1].address, "--builtin-types", "false") as plain:
+        plain.ready()
+        several.add()
+        wait_until(lambda: "without the autopilot" in str(plan(cluster[1])), "it says why", LONG)
+        assert several.store("databases")["moves"] == []
+    await_event(cluster, "moved")
+
+
+@full
 def test_it_does_not_work_through_a_pooler():
     with Replicated() as database:
         database.add_pooler()
