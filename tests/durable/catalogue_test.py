@@ -91,6 +91,15 @@ def test_a_small_backup_does_not_take_over_the_protection_of_a_large_one():
     assert [large, small, backup("--keep", "1")] == list(listed())
 
 
+def test_a_file_of_the_same_name_in_another_folder_is_another_store(monkeypatch):
+    ours = backup().resolve()
+    pathlib.Path("elsewhere").mkdir()
+    monkeypatch.chdir("elsewhere")
+    ctl_json("store", "restore", ARCHIVE, *BACKUP[3:])
+    ctl_json("store", "backup", "../backups/", *BACKUP[3:], "--keep", "1")
+    assert ours.exists()
+
+
 def test_format_1_is_read_and_a_bad_catalogue_changes_nothing():
     FOLDER.mkdir()
     text = FIXTURE.read_text()

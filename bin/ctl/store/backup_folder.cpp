@@ -121,6 +121,12 @@ FolderBackup back_up_into(const std::filesystem::path& folder, const shardbus::S
   if (!info) fail_on_store(info.error());
   result.info = *info;
   catalogue.push_back(catalogue_entry(name, *info));
+  // A relative path names another database from another folder, whose archives must not be pruned.
+  constexpr std::string_view kFile = "sqlite:";
+  if (std::string& url = catalogue.back().store; url.starts_with(kFile)) {
+    const auto file = std::filesystem::absolute(url.substr(kFile.size())).lexically_normal();
+    url = std::string(kFile) + file.string();
+  }
   write_catalogue(folder, catalogue);
   if (!retention.prunes()) return result;
   warn_of_strays(folder, catalogue, result);
