@@ -119,7 +119,8 @@ def test_a_column_of_an_export_gives_the_same(sample, content):
     ("show\n" + "s1\n" * 10, "", "header"), ("a,b\n1,2\n", "c", "which is: a,b"),
     ("a,b\n1,5,2\n", "b", "line 2 has 3 cells"), ("a,b\n1\n", "b", "line 2 has 1 cells"),
     ('a,b\n1,"2\n3,4\n', "a", "line 2 opens"), ('a,b\n1,"2\n3,"4\n', "a", "closing quote"),
-    ("a,A\n1,2\n", "a", "rename")], ids=range(9))
+    ("a,A\n1,2\n", "a", "rename"), ("a,b,c\n1,x,2\n3,y,4\n", "2", "which is: a,b,c")],
+    ids=range(10))
 def test_a_doubtful_table_is_refused(sample, content, column, complaint):
     done = ctl("keys", sample(content), *(["--column", column] if column else []))
     assert (done.returncode, done.stdout) == (2, "") and complaint in done.stderr

@@ -51,6 +51,7 @@ void KeyColumn::Row::read(std::string_view line, char separator) {
 
 void KeyColumn::seek_header(std::string_view line, std::uint64_t number) {
   constexpr std::uint64_t kTitleLinesMax = 20;
+  const std::string above = first_line_;
   if (first_line_.empty()) first_line_ = without_blanks(line).substr(0, 200);
   const std::string wanted = plain_name(name_);
   for (const char separator : {',', ';', '\t', '|'}) {
@@ -58,6 +59,12 @@ void KeyColumn::seek_header(std::string_view line, std::uint64_t number) {
     row.read(line, separator);
     const auto found = std::ranges::find(row.cells, wanted, &plain_name);
     if (found == row.cells.end() || row.open || row.stray || row.cells.size() <= width()) continue;
+    // Below a full row of its own width, the name is a value that happens to match.
+    Row first;
+    first.read(above, separator);
+    if (row.cells.size() > 1 && first.cells.size() == row.cells.size() &&
+        std::ranges::none_of(first.cells, &std::string::empty))
+      continue;
     if (std::ranges::count(row.cells, wanted, &plain_name) > 1)
       refuse_row("has several columns '" + name_ + "'; rename the others");
     index_ = static_cast<std::size_t>(found - row.cells.begin());
