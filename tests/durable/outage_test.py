@@ -4,6 +4,7 @@ import contextlib
 import resource
 import signal
 import socket
+import sqlite3
 
 import pytest
 import shardbus
@@ -73,7 +74,10 @@ def test_full_disk(tmp_path):
             resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (size, hard))
 
         def fill():
-            limit((tmp_path / "store.db-wal").stat().st_size + 1000)  # tears the next page
+            # After a checkpoint, a longer log would be written again from its start.
+            with contextlib.closing(sqlite3.connect(tmp_path / "store.db", PATIENCE)) as other:
+                other.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+            limit(1000)  # tears the next page
 
         check_outage(node.ready(), between(fill, lambda: limit(soft)))
     with Daemon(*flags) as node, shardbus.connect(node.ready().address) as bus:
