@@ -158,7 +158,7 @@ def test_watches_leave_half_of_a_rate_to_other_calls():
 
 
 def test_shardbusctl_follows_an_entity_whose_node_stops():
-    with Cluster(*PATIENT) as cluster:
+    with Cluster(*PATIENT, "--leave-timeout", "50s") as cluster:
         a, b = cluster.form("a", "b")
         entity = next(name for name in map(str, range(999))
                       if a.where("counter", name)["owner"] == "b")
