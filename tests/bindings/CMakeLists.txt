@@ -8,6 +8,7 @@ shardbus_python_test(bindings python_brokers SCRIPT python/broker_test.py
                      COST 50)
 shardbus_python_test(bindings python_calls SCRIPT python/calls_test.py python/stops_test.py
                      python/live_reads_test.py COST 25)
+shardbus_python_test(bindings python_dev SCRIPT python/dev_test.py COST 15)
 # It installs OpenTelemetry.
 shardbus_python_test(bindings python_tracing SCRIPT python/tracing_test.py
                      python/trace_export_test.py COST 40)

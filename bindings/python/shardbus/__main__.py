@@ -1,4 +1,4 @@
-"""python3 -m shardbus: ask and tell from a shell, or run a worker."""
+"""python3 -m shardbus: ask and tell from a shell, run a worker, or develop an application."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from concurrent.futures import Future
 
 from . import checks, clock, durations, payload_json
 from .client.client import Client, connect, make_call
+from .dev import options as dev_options
 from .session.credentials import credentials
 from .error_table import InvalidArgument
 from .errors import ShardbusError
@@ -68,6 +69,8 @@ def arguments() -> argparse.ArgumentParser:
     # Off by default, because since 0.1.0 the last host of a type exits with 0.
     worker.add_argument("--fail-on-lost-state", action="store_true",
                         help="also exit with 6 if the stop loses in-memory states")
+    dev_options.add_arguments(commands.add_parser(
+        "dev", help="run the entities of a file on a private broker, and reload them on change"))
     return parser
 
 
@@ -126,7 +129,13 @@ def run(options: argparse.Namespace) -> None:
 def main() -> int:
     logging.basicConfig(level=logging.INFO, format="%(levelname)s %(message)s")
     try:
-        run(arguments().parse_args())
+        options = arguments().parse_args()
+        if options.command == "dev":
+            if options.connect:
+                raise UsageError("dev starts its own broker; use `worker` with --connect")
+            from .dev import server  # needs POSIX, unlike the other commands
+            return server.run(options)
+        run(options)
     except ShardbusError as error:
         print(f"error: {printable(error)}", file=sys.stderr)
         return 1
