@@ -48,6 +48,15 @@ bindings python3-venv       python:ensurepip
 bindings ca-certificates    optional
 packaging dpkg-dev          program:dpkg-shlibdeps
 packaging file              program:file
+portable binutils           program:objdump
+portable patchelf           program:patchelf
+portable python3            python:sys
+portable-python python3-venv python:ensurepip
+portable-python ca-certificates optional
+portable-npm nodejs         command:node
+portable-npm npm            command:npm
+portable-npm ca-certificates optional
+install patchelf            program:patchelf
 install dpkg-dev            program:dpkg-shlibdeps
 install file                program:file
 install man-db              program:man

@@ -73,8 +73,8 @@ endfunction()
 
 # Header-only libraries are compiled into the binaries, so their licences must go along.
 function(add_third_party_notices folder)
-  foreach(package IN ITEMS cppzmq-dev libcli11-dev libmsgpack-cxx-dev libprotozero-dev
-                           libtomlplusplus-dev nlohmann-json3-dev robin-map-dev)
+  file(STRINGS ${here}/header-only.txt packages)
+  foreach(package IN LISTS packages)
     if(EXISTS /usr/share/doc/${package}/copyright)
       add_file(/usr/share/doc/${package}/copyright ${folder}/third-party/${package}.txt)
     endif()
