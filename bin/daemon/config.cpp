@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <shardbus/node.hpp>
 #include <string_view>
 
 #include "common/nearest.hpp"
@@ -122,6 +123,18 @@ void check_together(Config& config) {
     refuse_policy("down_if_alone", "belongs to downing = keep-oldest alone");
 }
 
+void prepare_testing(Config& config) {
+  DaemonOptions& options = config.options;
+  if (!options.node.testing.enabled) return;
+  if (options.node.store.url.empty()) options.node.store.url = "memory";
+  shardbus::NodeOptions node = options.node;
+  for (const std::string& address : {node.listen, options.http_listen, options.gateway.listen}) {
+    node.listen = address;
+    if (const shardbus::Status valid = shardbus::check_testing(node); !valid)
+      return report({{"testing", valid.text()}}, config);
+  }
+}
+
 void check_stores(Config& config) {
   const shardbus::NodeOptions& node = config.options.node;
   const shardbus::TypeOptions& builtin = config.options.builtin;
@@ -195,6 +208,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   apply_source(read_environment(environment), config);
   if (!config.request.file.empty()) apply_source(read_file(config.request.file), config);
   apply_source(flags, config);
+  prepare_testing(config);
   check_together(config);
   check_stores(config);
   check_authentication(config);

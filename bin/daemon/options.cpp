@@ -456,8 +456,8 @@ const std::vector<Option>& option_table() {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
          std::vector{placement_options(), autopilot_options(), store_options(), remember_options(),
-                     time_options(), http_options(), gateway_options(), security_options(),
-                     bound_options()})
+                     testing_options(), time_options(), http_options(), gateway_options(),
+                     security_options(), bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();

@@ -68,4 +68,14 @@ std::vector<Option> remember_options() {
   };
 }
 
+std::vector<Option> testing_options() {
+  using O = DaemonOptions;
+  return {
+      {"testing", [](O& o) -> Field { return &o.node.testing.enabled; },
+       "For tests of an application: a memory store, and a clock that callers move."},
+      {"testing_recover", [](O& o) -> Field { return &o.node.testing.recover; },
+       "With testing: rebuild each durable entity from its stored data between messages."},
+  };
+}
+
 }  // namespace shardbusd

@@ -9,5 +9,6 @@ namespace shardbusd {
 
 std::vector<Option> store_options();
 std::vector<Option> remember_options();
+std::vector<Option> testing_options();
 
 }  // namespace shardbusd

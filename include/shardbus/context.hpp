@@ -42,6 +42,8 @@ class SHARDBUS_EXPORT Context {
   // Who sent the message: the key of a node, or a client's sender number, as text. Valid until the
   // next call on this thread.
   [[nodiscard]] std::string_view sender() const;
+  // The wall clock, or on a testing node the clock that the test moves.
+  [[nodiscard]] std::chrono::system_clock::time_point now() const;
   // Address of another entity. A Task handler awaits its `ask_async`.
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const {
     return {via_, std::move(type), std::move(id)};

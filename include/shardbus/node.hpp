@@ -110,6 +110,10 @@ class SHARDBUS_EXPORT Node {
   std::shared_ptr<Impl> impl_;
 };
 
+// What Node::start checks if `testing` is enabled. Errors: invalid_argument for a real store, seeds
+// or an address beyond loopback.
+SHARDBUS_EXPORT Status check_testing(const NodeOptions& options);
+
 // Reads the file of a `file://` seed as a node would; blocks. Gives what is wrong with the entries
 // that a node would skip, or "". Errors: bad_address if the file or all of its entries are
 // unusable.

@@ -53,6 +53,15 @@ struct AutopilotOptions {
   milliseconds merge_after{60'000};
 };
 
+// For the tests of an application; <shardbus/testing.hpp> sets these (lib/docs/testing.md).
+struct TestingOptions {
+  // The node runs alone on a memory store. Its callers move the application's clock, and can make
+  // it drop all memory.
+  bool enabled = false;
+  // Whether such a node rebuilds a durable entity from its stored data between any two messages.
+  bool recover = true;
+};
+
 struct NodeOptions {
   std::string cluster = "shardbus";  // 1..64 bytes; nodes of another cluster are refused
   // Node id, 1..64 bytes of [A-Za-z0-9._:-]; empty: host and port of the listen address.
@@ -131,6 +140,7 @@ struct NodeOptions {
   // thread switch. Turn it off if you call from an event loop.
   bool run_on_caller = true;
   AutopilotOptions autopilot{};
+  TestingOptions testing{};
 };
 
 struct ClientOptions {

@@ -3,6 +3,7 @@
 #include <random>
 #include <stdexcept>
 
+#include "runtime/entity/entity_messenger.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "transport/validate.hpp"
 #include "wire/headers.hpp"
@@ -87,6 +88,11 @@ Effect checked_timer(const std::string& what, std::string_view name, millisecond
 }
 
 }  // namespace
+
+std::chrono::system_clock::time_point Context::now() const {
+  const auto* const hosted = dynamic_cast<const runtime::EntityMessenger*>(via_.get());
+  return hosted != nullptr ? hosted->node().app_time() : std::chrono::system_clock::now();
+}
 
 std::string Context::traceparent() const {
   const runtime::MessageTrace* const trace = environment_of(*this).trace;

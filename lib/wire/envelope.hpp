@@ -84,6 +84,7 @@ enum class Kind : std::uint8_t {
   part = 80,
   part_ack = 81,
   abort = 82,
+  clock = 83,
 };
 
 constexpr bool is_stream(Kind kind) {
@@ -173,6 +174,7 @@ struct Hello {
   WorkerProcess process{};
   bool views = false;  // the feature, VIEWS.md
   bool maps = false;   // the feature, ROUTING.md
+  bool clock = false;  // the feature, TESTING.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -202,6 +204,7 @@ struct Welcome {
   bool workers = false;
   bool views = false;
   bool maps = false;
+  bool clock = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

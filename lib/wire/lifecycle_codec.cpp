@@ -290,6 +290,20 @@ Errc decode(const Envelope& in, Deactivate& out) {
   return from.error();
 }
 
+void encode(std::string& out, const TestClock& clock) {
+  Writer to(out);
+  to.envelope(Kind::clock, 2);
+  to.uint(clock.unix_ms);
+  to.uint(clock.flush);
+}
+
+Errc decode(const Envelope& in, TestClock& out) {
+  Cursor from = body_of(in, 2);
+  out.unix_ms = from.uint();
+  out.flush = from.uint();
+  return from.error();
+}
+
 void encode(std::string& out, const Cancel& cancel) {
   Writer to(out);
   to.envelope(Kind::cancel, 2);

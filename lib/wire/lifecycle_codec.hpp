@@ -72,6 +72,13 @@ struct EffectRequest {
   Effect effect;
 };
 
+// Of the `clock` feature (TESTING.md).
+struct TestClock {
+  std::uint64_t unix_ms = 0;
+  std::uint64_t flush = 0;  // unless it is 0, the worker sends it back behind its queued messages
+};
+
+void encode(std::string& out, const TestClock& clock);
 void encode(std::string& out, const Invoke& invoke);
 void encode(std::string& out, const Activate& activate);
 void encode(std::string& out, const Deactivate& deactivate);
@@ -79,6 +86,7 @@ void encode(std::string& out, const Cancel& cancel);
 void encode(std::string& out, const Completed& completed);
 void encode(std::string& out, const EffectRequest& request);
 
+Errc decode(const Envelope& in, TestClock& out);
 Errc decode(const Envelope& in, Invoke& out);
 Errc decode(const Envelope& in, Activate& out);
 Errc decode(const Envelope& in, Deactivate& out);

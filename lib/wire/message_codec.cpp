@@ -78,6 +78,7 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::part_ack:
     case Kind::withdraw:
     case Kind::abort:
+    case Kind::clock:
     case Kind::state_part:
     case Kind::state_ack:
       return true;

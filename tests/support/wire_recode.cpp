@@ -67,6 +67,8 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::Withdraw>(in, out);
     case Kind::abort:
       return through<wire::Abort>(in, out);
+    case Kind::clock:
+      return through<wire::TestClock>(in, out);
     case Kind::part_ack:
       return through<wire::PartAck>(in, out);
     case Kind::pressure:

@@ -7,7 +7,8 @@ namespace shardbus::access {
 namespace {
 
 // Retries and split keys need these, and they tell no more than the routing table does.
-constexpr std::array kForEveryClient{"where", "deduplicates"};
+// Every worker of a testing node sends the last.
+constexpr std::array kForEveryClient{"where", "deduplicates", "test_flushed"};
 // A method that is in neither list needs `admin`, so a new one is closed by default.
 constexpr std::array kMonitoring{"status",  "members", "shards",        "owners",
                                  "load",    "plan",    "moves",         "history",

@@ -39,6 +39,10 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
       [this](std::uint64_t slot, const wire::Message& ask) { parts_.watchers.on_ask(slot, ask); });
   if (!parts_.context.config.store.custom && !parts_.context.config.remember.custom) return;
   parts_.storage = std::make_unique<Storage>(*this);
+  if (parts_.context.config.test == nullptr) return;
+  tests_ = std::make_unique<TestControls>(parts_);
+  parts_.router.set_test_controls(
+      [this](std::uint64_t slot, const wire::Message& ask) { tests_->on_ask(ask, slot); });
 }
 
 void DataPlane::end() {
@@ -50,7 +54,7 @@ void DataPlane::end() {
   parts_.context.slice_end = parts_.context.recent() + kSlice;
   if (parts_.storage) parts_.storage->receive();
   if (parts_.local.next_wake() <= parts_.context.now) parts_.local.wake_sleepers();
-  if (parts_.entities.activations.timers().next_deadline() <= parts_.context.now)
+  if (parts_.entities.activations.timers().next_deadline() <= parts_.context.app_now())
     parts_.entities.fire_timers();
   run(budget);
   if (parts_.context.now >= next_tick_) {
@@ -69,7 +73,10 @@ void DataPlane::end() {
     parts_.sessions.flush();
     run(budget);
   }
-  if (parts_.storage) parts_.storage->send();
+  if (parts_.storage) {
+    parts_.storage->send();
+    if (tests_ && tests_->step()) budget = 0;  // so that the next pass follows at once
+  }
   parts_.front.dispatch().review();
   parts_.peers.review();
   parts_.links.flush();
@@ -103,7 +110,7 @@ void DataPlane::tick() {
   if (parts_.entities.table.next_sweep() <= parts_.context.now) parts_.entities.watchdog.sweep();
   parts_.entities.moves.tick();
   parts_.regions.tick_moves();
-  parts_.entities.activations.expire_idle();
+  if (!tests_) parts_.entities.activations.expire_idle();
   has_singletons_ = !parts_.left && !parts_.abandoned && parts_.regions.keep_singletons_alive();
   if (parts_.storage && next_claim_ <= parts_.context.now) {
     const std::uint32_t shards =
@@ -126,7 +133,7 @@ Time DataPlane::next_deadline() {
   const Time next = std::min(
       {parts_.asks.next_deadline(), parts_.router.next_deadline(), parts_.topology.next_deadline(),
        parts_.entities.table.next_sweep(), parts_.entities.moves.next_deadline(),
-       parts_.regions.next_deadline(), parts_.entities.activations.next_idle(),
+       parts_.regions.next_deadline(), tests_ ? kNever : parts_.entities.activations.next_idle(),
        parts_.remote.next_deadline(), parts_.links.next_deadline(), parts_.front.next_deadline(),
        parts_.peers.next_deadline(), parts_.watched.next_deadline(),
        parts_.watchers.next_deadline(), repartitions() ? parts_.context.now : kNever,
@@ -134,9 +141,10 @@ Time DataPlane::next_deadline() {
   const Time stored =
       parts_.storage ? std::min(parts_.storage->next_deadline(), std::max(next_claim_, next_tick_))
                      : kNever;
-  return std::min({std::max(next, next_tick_), stored, parts_.local.next_wake(),
-                   parts_.sessions.next_send(), parts_.front.dispatch().next_deadline(),
-                   parts_.entities.activations.timers().next_deadline()});
+  return std::min(
+      {std::max(next, next_tick_), stored, parts_.local.next_wake(), parts_.sessions.next_send(),
+       parts_.front.dispatch().next_deadline(),
+       parts_.context.real_deadline(parts_.entities.activations.timers().next_deadline())});
 }
 
 Errc DataPlane::host(EntityType type) {

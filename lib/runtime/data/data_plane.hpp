@@ -7,6 +7,7 @@
 
 #include "runtime/data/cluster_commands.hpp"
 #include "runtime/data/data_inspector.hpp"
+#include "runtime/data/test_controls.hpp"
 
 namespace shardbus::runtime {
 
@@ -116,6 +117,7 @@ class DataPlane {
   void refuse_late(ReplyCallback& done);
 
   DataParts parts_;
+  std::unique_ptr<TestControls> tests_;  // null unless the node was started for testing
   Time next_claim_{};
   bool has_singletons_ = false;
   bool ended_ = false;

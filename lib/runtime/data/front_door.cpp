@@ -333,6 +333,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
+    session->clock = hello.clock && context_.config.test != nullptr;
     session->max_pause = milliseconds(hello.process.max_pause_ms);
     session->takes_reports = hello.pressure;
     session->pressed = core::PressedTargets(Pressure::overflow);
@@ -380,6 +381,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.patches = session.patches;
   answer.views = session.views;
   answer.maps = session.maps;
+  answer.clock = session.clock;
   answer.workers = session.workers;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
@@ -400,6 +402,7 @@ void FrontDoor::welcome(FrontSession& session) {
   wire::encode(session.batch, answer);
   sessions_.commit(session);
   if (session.wants_table) send_table(session);
+  if (session.clock) sessions_.send_clock(session, false);
 }
 
 void FrontDoor::send_here(std::uint32_t connection, bool delimited) {

@@ -36,6 +36,8 @@ class Storage {
   [[nodiscard]] bool closed() const;
   void abandon(std::string_view why);
 
+  // Only on a node with a store for durable entities.
+  [[nodiscard]] DurableRuntime& durable() { return *durable_; }
   [[nodiscard]] std::optional<milliseconds> oldest_outbox_message() const;
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 

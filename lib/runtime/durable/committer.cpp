@@ -137,8 +137,9 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {
       parts_.table.may_evict(record);
-    } else if (cell->phase() == core::Phase::inactive) {  // it may be waiting to read these events
-      parts_.entities.schedule(*cell->work);
+    } else if (cell->phase() == core::Phase::inactive ||
+               (context_.config.test != nullptr && cell->work != nullptr)) {
+      parts_.entities.schedule(*cell->work);  // it may be waiting to read these events
     }
   }
   parts_.table.end(batch, Errc::ok);

@@ -19,7 +19,7 @@ void DueScan::plan() {
     if (!shard.serves() || shard.database != database_) continue;
     auto scan = std::ranges::find(scans_, &shard.entities.kind, &Scan::kind);
     if (scan == scans_.end()) {
-      const std::int64_t until = parts_.link.store_time(context_.now + Reminders::kHorizon);
+      const std::int64_t until = parts_.reminders.horizon();
       scan = scans_.insert(scan, {&shard.entities.kind, {shard.type(), {}, until}});
     }
     scan->query.shards.push_back(shard.number);

@@ -23,6 +23,13 @@ class DurableRuntime final : public DurablePort {
   void receive();
   void send();
   [[nodiscard]] Time next_deadline() const;
+  // For a testing node, whose store answers at once. Call them after `send`.
+  [[nodiscard]] bool is_busy() const {
+    return outbox_.is_busy() || next_deadline() <= context_.now;
+  }
+  [[nodiscard]] Time next_due() const {
+    return std::min(reminders_.next_due(), outbox_.next_due());
+  }
   [[nodiscard]] const Outbox& outbox() const { return outbox_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] const DurableTable& table() const { return table_; }

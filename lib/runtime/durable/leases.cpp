@@ -94,6 +94,14 @@ void Leases::lose(DurableShard& shard, Errc code, std::string why) {
   entities_.table.unpause(Pause::no_credit);
 }
 
+void Leases::drop_all(std::string_view why) {
+  for (std::size_t i = 0; i < table_.shards().size(); ++i) {  // callbacks may add to it
+    DurableShard& shard = table_.shards()[i];
+    if (shard.epoch != 0) lose(shard, Errc::stale_owner, std::string(why));
+  }
+  lost_ = 0;
+}
+
 void Leases::step() {
   if (lost_ > 0) {
     context_.listener->log(LogLevel::warn, "lease.lost",

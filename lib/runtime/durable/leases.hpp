@@ -24,6 +24,8 @@ class Leases {
   // Refuses the output that has not been sent to the store, and discards the active entities. The
   // next lease has a higher epoch, so no open commit can land after they have recovered.
   void lose(DurableShard& shard, Errc code, std::string why);
+  // Loses them all on purpose, so without a warning.
+  void drop_all(std::string_view why);
   // The shard's database refused its lease. It is lost unless it has moved to another.
   void on_stale(DurableShard& shard);
 

@@ -27,7 +27,9 @@ store::EntityKey key_of(const Record& record) {
 }  // namespace
 
 bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
-  if (!record.loaded || (work.cell->phase() == core::Phase::inactive && !record.can_recover())) {
+  const bool recovers = work.cell->phase() == core::Phase::inactive ||
+                        parts_.entities.activations.reloads().is_due(work, letter);
+  if (!record.loaded || (recovers && !record.can_recover())) {
     if (record.committed_revision == record.stored.revision) load(record);  // or after the commit
     return false;
   }

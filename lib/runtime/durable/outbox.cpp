@@ -26,7 +26,7 @@ bool Outbox::has_room(const Record& sender, bool drains) const {
 
 void Outbox::add(Record& sender, store::OutboxMessage message) {
   message.sequence = ++table_.mail(sender).last_sequence;
-  message.created_ms = link_.store_time(context_.now);
+  message.created_ms = link_.store_time(context_.app_now());
   const std::string operation =
       "$" + std::to_string(context_.self().value) + "." + std::to_string(++operations_);
   message.headers = wire::with_operation(message.headers, operation);
@@ -66,26 +66,35 @@ void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage
 void Outbox::withdraw_tick(Record& sender, std::string_view name) {
   const auto tick = sender.mail->ticks.find(name);
   if (tick == sender.mail->ticks.end()) return;
-  remove(Lane(sender.mail->lanes.at({sender.shard.type(), sender.id})), tick->second);
+  const Lane lane = sender.mail->lanes.at({sender.shard.type(), sender.id});
+  remove(lane, tick->second);
+  if (context_.config.test != nullptr) queue(lane);  // it may have been postponed for that tick
 }
 
 void Outbox::queue(const Lane& lane) {
   constexpr std::uint32_t kDoublingsMax = 7;
   if (lane->in_flight > 0 || lane->messages.empty() || std::exchange(lane->queued, true)) return;
   Duration wait = wait_for(lane->messages.begin()->second);
+  if (wait > Duration::zero() && context_.config.test != nullptr) {
+    const store::OutboxMessage& first = lane->messages.begin()->second;
+    const std::string operation(wire::parse_headers(first.headers).operation.value_or(""));
+    postponed_[{link_.local_time(tries_of(first).due_ms), operation}] = lane;
+    lane->queued = false;
+    return;
+  }
   if (lane->failures > 0) wait += milliseconds(10 << std::min(lane->failures, kDoublingsMax));
   if (wait == Duration::zero()) return ready_.push_back(lane);
   backing_off_.emplace(context_.now + wait, lane);
 }
 
 Duration Outbox::wait_for(const store::OutboxMessage& message) const {
-  const milliseconds left(tries_of(message).due_ms - link_.store_time(context_.now));
+  const milliseconds left(tries_of(message).due_ms - link_.store_time(context_.app_now()));
   return std::clamp(left, milliseconds(0), kLongestSleep);
 }
 
 std::optional<milliseconds> Outbox::oldest() const {
   if (table_.outbox().items == 0) return std::nullopt;
-  const std::int64_t now = link_.store_time(context_.now);
+  const std::int64_t now = link_.store_time(context_.app_now());
   std::int64_t first = now;
   for (const DurableShard& shard : table_.shards()) {
     for (const auto& [id, record] : shard.records) {
@@ -105,6 +114,9 @@ bool Outbox::has_window() const {
 
 // First attempts go first, so that receivers which fail do not hold up the others.
 void Outbox::send() {
+  while (!postponed_.empty() && next_due() <= context_.app_now()) {
+    if (const Lane lane = postponed_.extract(postponed_.begin()).mapped().lock()) queue(lane);
+  }
   for (std::size_t left = ready_.size(); left > 0 && has_window(); --left) {
     const Lane lane = ready_.front().lock();
     ready_.pop_front();
@@ -131,7 +143,7 @@ void Outbox::send_round(const Lane& lane) {
   if (wait_for(lane->messages.begin()->second) > Duration::zero()) return queue(lane);
   // The last tenth leaves time for a delivery to arrive while its first attempt is still on record.
   const milliseconds retention = context_.config.store.operation_retention;
-  const std::int64_t oldest = link_.store_time(context_.now - retention * 9 / 10);
+  const std::int64_t oldest = link_.store_time(context_.app_now() - retention * 9 / 10);
   const milliseconds timeout =
       std::min(kDefaultAskTimeout * (1 << std::min(lane->timeouts, kDoublingsMax)), retention / 10);
   std::string previous;
@@ -193,6 +205,11 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     if (++lane->failures % kWarningEvery == kFirstWarning)
       log("outbox.stalled", *lane, sequence, {code, std::string(reply.text)});
     if (code == Errc::timeout) ++lane->timeouts;
+    if (TestMode* const test = context_.config.test) {
+      const store::OutboxMessage& message = lane->messages.begin()->second;
+      test->last_undelivered = "type=" + message.type + " id=" + message.id +
+                               " method=" + message.method + " error=" + reply.status().message();
+    }
   }
   queue(lane);
 }
@@ -217,7 +234,7 @@ void Outbox::postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries trie
   UsageShare& usage = lane.sender.mail->usage;
   unwrite(lane.sender, message);
   usage.remove(0, bytes_of(message));
-  tries.due_ms = link_.store_time(context_.now + delay) + 1;
+  tries.due_ms = link_.due_time(context_.app_now() + delay);
   message.headers = wire::with_tries(message.headers, tries);
   usage.add(0, bytes_of(message));
   table_.write(lane.sender, bytes_of(message)).outbox.push_back(message);

@@ -39,6 +39,11 @@ class Outbox {
 
   void send();
   [[nodiscard]] Time next_deadline() const;
+  // For a testing node: whether any message is on its way, and when the next redelivery is due.
+  [[nodiscard]] bool is_busy() const { return in_flight_.items > 0 || !backing_off_.empty(); }
+  [[nodiscard]] Time next_due() const {
+    return postponed_.empty() ? kNever : postponed_.begin()->first.first;
+  }
   // The age of the oldest message in memory.
   [[nodiscard]] std::optional<milliseconds> oldest() const;
 
@@ -68,6 +73,8 @@ class Outbox {
   EndReminder end_reminder_;
   std::deque<std::weak_ptr<OutboxLane>> ready_;
   std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
+  // Lanes that wait for a test's clock, by due time and operation id. They do not count as queued.
+  std::map<std::pair<Time, std::string>, std::weak_ptr<OutboxLane>> postponed_;
   Usage in_flight_;
   std::uint64_t operations_ = 0;
 };

@@ -34,7 +34,8 @@ void Reminders::apply(Record& record, Effect change, bool from_hook) {
     if (!renews) outbox_.withdraw_tick(record, timer.name);
   }
   if (change.kind != Effect::Kind::set_timer) return;
-  put(record, {std::move(timer.name), link_.store_time(context_.config.clock() + timer.delay) + 1,
+  put(record, {std::move(timer.name),
+               link_.due_time(context_.app_time(context_.config.clock()) + timer.delay),
                timer.period / milliseconds(1), std::move(timer.method), std::move(timer.payload)});
 }
 
@@ -84,7 +85,7 @@ void Reminders::watch(Record& record) {
 }
 
 void Reminders::schedule(Record& record, std::int64_t due_ms) {
-  if (due_ms >= record.mail->due_ms || due_ms > link_.store_time(context_.now + kHorizon)) return;
+  if (due_ms >= record.mail->due_ms || due_ms > horizon()) return;
   record.mail->due_ms = due_ms;
   due_.emplace(due_ms, record.weak_from_this());
 }
@@ -101,7 +102,7 @@ void Reminders::fire() {
     // A stuck receiver may be waiting for a reminder, so those use the reserve too.
     if (!outbox_.has_room(*record, true) || table_.full(record->shard.database))
       continue;  // the next scan finds it again
-    fire_due(*record, link_.store_time(context_.now));
+    fire_due(*record, link_.store_time(context_.app_now()));
     watch(*record);
   }
 }
@@ -129,7 +130,7 @@ void Reminders::fire_due(Record& record, std::int64_t now_ms) {
   }
 }
 
-Time Reminders::next_deadline() const {
+Time Reminders::next_due() const {
   return due_.empty() || table_.all_full() ? kNever : link_.local_time(due_.begin()->first);
 }
 

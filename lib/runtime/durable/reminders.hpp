@@ -30,7 +30,14 @@ class Reminders {
   void watch(Record& record);
 
   void fire();
-  [[nodiscard]] Time next_deadline() const;
+  [[nodiscard]] Time next_deadline() const { return context_.real_deadline(next_due()); }
+  // By DataContext::app_time.
+  [[nodiscard]] Time next_due() const;
+  // In store time. A testing node has none, because its clock jumps to the next reminder.
+  [[nodiscard]] std::int64_t horizon() const {
+    return context_.config.test != nullptr ? Mail::kNotDue
+                                           : link_.store_time(context_.now + kHorizon);
+  }
 
  private:
   void put(Record& record, store::Reminder reminder);

@@ -56,11 +56,16 @@ class StoreLink {
   // An acquisition or renewal was confirmed.
   // A database's clock showed `now_ms` at some point since `sent`.
   void observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms);
+  // These two convert from and to DataContext::app_time.
   [[nodiscard]] std::int64_t store_time(Time time) const {
     return std::chrono::floor<milliseconds>(time.time_since_epoch() + offset_).count();
   }
   [[nodiscard]] Time local_time(std::int64_t time_ms) const {
     return Time{milliseconds(time_ms) - offset_};
+  }
+  // The earliest store time that is surely not before `time`. A test's clock is exact.
+  [[nodiscard]] std::int64_t due_time(Time time) const {
+    return store_time(time) + (context_.config.test == nullptr ? 1 : 0);
   }
 
  private:

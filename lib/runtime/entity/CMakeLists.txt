@@ -1,6 +1,7 @@
 shardbus_module(runtime_entity
   HOT admission.cpp entity_runtime.cpp entity_table.cpp entity_messenger.cpp scheduler.cpp
-  SOURCES slow_drain.cpp
+  SOURCES reloads.cpp
+  slow_drain.cpp
   failure_log.cpp
   activations.cpp call_cycles.cpp completions.cpp drain_deadlines.cpp inspection.cpp
   move_faults.cpp outputs.cpp shard_moves.cpp tracer.cpp traffic_meter.cpp turns.cpp

@@ -75,6 +75,7 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   if (cell.phase() == core::Phase::inactive) return;
   EntityState::end(cell.life, cell.work == nullptr ? nullptr : &cell.work->state);
   --shard.active;
+  if (context_.config.test != nullptr) reloads_.forget(cell);
   if (cell.work == nullptr || !cell.work->state.dormant()) shard.backend->forget(cell);
   if (cell.usage != 0) shard.kind.usage.remove(std::exchange(cell.usage, 0));
   if (shard.mode == EntityShard::Mode::arriving) return;
@@ -110,7 +111,7 @@ Work* Activations::use(EntityShard& shard, Cell& cell) {
   EntityKind& kind = shard.kind;
   if (cell.usage != 0) {
     if (cell.work != nullptr && std::exchange(cell.work->hints.use_counted, false)) return nullptr;
-    kind.usage.use(cell.usage, context_.recent());
+    kind.usage.use(cell.usage, context_.app_recent());
     return nullptr;
   }
   if (kind.is_singleton(cell.id())) return nullptr;
@@ -121,7 +122,7 @@ Work* Activations::use(EntityShard& shard, Cell& cell) {
     if (evicted != nullptr) table_.schedule(*evicted);  // the limit was lowered
     evicted = &doom(kind.usage.victim(), StopReason::evicted);
   }
-  cell.usage = kind.usage.add({&shard, &cell}, context_.recent());
+  cell.usage = kind.usage.add({&shard, &cell}, context_.app_recent());
   return evicted;
 }
 
@@ -140,11 +141,11 @@ void Activations::expire_idle() {
     return turn->letters.empty() || turn->letters.front()->progress.tick == 0;
   };
   for (EntityKind* const kind : idling_) {
-    const Time before = context_.now - kind->options().idle_timeout;
+    const Time before = context_.app_now() - kind->options().idle_timeout;
     for (int i = 0; i < kPerTick && kind->usage.idlest_since() <= before; ++i) {
       const Cell& cell = *kind->usage.idlest().cell;
       if (cell.work != nullptr && std::ranges::any_of(cell.work->turns, has_message)) {
-        kind->usage.refresh(cell.usage, context_.recent());
+        kind->usage.refresh(cell.usage, context_.app_recent());
       } else {
         table_.schedule(doom(kind->usage.idlest(), StopReason::idle));
       }
@@ -188,7 +189,8 @@ void Activations::change_timer(EntityShard& shard, Cell& cell, Effect effect) {
   timers_.cancel(shard.key(), cell.id(), name);
   if (!sets) return;
   if (timers_.bytes() < kTimerBytesMax) {
-    return timers_.set(shard.key(), cell.id(), std::move(effect.timer), context_.config.clock());
+    return timers_.set(shard.key(), cell.id(), std::move(effect.timer),
+                       context_.app_time(context_.config.clock()));
   }
   context_.count(Count::timers_refused);
   context_.listener->log(LogLevel::error, "entity.timer_refused",
@@ -208,7 +210,13 @@ void Activations::handler_failed(EntityShard& shard, Cell& cell, std::string_vie
   const bool retried = cell.phase() == core::Phase::inactive && shard.kind.is_singleton(cell.id());
   if (options.on_failure != OnFailure::restart && !retried) return;
   EntityState& state = table_.work(shard, cell).state;
-  state.back_off(cell.life, options, context_.recent());
+  if (context_.config.test == nullptr) {
+    state.back_off(cell.life, options, context_.recent());
+  } else {  // callers wait for it in real time, so the test's clock could not end it
+    LifecycleOptions brief;
+    brief.restart_backoff = brief.restart_backoff_max = milliseconds(1);
+    state.back_off(cell.life, brief, context_.recent());
+  }
   table_.sweep_by(state.restart_at());
   request_stop(shard, cell, StopReason::failed);
 }

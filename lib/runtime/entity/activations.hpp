@@ -8,6 +8,7 @@
 #include "core/shard/timer_table.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "runtime/entity/failure_log.hpp"
+#include "runtime/entity/reloads.hpp"
 
 namespace shardbus::runtime {
 
@@ -43,6 +44,7 @@ class Activations {
   void expire_idle();
   [[nodiscard]] Time next_idle() const;
 
+  [[nodiscard]] Reloads& reloads() { return reloads_; }
   [[nodiscard]] core::TimerTable& timers() { return timers_; }
   static constexpr std::size_t kTimerBytesMax = std::size_t{512} << 20;
   // Until then, every activation and deactivation is logged.
@@ -55,6 +57,7 @@ class Activations {
   EntityTable& table_;
   core::TimerTable timers_;
   FailureLog failures_;
+  Reloads reloads_;
   std::vector<EntityKind*> idling_;  // with an idle timeout
   Time trace_until_{};
 };

@@ -39,7 +39,7 @@ void EntityRuntime::fire_timers() {
   // Timers that are due together must not fill the backlog within one pass.
   constexpr int kPerPass = 1024;
   for (int i = 0; i < kPerPass; ++i) {
-    const auto tick = activations.timers().fire(context.now);
+    const auto tick = activations.timers().fire(context.app_now());
     if (!tick) return;
     EntityShard& shard = table.shard(tick->shard);
     admission.post(shard, {{}, tick->entity, tick->timer->method, tick->timer->payload},

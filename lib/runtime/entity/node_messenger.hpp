@@ -19,6 +19,8 @@ class NodeMessenger : public Messenger {
   virtual void run_store_call(UniqueFunction<void()> work) { work(); }
   // Whether the calling thread may wait for a pass.
   [[nodiscard]] virtual bool may_block() const { return false; }
+  // See Context::now.
+  [[nodiscard]] virtual std::chrono::system_clock::time_point app_time() const { return {}; }
   // The checks of `tell`, without sending.
   [[nodiscard]] virtual Status validate(const Outgoing& /*message*/) const { return {}; }
 };

@@ -105,7 +105,7 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
   const Duration limit = shard.kind.options().slow_handler;
   const Duration took = context_.recent() - began;
   if (took >= limit && limit.count() > 0) activations_.log_slow(shard, cell, method, took);
-  if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.recent());
+  if (cell.usage != 0) shard.kind.usage.refresh(cell.usage, context_.app_recent());
   for (Effect& effect : std::exchange(shard.environment->result.effects, {})) {
     if (cell.entity != nullptr) activations_.apply(shard, cell, std::move(effect));
   }
@@ -196,6 +196,7 @@ void Scheduler::step(EntityShard& shard) {
       if (letter != nullptr || can_start(work, nullptr)) start(work, Turn::Kind::activate, {});
       return;
     case core::Step::invoke:
+      if (activations_.reloads().is_due(work, letter)) return reload(work);
       return is_control ? control(work, *letter) : invoke(work, *letter);
     case core::Step::deactivate:
       return start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
@@ -210,6 +211,13 @@ void Scheduler::load(Work& work) {
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
   turn->keeps = true;
   shard.backend->start(turn);
+}
+
+[[gnu::cold]] void Scheduler::reload(Work& work) {
+  Backend& backend = *work.shard->backend;
+  backend.forget(*work.cell);
+  work.cell->entity.reset();
+  backend.start(turns_.open(work, Turn::Kind::activate, {}));
 }
 
 // The message that the entity's turns in progress allow to start, if any.
@@ -241,6 +249,7 @@ bool Scheduler::may_follow(Work& work, const Letter& letter) {
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
   if (work.state.admits(traits.access)) return true;
+  if (context_.config.test != nullptr && shard.kind.durable != nullptr) return false;  // Reloads
   // Pipelining. A message stays here if what happens to it depends on the turns before it.
   if (shard.kind.overlaps || shard.kind.options().max_concurrency > 0 ||
       !shard.backend->may_pipeline(work, letter.bytes))
@@ -318,7 +327,7 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
     table_.recycle(std::move(taken));
     return false;
   }
-  if (tick != 0) activations_.timers().consume(tick, context_.recent());
+  if (tick != 0) activations_.timers().consume(tick, context_.app_recent());
   into.push(std::move(taken));
   return true;
 }

@@ -44,6 +44,7 @@ class Scheduler {
                   const std::string& failure, Time began);
   void advance(Work& work);
   void load(Work& work);
+  void reload(Work& work);
   Letter* pick(Work& work);
   bool may_follow(Work& work, const Letter& letter);
   bool can_start(Work& work, const Letter* letter);

@@ -161,8 +161,9 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   const TypeInfo& type = *shard.kind.info;
   StoppedShard stopped{&type, shard.id};
   if (shard.watched != nullptr) shard.watched->on_lost(shard);
-  const ShardRecords records{parts_.activations.timers().take_shard(shard.key(), context_.recent()),
-                             shard.kind.history->take(shard.id)};
+  const ShardRecords records{
+      parts_.activations.timers().take_shard(shard.key(), context_.app_recent()),
+      shard.kind.history->take(shard.id)};
   for (std::string& chunk : wire::encode_records(records)) {
     stopped.states.push_back({{}, std::move(chunk), true});
   }
@@ -252,7 +253,8 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
     Work& work = parts_.table.work(shard, shard.cell(one.entity));
     work.state.set_has_timers(true);
     parts_.table.schedule(work);
-    parts_.activations.timers().set(shard.key(), one.entity, std::move(one.timer), context_.now);
+    parts_.activations.timers().set(shard.key(), one.entity, std::move(one.timer),
+                                    context_.app_now());
   }
 }
 

@@ -103,6 +103,7 @@ struct Turn {
   // It leaves the object dormant: an activation only loads it, a deactivation only saves it.
   bool keeps = false;
   bool resumes = false;  // activates a dormant object
+  bool reloads = false;  // replaces the object of an active entity; see Reloads
   bool expedited = false;
   bool logged_slow = false;
   bool closed = false;  // completed or abandoned

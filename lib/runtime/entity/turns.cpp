@@ -43,6 +43,8 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
     const bool separate = kind == Turn::Kind::activate;
     parts_.activations.begin(shard, *work.cell,
                              separate ? core::Phase::starting : core::Phase::active);
+  } else if (kind == Turn::Kind::activate && work.cell->phase() == core::Phase::active) {
+    turn->activates = turn->reloads = true;
   }
   work.involved = true;
   work.state.on_turn_opened(turn->access);
@@ -84,6 +86,7 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   result.effects.clear();
   if (!result.outcome) return;
   close(work, turn);
+  if (context_.config.test != nullptr) note_for_test(turn, result);
   if (turn.shard->watched != nullptr && has_run(*result.outcome))
     turn.shard->watched->on_event(*turn.shard, turn.cell->id(), watched_event(turn, result));
   if (turn.durable && has_run(*result.outcome)) parts_.table.durable()->commit(turn, result);
@@ -102,6 +105,15 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   more ? parts_.table.schedule(work) : parts_.table.tidy(work);
 }
 
+[[gnu::cold, gnu::noinline]] void Turns::note_for_test(Turn& turn, TurnResult& result) {
+  TestMode& test = *context_.config.test;
+  test.workers_may_hold_tells |= !turn.durable && !turn.shard->local();
+  if (turn.kind == Turn::Kind::invoke)
+    test.last_handler = describe(*turn.shard, *turn.cell) + " method=" + std::string(turn.method());
+  if (test.recover && turn.durable && has_run(*result.outcome))
+    parts_.activations.reloads().on_ran(turn, result.changes);
+}
+
 void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
   const bool failed = result.outcome == TurnOutcome::failed;
   const std::string_view error = result.error;
@@ -114,7 +126,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
   }
   if (turn.kind == Turn::Kind::invoke) {
     if (cell.usage != 0 && turn.letters.front()->progress.tick == 0) {
-      shard.kind.usage.refresh(cell.usage, context_.recent());
+      shard.kind.usage.refresh(cell.usage, context_.app_recent());
     }
     if (failed) parts_.activations.handler_failed(shard, cell, turn.method(), error);
     if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
@@ -134,7 +146,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
   if (turn.kind == Turn::Kind::activate) {
     if (work.state.dormant()) --shard.dormant;
     work.state.on_activated(cell.life);
-    work.hints.use_counted = turn.letters.empty();
+    work.hints.use_counted = turn.letters.empty() && !turn.reloads;
     // Otherwise the message that it was activated for would activate it again, without end.
     if (work.state.must_stop() && work.state.stop_reason(false) != StopReason::moved &&
         !work.mailbox.empty() && turn.letters.empty()) {
@@ -298,7 +310,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
 
 void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
   if (letter->progress.tick != 0)
-    parts_.activations.timers().consume(letter->progress.tick, context_.now);
+    parts_.activations.timers().consume(letter->progress.tick, context_.app_now());
   letter->kind->totals.refusals.add(code);
   if (letter->trace != nullptr)
     parts_.tracer.end(*letter, kNever, Status(code, std::string(text)).message());

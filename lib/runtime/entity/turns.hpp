@@ -47,6 +47,7 @@ class Turns {
   void refuse_copies(Work& work, const Letter& suspect);
   void end_sharers(Turn& turn);
   void start_clock(Turn& turn);
+  void note_for_test(Turn& turn, TurnResult& result);
   void ran(Work& work, Turn& turn, TurnResult& result);
   void deactivated(Work& work, Turn& turn, TurnResult& result);
   void loaded(Work& work, TurnOutcome outcome, std::string_view error);

@@ -5,6 +5,8 @@
 #include "runtime/net/lost_tells.hpp"
 #include "runtime/net/unsent_states.hpp"
 
+#include "wire/lifecycle_codec.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
@@ -76,6 +78,13 @@ void Sessions::send_raw(std::uint64_t number, std::string_view envelope) {
   (void)begin(*session);
   session->batch.append(envelope);
   commit(*session);
+}
+
+void Sessions::send_clock(const FrontSession& session, bool flush) {
+  const auto now = static_cast<std::uint64_t>(context_.config.test->unix_ms.load());
+  std::string envelope;
+  wire::encode(envelope, wire::TestClock{now, flush ? session.number : 0});
+  send_raw(session.number, envelope);
 }
 
 void Sessions::send_state(std::uint64_t number, std::string_view envelope) {

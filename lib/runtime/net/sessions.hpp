@@ -59,6 +59,7 @@ struct FrontSession {
   bool patches = false;
   bool views = false;
   bool maps = false;
+  bool clock = false;
   bool workers = false;
   Duration max_pause{};
   bool takes_reports = false;  // of pressure, and refuses its own tells then
@@ -131,6 +132,8 @@ class Sessions {
               const ReplyView& reply);
   void on_fence_ok(const wire::FenceOk& answer);
   void send_raw(std::uint64_t number, std::string_view envelope);
+  // On a testing node, to a worker with the feature.
+  void send_clock(const FrontSession& session, bool flush);
   [[nodiscard]] bool has_credit(std::uint64_t number, std::size_t bytes);
   // Whether half of the credit in its HELLO would be left.
   [[nodiscard]] bool has_spare_credit(std::uint64_t number, std::size_t bytes);

@@ -13,6 +13,7 @@
 #include "core/placement/planners.hpp"
 #include "runtime/node/database_pilot.hpp"
 #include "runtime/shared/user_code.hpp"
+#include "shardbus/node.hpp"
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
 #include "transport/blocking_ask.hpp"
@@ -56,6 +57,8 @@ std::uint64_t start_time() {
 }  // namespace
 
 Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
+  if (Status isolated = check_testing(options); !isolated) return isolated;
+  if (options.testing.enabled) options.store.url = "memory";
   Status valid = transport::validate(options);
   if (!valid) return valid;
   options.seeds = transport::normal_seeds(options.seeds).value();
@@ -74,7 +77,10 @@ Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
 
 NodeCore::NodeCore(NodeOptions options)
     : options_(std::move(options)),
-      log_(options_.log, "node=" + (options_.name.empty() ? options_.listen : options_.name)) {}
+      log_(options_.log, "node=" + (options_.name.empty() ? options_.listen : options_.name)) {
+  test_.unix_ms = static_cast<std::int64_t>(start_time() / 1'000'000 * 1000);  // a whole second
+  test_.recover = options_.testing.recover;
+}
 
 NodeCore::~NodeCore() {
   (void)halt();
@@ -251,6 +257,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   };
   config.pulse = &link_->pulse();
   config.memory_full = &memory_.full();
+  if (options_.testing.enabled) config.test = &test_;
   access_.configure(config);
   return std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                      pool_.get());
@@ -346,6 +353,11 @@ bool NodeCore::refuses_calls() const {
 
 Status NodeCore::validate(const Outgoing& message) const {
   return transport::explain(transport::fault_of(message), message);
+}
+
+std::chrono::system_clock::time_point NodeCore::app_time() const {
+  if (!options_.testing.enabled) return std::chrono::system_clock::now();
+  return std::chrono::system_clock::time_point(milliseconds(test_.unix_ms.load()));
 }
 
 Status NodeCore::tell(const Outgoing& message) {

@@ -46,6 +46,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   void run_store_call(UniqueFunction<void()> work) override { store_calls_.post(std::move(work)); }
   [[nodiscard]] bool may_block() const override { return !transport::Reactor::inside_pass(); }
   [[nodiscard]] Status validate(const Outgoing& message) const override;
+  [[nodiscard]] std::chrono::system_clock::time_point app_time() const override;
 
   Status flush(milliseconds timeout);
   Status reload_access();
@@ -82,6 +83,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   void renew(const NodeInfo& self);
 
   NodeOptions options_;
+  TestMode test_;
   NodeInfo info_;
   observe::Log log_;
   // The planes only borrow them, so that `stop` closes them although references keep the node

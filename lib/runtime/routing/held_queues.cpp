@@ -149,6 +149,22 @@ std::size_t HeldQueues::tells() const {
   return count;
 }
 
+std::vector<wire::Message> HeldQueues::messages() const {
+  std::vector<wire::Message> all;
+  if (held_total_ == 0) return all;
+  const auto add = [&](const HeldMessages& queue) {
+    for (const HeldMessage& held : queue) {
+      const wire::Envelope envelope = wire::own_envelope(held.envelope);
+      if (envelope.kind != wire::Kind::fence) all.push_back(envelope.message);
+    }
+  };
+  for (const auto& [name, queue] : unknown_) add(queue);
+  for (const Type& type : shards_.types()) {
+    for (const Shard& shard : type.shards) add(shard.held);
+  }
+  return all;
+}
+
 // Nobody waits for these: what becomes of them is counted and written down.
 void HeldQueues::drop_held_tells(Errc code) {
   std::vector<HeldMessage> over;

@@ -34,6 +34,8 @@ class HeldQueues {
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
   [[nodiscard]] std::size_t tells() const;  // to known types
+  // Valid until the next change.
+  [[nodiscard]] std::vector<wire::Message> messages() const;
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 

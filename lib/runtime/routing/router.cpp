@@ -378,6 +378,12 @@ Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
 }
 
 void Router::on_admin(const wire::Message& message, NodeKey asker, std::uint64_t slot) {
+  if (message.method.starts_with("test_")) {
+    const bool own = asker == context_.self() && asks_.slots().find(slot) != nullptr;
+    if (test_controls_ && own) return test_controls_(slot, message);
+    return asks_.refuse(asker, slot, Errc::no_such_method,
+                        "the test controls need a node that was started with --testing");
+  }
   context_.listener->on_admin(
       {asker, slot, std::string(message.method), std::string(message.payload)});
 }

@@ -40,6 +40,8 @@ class Router final : public LocalSender {
   // Takes this process's asks to `$watch`, with their slots.
   using Watches = std::function<void(std::uint64_t, const wire::Message&)>;
   void set_watches(Watches watches) { watches_ = std::move(watches); }
+  // Likewise for the `test_` methods of `$node`.
+  void set_test_controls(Watches controls) { test_controls_ = std::move(controls); }
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -103,7 +105,7 @@ class Router final : public LocalSender {
   Regions& regions_;
   AskTrails trails_;
   ForeignRoutes foreign_;
-  Watches watches_;
+  Watches watches_, test_controls_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

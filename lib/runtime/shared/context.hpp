@@ -23,6 +23,7 @@
 #include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
 #include "runtime/shared/strict_right.hpp"
+#include "runtime/shared/test_mode.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::runtime {
@@ -80,6 +81,7 @@ struct DataConfig {
   // Those of the listeners, for `status`.
   std::function<void(std::map<std::string, std::uint64_t>&)> add_counters = [](auto&) {};
   std::size_t large_value_bytes = std::size_t{256} << 10;  // see CommitLane
+  TestMode* test = nullptr;  // of a testing node, which outlives its planes
 };
 
 // What the node measures besides its counters.
@@ -249,6 +251,17 @@ struct DataContext {
   [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
   // Unlike `now`, this advances during a slow inline handler.
   [[nodiscard]] Time recent() const { return std::max(now, pulse()); }
+  // The clock of timers and idle timeouts. It differs from `real` only on a testing node.
+  [[nodiscard]] Time app_time(Time real) const {
+    return config.test == nullptr ? real : config.test->now();
+  }
+  [[nodiscard]] Time app_now() const { return app_time(now); }
+  [[nodiscard]] Time app_recent() const { return app_time(recent()); }
+  // When a pass is needed for something that is due by that clock.
+  [[nodiscard]] Time real_deadline(Time due) const {
+    if (config.test == nullptr) return due;
+    return due <= config.test->now() ? now : kNever;
+  }
   // Reads the clock, so it is for samples only.
   [[nodiscard]] Time exact_time() const {
     const Time read = config.clock();
