@@ -94,6 +94,8 @@ func (s *scheduler) take(e envelope) {
 			t.aborted.Store(true)
 			t.cancel()
 		}
+	case testClock:
+		s.session.setClock(body)
 	case part:
 		s.parts.receive(body)
 	case uint64:

@@ -3,6 +3,7 @@ package shardbus
 import (
 	"bytes"
 	"sync/atomic"
+	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -17,6 +18,8 @@ const (
 // session is the state of one connection: handshake, liveness, credit and outgoing frames.
 // The driver calls step, receive and finish, which lock the peer. All else needs that lock held.
 type session struct {
+	testTime atomic.Int64 // of a testing node, in Unix milliseconds; it needs no mutex
+
 	peer     *peer
 	endpoint string
 	hello    []byte

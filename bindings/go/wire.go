@@ -32,6 +32,7 @@ const (
 	kindPart       = 80
 	kindPartAck    = 81
 	kindAbort      = 82
+	kindClock      = 83
 )
 
 // Limits of the protocol; sizes are in bytes.
@@ -306,6 +307,8 @@ func (p *parser) body(kind uint64, items []any) any {
 		return cancellation{p.integer(items[3]), p.boolean(p.pad(items, 5, 5)[4])}
 	case kindAbort:
 		return abort{p.integer(items[3])}
+	case kindClock:
+		return testClock{p.integer(items[3]), p.integer(p.pad(items, 5, 5)[4])}
 	case kindPart:
 		return part{p.integer(items[3]), p.bytes(p.pad(items, 5, 5)[4])}
 	case kindPartAck:

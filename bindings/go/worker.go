@@ -211,7 +211,7 @@ func (c catalog) announce(hello map[string]any, config Config, addresses int) {
 		return
 	}
 	types, behaviours := []any{}, map[string]any{}
-	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers"}
+	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock"}
 	for name, k := range c {
 		types, behaviours[name] = append(types, k.hosted), k.behaviour
 		if k.view != nil && !listed(features, "views") {

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta
 from decimal import Decimal
 
 import shardbus
@@ -74,16 +74,13 @@ class Show:
             raise Rejected("no_such_seat", " ".join(sorted(unknown)))
         if taken := state.taken(cart, seats):
             raise Rejected("seat_taken", " ".join(sorted(taken)))
-        expires = datetime.now(timezone.utc) + timedelta(seconds=state.hold_seconds)
+        expires = self.ctx.now + timedelta(seconds=state.hold_seconds)
         state.holds[cart] = Hold(seats, expires)
-        self.ctx.set_reminder(cart, state.hold_seconds, "expire", {"cart": cart, "due": expires})
+        self.ctx.set_reminder(cart, expires, "expire", cart)  # which replaces an earlier one
         return state.price(seats)
 
-    def expire(self, cart: str, due: datetime) -> None:
-        # The reminder of an earlier hold may have been on its way when that hold was replaced.
-        hold = self.state.holds.get(cart)
-        if hold and hold.expires == due:
-            del self.state.holds[cart]
+    def expire(self, cart: str) -> None:
+        self.state.holds.pop(cart, None)
 
     def sell(self, order: str, seats: list[str]) -> None:
         """Sells to a paid order. If its hold has expired, the seats may still be free."""

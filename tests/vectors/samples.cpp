@@ -263,6 +263,7 @@ void add_calls(Samples& samples) {
       encoded(wire::Reply{ask, static_cast<std::uint16_t>(Errc::rejected), "seat_taken", "\x0c"}));
   samples.add("withdraw", encoded(wire::Withdraw{ask, "show", "rock"}));
   samples.add("abort", encoded(wire::Abort{9}));
+  samples.add("clock", encoded(wire::TestClock{1'800'000'000'000, 7}));
 }
 
 void add_transfer(Samples& samples) {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import timedelta
 from typing import Any
 
 from . import checks, wire
@@ -33,12 +34,13 @@ def choice(what: str, value: object, options: Sequence[str]) -> int:
     return options.index(value)
 
 
-def settings(*, idle_timeout: float | None, max_active: int | None, eviction: str, on_failure: str,
-             restart_backoff: float, restart_backoff_max: float, slow_handler: float | None,
+def settings(*, idle_timeout: float | timedelta | None, max_active: int | None, eviction: str,
+             on_failure: str, restart_backoff: float | timedelta,
+             restart_backoff_max: float | timedelta, slow_handler: float | timedelta | None,
              mailbox_messages: int, operation_window: int, max_concurrency: int | None,
              singletons: Iterable[str | bytes], redelivery: Redelivery | None) -> dict[str, Any]:
     """Returns the keys that differ from the defaults."""
-    keys = {
+    keys: dict[str, Any] = {
         "idle_timeout_ms": milliseconds("idle_timeout", idle_timeout or 0),
         "max_active": checks.whole("max_active", max_active or 0, 0, MAX_COUNT),
         "eviction": choice("eviction", eviction, ("lru", "segmented_lru")),
@@ -54,7 +56,7 @@ def settings(*, idle_timeout: float | None, max_active: int | None, eviction: st
         "singletons": _singletons(singletons),
         "redelivery": [] if redelivery is None else [encode_policy("", redelivery)],
     }
-    if restart_backoff > restart_backoff_max:
+    if keys["restart_backoff_ms"] > keys["restart_backoff_max_ms"]:
         raise InvalidArgument(f"restart_backoff={restart_backoff} exceeds restart_backoff_max="
                               f"{restart_backoff_max}; raise the maximum")
     return {key: value for key, value in keys.items() if value != _DEFAULTS[key]}

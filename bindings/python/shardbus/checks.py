@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from datetime import timedelta
 from typing import Any, Iterable, Optional
 
 from . import wire
@@ -65,6 +66,8 @@ def seconds(value: Any) -> Optional[float]:
 
 def milliseconds(what: str, seconds: object, days: int = YEAR_DAYS) -> int:
     """Rounds up, so that a short delay does not turn into 0, which often means never."""
+    if isinstance(seconds, timedelta) and timedelta(0) <= seconds <= timedelta(days):
+        return -(-seconds // timedelta(milliseconds=1))
     if (isinstance(seconds, bool) or not isinstance(seconds, (int, float))
             or not 0 <= seconds <= days * 86_400):
         raise InvalidArgument(f"{what}={seconds!r}: use 0 to {days * 86_400} seconds ({days} days)")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+from datetime import timedelta
 from typing import Any
 
 from . import checks
@@ -21,12 +22,12 @@ class Redelivery:
     """
 
     max_attempts: int = 5  # including the first
-    backoff: float = 0.1  # seconds before the second attempt; it doubles after each failure
-    max_backoff: float = 60.0
+    backoff: float | timedelta = 0.1  # seconds before the second attempt; doubles with each failure
+    max_backoff: float | timedelta = 60.0
 
     def __post_init__(self) -> None:
-        encode_policy("", self)
-        if self.backoff > self.max_backoff:
+        *_, first_ms, longest_ms = encode_policy("", self)
+        if first_ms > longest_ms:
             raise InvalidArgument(f"backoff={self.backoff} exceeds max_backoff={self.max_backoff}; "
                                   "raise the maximum")
 
@@ -44,7 +45,7 @@ class DeadLetter:
     payload_omitted: bool = False  # it has more than 512 KiB, so `payload` is None
 
 
-def encode_policy(method: str, policy: object) -> list[object]:
+def encode_policy(method: str, policy: object) -> list[Any]:
     if not isinstance(policy, Redelivery):
         raise InvalidArgument(f"redelivery={policy!r}: use a shardbus.Redelivery(...)")
     return [method, checks.whole("max_attempts", policy.max_attempts, 1, MAX_ATTEMPTS),

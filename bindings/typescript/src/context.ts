@@ -55,6 +55,11 @@ export class Context<State = unknown, Event = never> {
     this.#turn.journal.state = state;
   }
 
+  /** The wall clock, or on a node that was started for testing the clock that the test moves. */
+  get now(): Date {
+    return new Date(this.#turn.activation.host.testTime ?? Date.now());
+  }
+
   /** The trace context of the message. This handler's tells and asks carry it on. */
   get traceparent(): string | undefined {
     return this.#route.trace?.traceparent;

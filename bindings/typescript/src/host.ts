@@ -28,6 +28,8 @@ export class Host {
   loss?: string;
   /** The worker is stopping, and gives back the calls that it has not started. */
   returning = false;
+  /** The clock of a node that was started for testing, in Unix milliseconds. */
+  testTime?: number;
   readonly #activations = new Map<number, Activation>();
   readonly #unreported = new Numbered<Turn>();
   readonly #slice = new Slice(() => this.#resume());
@@ -60,6 +62,10 @@ export class Host {
         return this.sender.wake();
       case Kind.abort:
         return this.#unreported.get(first as number)?.cancellation.request();
+      case Kind.clock:
+        this.testTime = Number(first);
+        if (second) this.sender.confirmTells(second);
+        return;
       case Kind.part:
         return this.parts.add(first as number, second as Uint8Array);
       case Kind.partAck:

@@ -1,5 +1,6 @@
 import { type Calls, MAX_QUEUED, MAX_QUEUED_BYTES, type Message } from "./calls.js";
 import { DAY_MS } from "./checks.js";
+import { packPayload } from "./entity-ref.js";
 import { ShardbusError } from "./errors.js";
 import type { Session } from "./session.js";
 import { Condition, within } from "./waiting.js";
@@ -97,6 +98,15 @@ export class Sender {
   /** Resolves once each tell of the origin is sent or has failed. */
   async tellsSent(origin: Origin): Promise<void> {
     await this.#tellsChanged.until(() => !this.#unsentTells.has(origin), DAY_MS);
+  }
+
+  /** Lets a testing node know when it has all tells (lib/wire/TESTING.md). */
+  confirmTells(flush: unknown): void {
+    const message = { type: "$node", id: new Uint8Array(), method: "test_flushed",
+      payload: packPayload(flush), headers: null };
+    this.#tellsChanged.until(() => !this.#unsentTells.size, DAY_MS)
+      .then(() => this.#submit(message, true, DAY_MS))
+      .catch(() => undefined); // the session has ended, so the node no longer waits
   }
 
   #admitAsks(): void {

@@ -42,7 +42,7 @@ SLICE = 64
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT,
-                       Kind.PART_ACK})
+                       Kind.PART_ACK, Kind.CLOCK})
 ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
 
 
@@ -345,7 +345,8 @@ class Session:
             fields["table"] = True
             fields["features"].append(wire.MAPS)
         if own.role == "worker":
-            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS)
+            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS,
+                                   wire.CLOCK)
             if dict(own.needs).get(wire.VIEWS):
                 fields["features"].append(wire.VIEWS)
             fields["types"] = [list(hosted) for hosted in own.types]

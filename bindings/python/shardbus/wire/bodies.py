@@ -298,6 +298,11 @@ def parse_abort(envelope: Envelope) -> int:
     return as_int(as_list(envelope.body, 1)[0], MAX_UINT64)
 
 
+def parse_clock(envelope: Envelope) -> tuple[int, int]:
+    unix_ms, flush = as_list(envelope.body, 2)[:2]
+    return as_int(unix_ms), as_int(flush)
+
+
 class Notice(NamedTuple):
     type: str
     id: bytes | None  # None: every entity of the type
@@ -318,7 +323,7 @@ PARSERS = {
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
     Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure, Kind.ABORT: parse_abort,
-    Kind.GOODBYE: parse_goodbye,
+    Kind.GOODBYE: parse_goodbye, Kind.CLOCK: parse_clock,
 }
 
 

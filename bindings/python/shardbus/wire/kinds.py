@@ -13,6 +13,7 @@ TRANSFER = "transfer"
 PRESSURE = "pressure"
 CALLS = "calls"
 PATCHES = "patches"
+CLOCK = "clock"
 WORKERS = "workers"
 VIEWS = "views"
 MAPS = "maps"
@@ -100,6 +101,7 @@ class Kind(enum.IntEnum):
     PART = 80
     PART_ACK = 81
     ABORT = 82
+    CLOCK = 83
 
 
 TABLE_BYTE = bytes([Kind.TABLE])

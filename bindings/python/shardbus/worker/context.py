@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence
+from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import behaviour, checks, replies, tracing, wire
@@ -111,6 +112,11 @@ class Context:
         return welcome.node.name if welcome else ""
 
     @property
+    def now(self) -> datetime:
+        """The time in UTC: the wall clock, or in a test the clock that `advance` moves."""
+        return self._worker._protocol.test_time or datetime.now(timezone.utc)
+
+    @property
     def traceparent(self) -> str | None:
         """The W3C trace context of the message being handled, if it has one."""
         trace = tracing.handled()
@@ -173,9 +179,9 @@ class Context:
         """Makes a reply port from the address that another entity passed on."""
         return ReplyPort(self, wire.as_correlation(list(address)))
 
-    async def sleep(self, seconds: float) -> None:
+    async def sleep(self, seconds: float | timedelta) -> None:
         """Waits without occupying a thread."""
-        await asyncio.sleep(seconds)
+        await asyncio.sleep(seconds.total_seconds() if isinstance(seconds, timedelta) else seconds)
 
     async def blocking(self, function: Callable[..., _Result], /, *arguments: Any,
                        **named: Any) -> _Result:
@@ -187,14 +193,15 @@ class Context:
         self._request_passivation()
         self._interrupted = True  # only now, so that no skipped turn is reported before the effect
 
-    def set_timer(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
-        """Tells this entity `method` after a delay, replacing its timer of the same name.
+    def set_timer(self, name: str, seconds: float | timedelta | datetime, method: str,
+                  payload: Any = None) -> None:
+        """Tells this entity `method` after a delay or at a time, replacing its timer of that name.
 
         Timers move with the shard, and end with passivation or a restart.
         """
         self._timer(name, self._delay("timer", seconds), 0, method, payload)
 
-    def set_periodic_timer(self, name: str, seconds: float, method: str,
+    def set_periodic_timer(self, name: str, seconds: float | timedelta, method: str,
                            payload: Any = None) -> None:
         """The same every `seconds`. Ticks that a busy entity misses are not made up."""
         period = self._period("timer", name, seconds)
@@ -219,12 +226,13 @@ class Context:
         """Deletes the state, events and reminders after this handler, and passivates the entity."""
         raise self._not_durable("erase")
 
-    def set_reminder(self, name: str, seconds: float, method: str, payload: Any = None) -> None:
+    def set_reminder(self, name: str, seconds: float | timedelta | datetime, method: str,
+                     payload: Any = None) -> None:
         """Like `set_timer`, but it activates a passivated entity and survives any restart."""
         self._reminder(_SET_TIMER, name, self._delay("reminder", seconds), 0, method,
                        self._own_message("reminder", name, method, payload))
 
-    def set_periodic_reminder(self, name: str, seconds: float, method: str,
+    def set_periodic_reminder(self, name: str, seconds: float | timedelta, method: str,
                               payload: Any = None) -> None:
         """The same every `seconds`."""
         period = self._period("reminder", name, seconds)
@@ -246,15 +254,22 @@ class Context:
             raise ConfigMismatch(f"{self.type} {self.id!r} cannot {action}: node {self.node} lacks "
                                  "the lifecycle feature; upgrade the node")
 
-    def _delay(self, what: str, seconds: float) -> int:
+    def _delay(self, what: str, seconds: float | timedelta | datetime) -> int:
         """A time in the past is due now."""
+        if isinstance(seconds, datetime):
+            if seconds.utcoffset() is None:
+                raise InvalidArgument(f"the {what}'s time {seconds} has no time zone; give it one, "
+                                      "or compute it from ctx.now")
+            seconds = seconds - self.now
+        if isinstance(seconds, timedelta):
+            seconds = max(seconds, timedelta(0))
         past = isinstance(seconds, (int, float)) and seconds < 0
         far = what == "reminder" and self._worker._session.has_calls
         days = behaviour.REMINDER_DAYS if far else checks.YEAR_DAYS
         return checks.milliseconds("seconds", 0 if past else seconds, days)
 
-    def _period(self, what: str, name: str, seconds: float) -> int:
-        period = self._delay(what, seconds)
+    def _period(self, what: str, name: str, seconds: float | timedelta) -> int:
+        period = 0 if isinstance(seconds, datetime) else self._delay(what, seconds)
         if not period:
             raise InvalidArgument(f"{what} {name!r} has period {seconds}; use at least 0.001 s")
         return period

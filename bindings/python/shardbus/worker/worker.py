@@ -13,6 +13,7 @@ import signal
 import sys
 import threading
 import time
+from datetime import timedelta
 from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
 
 from .. import behaviour, checks, clock, wire
@@ -82,11 +83,12 @@ def host(name: str, shards: int = 256, *,
          persistence: Optional[Literal["none", "state", "events"]] = None, remember: bool = False,
          reads: Literal["checked", "leased"] = "checked", snapshot_every: int = 100,
          keep_events: Optional[int] = None, version: int = 1,
-         idle_timeout: Optional[float] = None, max_active: Optional[int] = None,
+         idle_timeout: Union[float, timedelta, None] = None, max_active: Optional[int] = None,
          eviction: Literal["lru", "segmented_lru"] = "lru",
          on_failure: Literal["resume", "restart"] = "resume",
-         restart_backoff: float = 0.1, restart_backoff_max: float = 10.0,
-         slow_handler: Optional[float] = 1.0, mailbox_messages: int = 1000,
+         restart_backoff: Union[float, timedelta] = 0.1,
+         restart_backoff_max: Union[float, timedelta] = 10.0,
+         slow_handler: Union[float, timedelta, None] = 1.0, mailbox_messages: int = 1000,
          operation_window: int = 250_000,
          singletons: Iterable[Union[str, bytes]] = (),
          placement: Literal["least-shards", "rendezvous", "weighted", "ring",
@@ -98,12 +100,12 @@ def host(name: str, shards: int = 256, *,
          spread_zones: bool = False, view: bool = False) -> Callable[[_Class], _Class]:
     """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
 
-    The class is made with a Context. Its public methods are the entity's methods. A declared
+    The class gets a Context if its `__init__` takes one. Public methods are handlers. A declared
     `state: SomeDataclass`, or `save()` and `load(state)`, carry its state through planned moves,
     and with `persistence` through crashes. With `view=True`, the result of `view()` is stored with
     each change, for `query`.
 
-    Times are in seconds. README.md describes the options, under "Type options".
+    Times are seconds or timedeltas. README.md describes the options, under "Type options".
     """
 
     if isinstance(name, type):

@@ -9,6 +9,7 @@ import contextvars
 import logging
 import math
 import threading
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from .. import clock, wire
@@ -80,6 +81,7 @@ class WorkerProtocol(Handler):
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self._node_has_all = False
         self.losses = Losses()  # since it began to leave
+        self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
         self._log_drops_at = 0.0
         # A session uses one of them, but handlers of an earlier session may still be running.
@@ -93,6 +95,7 @@ class WorkerProtocol(Handler):
         LOG.info("serving %s at %s", ", ".join(self.classes), self.session.peer)
         self.epoch = self.session.outbox.epoch
         self.credit = Credit(self.session, self._backlog)
+        self.test_time = None
 
     def session_lost(self) -> None:
         self.epoch = self.session.outbox.epoch
@@ -135,10 +138,17 @@ class WorkerProtocol(Handler):
             self.turns.parts.add(value)
         elif envelope.kind is wire.Kind.ABORT:
             self.turns.abort(value)
+        elif envelope.kind is wire.Kind.CLOCK:
+            self._set_clock(*value)
         elif envelope.kind is wire.Kind.PART_ACK:
             self.turns.parts.acknowledged(value)
         else:
             self.shards.received(value, size, self._arrived)
+
+    def _set_clock(self, unix_ms: int, flush: int) -> None:
+        self.test_time = clock.from_unix_ms(unix_ms)
+        if flush:
+            self.worker.entity("$node", "").ask_future("test_flushed", flush, timeout=None)
 
     # --- from entities ---
 

@@ -3,6 +3,7 @@ package io.shardbus;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,7 @@ public final class Context {
   final Cancellation cancellation;
   volatile Provenance provenance; // of the call that is being handled
   private final Link link;
+  private final Turns turns;
   private final Turn turn;
   private final Definition<?> type;
   private final Instance<?> instance;
@@ -39,6 +41,7 @@ public final class Context {
     this.cancellation = turn.cancellation;
     this.provenance = new Provenance(turn, Field.NIL);
     this.link = turns.link;
+    this.turns = turns;
     this.turn = turn;
     this.type = type;
     this.instance = instance;
@@ -58,6 +61,11 @@ public final class Context {
   /** Returns this entity's exact id. */
   public byte[] idBytes() {
     return turn.id.clone();
+  }
+
+  /** Returns the wall clock, or on a node started for testing the clock that the test moves. */
+  public Instant now() {
+    return turns.now();
   }
 
   /** Returns the trace context of the message, which calls through this context continue. */

@@ -3,6 +3,8 @@ package io.shardbus;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -23,6 +25,7 @@ final class Turns {
   private final Map<Long, Turn> unreported = new HashMap<>();
   private final Set<Activation> stalled = new LinkedHashSet<>();
   private volatile boolean returning;
+  private volatile Instant testTime; // null unless the node was started for testing
   private boolean ended;
 
   Turns(Host host, Link link, Session session) {
@@ -60,6 +63,7 @@ final class Turns {
           turn.cancellation.request(link::callBack);
         }
       }
+      case Wire.CLOCK -> setClock(envelope.body(0).number(), envelope.body(1).number());
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
       case Wire.PART_ACK -> {
         host.progress.incrementAndGet();
@@ -71,6 +75,18 @@ final class Turns {
       }
       case Wire.REJECT -> Link.LOG.log(Level.ERROR, envelope.error().getMessage());
       default -> {}
+    }
+  }
+
+  Instant now() {
+    return testTime == null ? Instant.now() : testTime;
+  }
+
+  private void setClock(long unixMs, long flush) {
+    testTime = Instant.ofEpochMilli(unixMs);
+    if (flush != 0) {
+      new EntityRef(link, null, "$node", new byte[0]).withTimeout(Duration.ofHours(1))
+          .ask("test_flushed", flush, Long.class);
     }
   }
 

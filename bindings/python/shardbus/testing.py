@@ -1,0 +1,186 @@
+"""Tests entities on a real broker with a memory store, and a clock that the test moves."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Any, overload
+
+from . import behaviour, checks, clock
+from .broker import Broker
+from .client.client import Client, Entity, EntityId, Hosted, TypedEntity, connect
+from .error_table import InvalidArgument
+from .stored_messages import DeadLetter, decode_letter
+from .worker.context import Context
+from .worker.event_loop import HandlerLoop
+from .worker.worker import Worker
+
+__all__ = ["Cluster"]
+
+_START_SECONDS = 60.0
+_DAY_SECONDS = 86_400
+_TIMEOUTS_PER_ADVANCE = 30
+# With the long times, a session outlasts a stop in a debugger.
+_FLAGS = ("--testing", "--builtin-types=false", "--log-level=warn", "--lease-time=600s",
+          "--ping-interval=60s")
+
+
+class Cluster:
+    """A private broker, and a worker for `classes` in this process. Use it in `with`.
+
+    With `async with`, the `async def` handlers run on the caller's event loop.
+
+    `factories` maps a class to a function that makes its objects from a Context, so that a test can
+    pass in fakes. A declared `state` is set after that function, unless it has set one.
+    With `recover`, a durable entity is rebuilt from its stored bytes between any two messages.
+    `timeout` is the real time for all that is due at one instant; a whole `advance` may take 30
+    times as long. `flags` are added to those of shardbusd.
+    """
+
+    def __init__(self, classes: Iterable[type], *,
+                 factories: Mapping[type, Callable[[Context], object]] | None = None,
+                 recover: bool = True, timeout: float | timedelta = 10.0,
+                 flags: Sequence[str] = ()) -> None:
+        hosted = checks.hosted(classes).values()
+        self._classes = [cls for cls, _ in hosted]
+        self._factories = dict(factories or {})
+        for cls, factory in self._factories.items():
+            if cls not in self._classes or not callable(factory):
+                raise InvalidArgument(f"factories has {cls!r}: {factory!r}; map one of the "
+                                      "cluster's classes to a function that takes a Context")
+        self._timeout_ms = checks.milliseconds("timeout", timeout, days=1)
+        if not self._timeout_ms:
+            raise InvalidArgument(f"timeout={timeout!r}: use at least 0.001 seconds")
+        self._limit = min(_TIMEOUTS_PER_ADVANCE * self._timeout_ms / 1000, _DAY_SECONDS)
+        roles = {role for _, mark in hosted for role in mark.placement.role.split(",") if role}
+        self._flags = [*_FLAGS, *(f"--roles={role}" for role in sorted(roles)), *flags]
+        if not checks.flag("recover", recover):
+            self._flags.append("--testing-recover=false")
+        self._running: tuple[Broker, Client] | None = None
+        self._cleanup = contextlib.ExitStack()
+
+    @property
+    def broker(self) -> Broker:
+        """Has the `address` for further workers and clients, and the broker's `log()`."""
+        return self._parts()[0]
+
+    @property
+    def client(self) -> Client:
+        """For queries, and for code that takes a client. `advance` waits for its earlier tells."""
+        return self._parts()[1]
+
+    @overload
+    def entity(self, type_name: str, entity_id: EntityId) -> Entity: ...
+
+    @overload
+    def entity(self, type_name: type[Hosted], entity_id: EntityId) -> TypedEntity[Hosted]: ...
+
+    def entity(self, type_name: str | type, entity_id: EntityId) -> Entity:
+        return self.client.entity(type_name, entity_id)
+
+    @property
+    def now(self) -> datetime:
+        """What handlers read from `ctx.now`. It changes only in `advance`."""
+        return clock.from_unix_ms(self._node.ask("test_now", None, self._limit))
+
+    def advance(self, seconds: float | timedelta) -> None:
+        """Moves the clock, and returns once all that came due has been handled, in due order.
+
+        Raises Timeout if something does not end, and NoSuchType if a message has no host. The
+        clock then stays at the time that it had reached.
+        """
+        self._node.ask("test_advance", self._request(seconds), self._limit)
+
+    def settle(self) -> None:
+        """Waits for all tells and stored messages that are due, without moving the clock."""
+        self.advance(0)
+
+    def crash(self) -> None:
+        """Drops all entities, timers and mailboxes without running a hook. Stored data survives.
+
+        A running handler is not waited for. It goes on, but its changes and messages are lost.
+        """
+        self._node.ask("test_crash", None, self._limit)
+
+    async def advance_async(self, seconds: float | timedelta) -> None:
+        await self._node.ask_async("test_advance", self._request(seconds), self._limit)
+
+    async def settle_async(self) -> None:
+        await self.advance_async(0)
+
+    async def crash_async(self) -> None:
+        await self._node.ask_async("test_crash", None, self._limit)
+
+    def dead_letters(self) -> list[DeadLetter]:
+        """Returns the stored messages that were given up, oldest first."""
+        letters, number = [], 0
+        while found := self._node.ask("test_dead_letter", number, self._limit):
+            number, fields = found
+            letters.append(decode_letter(fields))
+        return letters
+
+    def __enter__(self) -> Cluster:
+        self._start(None)
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        if failure is not None:
+            sys.stderr.write(self.broker.log())
+        self._cleanup.close()
+
+    async def __aenter__(self) -> Cluster:
+        loop = HandlerLoop(asyncio.get_running_loop())
+        starting = asyncio.ensure_future(asyncio.to_thread(self._start, loop))
+        try:
+            await asyncio.shield(starting)
+        except BaseException:
+            await asyncio.wait([starting])  # a cancellation does not stop its thread
+            await self.__aexit__(None)
+            loop.close()
+            raise
+        return self
+
+    async def __aexit__(self, failure: object, *_: object) -> None:
+        await asyncio.to_thread(self.__exit__, failure)
+
+    def _start(self, loop: HandlerLoop | None) -> None:
+        if self._running is not None:
+            raise RuntimeError("this Cluster is running already; enter it only once")
+        with contextlib.ExitStack() as cleanup:
+            broker = Broker(self._flags)
+            cleanup.callback(broker.kill)
+            worker = Worker(broker.address, self._classes, max_pause=_DAY_SECONDS)
+            worker._serving_on = loop
+            for kind in worker._classes.values():
+                kind.state.factory = self._factories.get(kind.cls)
+            cleanup.callback(_drop, worker.start(_START_SECONDS))
+            self._running = broker, connect(broker.address, timeout=_START_SECONDS)
+            cleanup.callback(setattr, self, "_running", None)
+            cleanup.callback(self.client.close, 1)
+            # Otherwise the first ask would spend its timeout waiting for the shards.
+            first = {"timeout_ms": max(self._timeout_ms, 10_000)}
+            self._node.ask("test_advance", first, _START_SECONDS + self._limit / 2)
+            self._cleanup = cleanup.pop_all()
+
+    def _parts(self) -> tuple[Broker, Client]:
+        if self._running is None:
+            raise RuntimeError("this Cluster is not running; use it in `with Cluster(...) as c:`")
+        return self._running
+
+    @property
+    def _node(self) -> Entity:
+        return self.client.entity("$node", "")
+
+    def _request(self, seconds: float | timedelta) -> dict[str, int]:
+        return {"ms": checks.milliseconds("seconds", seconds, behaviour.REMINDER_DAYS),
+                "timeout_ms": self._timeout_ms}
+
+
+def _drop(worker: Worker) -> None:
+    """A graceful stop would wait for stuck handlers, and report every state as lost."""
+    worker.link.abort()
+    worker.link.wait_over(_START_SECONDS)
+    worker.stop(0)

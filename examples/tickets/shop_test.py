@@ -1,0 +1,80 @@
+"""The shop's tests. Run them with `python3 -m pytest examples/tickets`."""
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import timedelta
+from decimal import Decimal
+from unittest.mock import Mock, patch
+
+import pytest
+from shardbus import Rejected
+from shardbus.testing import Cluster
+
+from . import payments
+from .cart import Cart
+from .order import Order, Status
+from .show import Show
+
+HOLD = timedelta(minutes=15)
+PRICE = Decimal("49.50")
+
+
+@contextmanager
+def shop(charge: Mock) -> Iterator[Cluster]:
+    """A show with one seat, which Ann has in her cart. `charge` replaces the payment service."""
+    with patch.object(payments, "charge", charge), Cluster([Cart, Order, Show]) as cluster:
+        starts = cluster.now + timedelta(days=30)
+        cluster.entity(Show, "carmen").call.open(starts, {"A1": PRICE}, HOLD.total_seconds())
+        cluster.entity(Cart, "ann").call.choose("carmen", ["A1"])
+        yield cluster
+
+
+def seat(cluster: Cluster) -> str:
+    return cluster.entity(Show, "carmen").call.map()[0].status
+
+
+def order(cluster: Cluster) -> Status:
+    return cluster.entity(Order, "ann").call.get().status
+
+
+def test_a_seat_is_held_for_15_minutes() -> None:
+    with shop(Mock()) as cluster:
+        assert seat(cluster) == "held"
+        cluster.advance(HOLD - timedelta(seconds=1))
+        with pytest.raises(Rejected, match="seat_taken"):
+            cluster.entity(Cart, "bob").call.choose("carmen", ["A1"])
+        cluster.advance(1)
+        assert seat(cluster) == "free"
+
+
+def test_a_failing_payment_is_repeated_and_then_frees_the_seat() -> None:
+    charge = Mock(side_effect=[payments.NoAnswer, payments.NoAnswer, payments.Declined])
+    with shop(charge) as cluster:
+        cluster.entity(Cart, "ann").call.checkout("card")
+        cluster.settle()
+        assert (order(cluster), seat(cluster), charge.call_count) == (Status.CHARGING, "held", 1)
+        cluster.advance(60)
+        assert (order(cluster), seat(cluster), charge.call_count) == (Status.DECLINED, "free", 3)
+
+
+def test_a_crash_in_mid_checkout_charges_once() -> None:
+    charging, crashed = threading.Event(), threading.Event()
+
+    def answer_after_the_crash(*_: object) -> int:
+        charging.set()
+        crashed.wait(60)
+        return 7
+
+    charge = Mock(side_effect=answer_after_the_crash)
+    with shop(charge) as cluster:
+        cluster.entity(Cart, "ann").call.checkout("card")
+        assert charging.wait(60)
+        cluster.crash()
+        crashed.set()
+        cluster.settle()
+        assert (order(cluster), seat(cluster)) == (Status.CONFIRMED, "sold")
+        first, second = charge.call_args_list
+        assert first == second  # the service sees one idempotency key
+        assert [row.id for row in cluster.client.query(Show, {"sold_out": True})] == ["carmen"]
+        assert cluster.dead_letters() == []
