@@ -3,7 +3,6 @@ package shardbus
 import (
 	"bytes"
 	"sync/atomic"
-	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"

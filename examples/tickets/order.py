@@ -15,11 +15,11 @@ from urllib.parse import quote
 
 import shardbus
 
-from . import payments, settings
+from . import payments
 from .values import cents
 
 # Without an answer the card may have been charged, so the order keeps asking, for hours.
-UNTIL_ANSWERED = shardbus.Redelivery(settings.PAYMENT_ATTEMPTS, backoff=0.2, max_backoff=10)
+UNTIL_ANSWERED = shardbus.Redelivery(max_attempts=2000, backoff=0.2, max_backoff=10)
 
 log = logging.getLogger(__name__)
 Hosted = TypeVar("Hosted", bound=type)

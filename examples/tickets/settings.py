@@ -7,4 +7,3 @@ PAYMENTS = os.environ.get("TICKETS_PAYMENTS", "127.0.0.1:8400")
 GATEWAY = os.environ.get("TICKETS_GATEWAY", "127.0.0.1:8080")  # where the webhook goes
 WEBHOOK_TOKEN = os.environ.get("TICKETS_WEBHOOK_TOKEN", "")
 PAYMENT_TIMEOUT = float(os.environ.get("TICKETS_PAYMENT_TIMEOUT", "2"))  # seconds
-PAYMENT_ATTEMPTS = int(os.environ.get("TICKETS_PAYMENT_ATTEMPTS", "2000"))

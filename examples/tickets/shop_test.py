@@ -26,7 +26,7 @@ def shop(charge: Mock) -> Iterator[Cluster]:
     with patch.object(payments, "charge", charge), Cluster([Cart, Order, Show]) as cluster:
         starts = cluster.now + timedelta(days=30)
         cluster.entity(Show, "carmen").call.open(starts, {"A1": PRICE}, HOLD.total_seconds())
-        cluster.entity(Cart, "ann").call.choose("carmen", ["A1"])
+        cluster.entity(Cart, "ann").ask("choose", {"show": "carmen", "seats": ["A1"]})
         yield cluster
 
 
@@ -43,7 +43,7 @@ def test_a_seat_is_held_for_15_minutes() -> None:
         assert seat(cluster) == "held"
         cluster.advance(HOLD - timedelta(seconds=1))
         with pytest.raises(Rejected, match="seat_taken"):
-            cluster.entity(Cart, "bob").call.choose("carmen", ["A1"])
+            cluster.entity(Cart, "bob").ask("choose", {"show": "carmen", "seats": ["A1"]})
         cluster.advance(1)
         assert seat(cluster) == "free"
 
@@ -51,7 +51,7 @@ def test_a_seat_is_held_for_15_minutes() -> None:
 def test_a_failing_payment_is_repeated_and_then_frees_the_seat() -> None:
     charge = Mock(side_effect=[payments.NoAnswer, payments.NoAnswer, payments.Declined])
     with shop(charge) as cluster:
-        cluster.entity(Cart, "ann").call.checkout("card")
+        cluster.entity(Cart, "ann").ask("checkout", "card")
         cluster.settle()
         assert (order(cluster), seat(cluster), charge.call_count) == (Status.CHARGING, "held", 1)
         cluster.advance(60)
@@ -68,7 +68,7 @@ def test_a_crash_in_mid_checkout_charges_once() -> None:
 
     charge = Mock(side_effect=answer_after_the_crash)
     with shop(charge) as cluster:
-        cluster.entity(Cart, "ann").call.checkout("card")
+        cluster.entity(Cart, "ann").ask("checkout", "card")
         assert charging.wait(60)
         cluster.crash()
         crashed.set()

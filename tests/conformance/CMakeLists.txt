@@ -22,6 +22,7 @@ shardbus_python_test(conformance typescript_package SCRIPT node_js_test.py types
 shardbus_python_test(conformance values SCRIPT values_test.py NEEDS conformance_runner COST 20)
 shardbus_python_test(conformance calls SCRIPT calls_test.py COST 20)
 shardbus_python_test(conformance reads SCRIPT reads_test.py COST 20)
+shardbus_python_test(conformance controls SCRIPT controls_test.py)
 shardbus_python_test(conformance keep SCRIPT keep_test.py)
 shardbus_python_test(conformance workers SCRIPT workers_test.py COST 20)
 shardbus_python_test(conformance codecs REST *_values_test.py COST 30)

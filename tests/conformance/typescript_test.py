@@ -1,12 +1,51 @@
-"""What is particular to the TypeScript package: typescript/package.test.ts."""
+"""What is particular to the TypeScript package: typescript/package.test.ts, and its test kit."""
 
-from daemons import environment
+import contextlib
+import pathlib
+import subprocess
+
+from daemons import BIN, environment
 from processes import Site
 from runners import language
 from toolchain import run
+from waiting import wait_until
 
 
 def test_package(tmp_path):
     tests = language("typescript").compiled() / "dist/conformance/package.test.js"
     with Site(tmp_path) as site:
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
+
+
+def test_the_test_kit():
+    tests = language("typescript").compiled() / "dist/conformance/testing.test.js"
+    run("node", tests, timeout=300, env=environment(SHARDBUS_BIN_DIR=str(BIN)))
+
+
+def test_the_broker_of_the_kit_ends_with_a_killed_test():
+    program = """
+        import { defineEntity } from "shardbus";
+        import { Cluster } from "shardbus/testing";
+        await Cluster.start([defineEntity("t", { handlers: { run() {} } })]);
+        console.log("started");
+    """
+    folder = language("typescript").compiled()
+    with subprocess.Popen(["node", "--input-type=module", "-e", program], stdout=subprocess.PIPE,
+                          cwd=folder, env=environment(SHARDBUS_BIN_DIR=str(BIN))) as test:
+        try:
+            assert test.stdout.readline() == b"started\n"
+            (broker,) = (pid for pid, parent in living().items() if parent == test.pid)
+        finally:
+            test.kill()
+    wait_until(lambda: broker not in living(), "the broker ends")
+
+
+def living():
+    """Returns the parent of each process that is no zombie."""
+    found = {}
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError, ValueError):  # it has just ended
+            state, parent, *_ = (path / "stat").read_text().rpartition(")")[2].split()
+            if state != "Z":
+                found[int(path.name)] = int(parent)
+    return found

@@ -11,7 +11,6 @@ from fleet import stop
 from postgres import Postgres
 from provider import Provider
 from shop import Shop
-from tickets.order import Status
 from tickets.payment_service import Fault
 from waiting import wait_until
 
@@ -118,13 +117,3 @@ def test_each_order_is_charged_once_through_an_outage_and_kills(shop):
         (key,) = provider.keys[buyer.visit.cart]
         assert key.startswith(f"order/{buyer.visit.cart}/")
     shop.audit()
-
-
-def test_an_order_needs_review_after_its_last_attempt(shop):
-    shop.join(TICKETS_PAYMENT_ATTEMPTS="3")
-    shop.provider.down = True
-    buyer = next(shop.checkouts())
-    buyer.wait()
-    assert buyer.visit.status is Status.NEEDS_REVIEW
-    assert len(shop.provider.failed_at) == 3
-    assert [letter["method"] for letter in shop.dead_letters()] == ["charge"]

@@ -181,6 +181,8 @@ func (c *command) run(result object) error {
 	case "run":
 		runUntilSignal(c.worker(), milliseconds(c.DeadlineMs))
 		return nil
+	case "crash_and_advance":
+		return crashAndAdvance(ctx, c.client())
 	case "flush":
 		return c.client().Flush(ctx)
 	case "ask":

@@ -99,6 +99,8 @@ func (s step) perform(ctx context.Context, e entity) (any, error) {
 			return []string{caller.Type, caller.ID}, nil
 		}
 		return nil, nil
+	case "now":
+		return shardbus.Now(ctx).UnixMilli(), nil
 	case "message_id":
 		return []string{shardbus.MessageID(ctx), shardbus.MessageID(ctx)}, nil
 	case "timer":

@@ -85,6 +85,13 @@ final class Runner {
     return result;
   }
 
+  // The example of lib/docs/testing.md.
+  private static void crashAndAdvance(Client client) {
+    EntityRef node = client.entity("$node", "");
+    node.ask("test_crash", null, Long.class).join();
+    node.ask("test_advance", Map.of("ms", 86_400_000), Long.class).join();
+  }
+
   private void run(JsonNode command, ObjectNode result) throws Exception {
     String client = command.path("client").asText();
     String worker = command.path("worker").asText();
@@ -97,6 +104,7 @@ final class Runner {
       case "stop" -> workers.get(worker).close(deadline(command));
       case "lost" -> result.putPOJO("lost", workers.get(worker).lostStates());
       case "run" -> runUntilSignal(workers.get(worker), command);
+      case "crash_and_advance" -> crashAndAdvance(clients.get(client));
       case "flush" -> clients.get(client).flush(timeout(command)).get();
       case "ask" -> result.put("value", packed(ask(command, result)));
       case "begin" -> groups.put(name, begin(command));

@@ -109,6 +109,7 @@ final class Scripted {
         case "get" -> total;
         case "return_rejection" -> new RejectedException(step.name(), step.details());
         case "caller" -> context.caller().map(from -> List.of(from.type(), from.id())).orElse(null);
+        case "now" -> context.now().toEpochMilli();
         case "message_id" -> List.of(context.messageId(), context.messageId());
         case "ask" -> ask(context, step);
         default -> {

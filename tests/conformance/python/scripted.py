@@ -72,6 +72,8 @@ class Scripted:
             raise shardbus.Refusal(shardbus.InvalidArgument("refused on purpose"))
         elif do == "caller":
             return ctx.caller and [ctx.caller.type, ctx.caller.id]
+        elif do == "now":
+            return round(ctx.now.timestamp() * 1000)
         elif do == "message_id":
             return [ctx.message_id, ctx.message_id]
         elif do in ("timer", "reminder"):

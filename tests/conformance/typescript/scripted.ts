@@ -58,6 +58,7 @@ function perform(self: Self, step: Step): unknown {
     case "return_rejection": return new Rejected(name, step.details);
     case "refuse": throw new Refusal("invalid_argument", "refused on purpose");
     case "caller": return self.caller && [self.caller.type, self.caller.id];
+    case "now": return self.now.getTime();
     case "message_id": return [self.messageId, self.messageId];
     case "timer": return self.setTimer(name, schedule);
     case "reminder": return self.setReminder(name, schedule);
