@@ -1,12 +1,10 @@
 # Programs as a user would write them: public headers and the shared library.
 
-if(TARGET shardbus_api)
-  foreach(example IN ITEMS counter chat_room host shop bank)
-    add_executable(example_${example} ${example}/${example}.cpp)
-    target_link_libraries(example_${example} PRIVATE shardbus::shardbus shardbus_flags)
-    shardbus_compile_quickly(example_${example})
-    # -Wpedantic minds the semicolon behind msgpack-cxx's macros, which users write.
-    set_source_files_properties(${example}/${example}.cpp PROPERTIES COMPILE_OPTIONS
-                                -Wno-pedantic)
-  endforeach()
-endif()
+foreach(example IN ITEMS counter chat_room host shop bank)
+  add_executable(example_${example} ${example}/${example}.cpp)
+  target_link_libraries(example_${example} PRIVATE shardbus::shardbus shardbus_flags)
+  shardbus_compile_quickly(example_${example})
+  # -Wpedantic minds the semicolon behind msgpack-cxx's macros, which users write.
+  set_source_files_properties(${example}/${example}.cpp PROPERTIES COMPILE_OPTIONS
+                              -Wno-pedantic)
+endforeach()

@@ -16,14 +16,16 @@ endforeach()
 shardbus_add_trainer()
 
 get_property(modules GLOBAL PROPERTY SHARDBUS_OBJECT_MODULES)
+# Operators' commands and the access file are rare work. They are linked last, because the linker
+# keeps the first copy of each template.
+foreach(unit IN ITEMS shardbus_admin shardbus_access_file)
+  target_compile_options(${unit} PRIVATE $<$<CONFIG:Release>:-O1>)
+  list(REMOVE_ITEM modules ${unit})
+  list(APPEND modules ${unit})
+endforeach()
 get_property(module_deps GLOBAL PROPERTY SHARDBUS_MODULE_DEPS)
 list(REMOVE_DUPLICATES module_deps)
-if(modules)
-  list(TRANSFORM modules REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARIABLE objects)
-else()
-  set(objects ${CMAKE_CURRENT_BINARY_DIR}/no_module_yet.cpp)
-  file(WRITE ${objects} "")
-endif()
+list(TRANSFORM modules REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARIABLE objects)
 
 # The two forms differ only in how they are linked: one list of objects, one set of properties.
 foreach(form IN ITEMS shared static)

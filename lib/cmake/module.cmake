@@ -29,49 +29,46 @@ function(shardbus_dependency target)
   endif()
 endfunction()
 
-# shardbus_module(<name> [HOT a.cpp ...] [SOURCES b.cpp ...] [STANDARD 23]
+# shardbus_module(<unit> [HOT a.cpp ...] [SOURCES b.cpp ...] [STANDARD 23]
 #                 [DEPS <targets named by shardbus_dependency> ...])
 #
-# Makes shardbus_<name>: an object library whose objects go into both forms of the library, or an
-# interface library if there are only headers. HOT: what every message passes, as
-# shardbus_<name>_hot; a release build optimises these more (profile.cmake). STANDARD: a later
-# one, where the compiler has it.
-function(shardbus_module name)
+# Adds SOURCES to the object library shardbus_<unit>, which goes into both forms of the library.
+# Related modules name the same unit, because the compiler spends most of its time on the headers
+# and templates that they share. HOT: what every message passes; these sources form the unit `hot`,
+# which a release build optimises more (profile.cmake). STANDARD: a later one, where the compiler
+# has it; such a module needs a unit of its own.
+function(shardbus_module unit)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "STANDARD" "HOT;SOURCES;DEPS")
   if(arg_UNPARSED_ARGUMENTS)
-    message(FATAL_ERROR "shardbus_module(${name}): write SOURCES before ${arg_UNPARSED_ARGUMENTS}")
+    message(FATAL_ERROR "shardbus_module(${unit}): write SOURCES before ${arg_UNPARSED_ARGUMENTS}")
   endif()
-  set(target shardbus_${name})
-  if(arg_SOURCES OR arg_HOT)
-    shardbus_objects(${target} SHARDBUS_OBJECT_MODULES ${arg_SOURCES})
-    if(arg_SOURCES AND NOT arg_STANDARD)
-      shardbus_precompile(${target} optimised)
-    endif()
-    if(arg_HOT)
-      shardbus_hot_objects(${target} ${arg_HOT})
-    endif()
-  else()
-    add_library(${target} INTERFACE)
-    target_link_libraries(${target} INTERFACE ${arg_DEPS})
+  if(arg_SOURCES)
+    shardbus_objects(shardbus_${unit} SHARDBUS_OBJECT_MODULES ${arg_SOURCES})
+  endif()
+  if(arg_HOT AND arg_STANDARD)
+    shardbus_hot_objects(shardbus_${unit} ${arg_HOT})
+  elseif(arg_HOT)
+    shardbus_hot_objects(shardbus ${arg_HOT})
   endif()
   set_property(GLOBAL APPEND PROPERTY SHARDBUS_MODULE_DEPS ${arg_DEPS})
 endfunction()
 
-# Makes an object library of a module, with what is common to all, and notes it in a list. Takes
-# DEPS and STANDARD from shardbus_module.
+# Adds sources to an object library, which the first call makes and notes in a list. Takes DEPS and
+# STANDARD from shardbus_module.
 function(shardbus_objects target list)
-  if(NOT ARGN)
-    return()
+  if(NOT TARGET ${target})
+    add_library(${target} OBJECT)
+    shardbus_unity(${target})
+    target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/include
+                               ${PROJECT_SOURCE_DIR}/lib)
+    target_compile_definitions(${target} PRIVATE SHARDBUS_BUILDING_LIBRARY)
+    target_link_libraries(${target} PRIVATE shardbus_flags)
+    set_property(GLOBAL APPEND PROPERTY ${list} ${target})
   endif()
-  add_library(${target} OBJECT ${ARGN})
-  shardbus_unity(${target})
-  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/include
-                             ${PROJECT_SOURCE_DIR}/lib)
-  target_compile_definitions(${target} PRIVATE SHARDBUS_BUILDING_LIBRARY)
-  target_link_libraries(${target} PUBLIC ${arg_DEPS} PRIVATE shardbus_flags)
+  target_sources(${target} PRIVATE ${ARGN})
+  target_link_libraries(${target} PUBLIC ${arg_DEPS})
   if(arg_STANDARD)
     set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_STANDARD}
                           CXX_STANDARD_REQUIRED OFF)
   endif()
-  set_property(GLOBAL APPEND PROPERTY ${list} ${target})
 endfunction()

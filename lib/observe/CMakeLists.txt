@@ -1,1 +1,1 @@
-shardbus_module(observe SOURCES event_journal.cpp log.cpp)
+shardbus_module(node SOURCES event_journal.cpp log.cpp)

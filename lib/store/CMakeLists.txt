@@ -7,7 +7,7 @@ foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
     target_compile_definitions(shardbus_store PRIVATE SHARDBUS_WITH_${library})
   endif()
 endforeach()
-shardbus_module(store_backup SOURCES backup/archive.cpp backup/archive_file.cpp backup/backup.cpp
+shardbus_module(store SOURCES backup/archive.cpp backup/archive_file.cpp backup/backup.cpp
                 backup/inventory.cpp backup/restore.cpp backup/snapshot.cpp)
 
 # shardbus_store_driver(<folder> <library target> SOURCES ... VERSION_1 ... VERSION_2 ...)
@@ -35,7 +35,7 @@ const char* shardbus::store::@folder@::schema_sql(std::uint32_t version) {
 }
 ]])
   list(TRANSFORM driver_SOURCES PREPEND ${folder}/)
-  shardbus_module(store_${folder} SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
+  shardbus_module(store SOURCES ${driver_SOURCES} ${generated} DEPS ${library})
 endfunction()
 
 if(SHARDBUS_SQLITE_TARGET)

@@ -1,4 +1,4 @@
-shardbus_module(transport SOURCES address_picker.cpp context.cpp
+shardbus_module(node SOURCES address_picker.cpp context.cpp
   dealers.cpp death_probe.cpp endpoint.cpp gossip_sockets.cpp inbox.cpp ip_address.cpp
   node_addresses.cpp placement.cpp poll_set.cpp probe.cpp reactor.cpp resolver.cpp router.cpp
   seeds.cpp socket.cpp unix_socket.cpp validate.cpp wakeup.cpp

@@ -1,6 +1,6 @@
 # Every example is built, and does what its first comment says.
 
-if(SHARDBUS_BUILD_EXAMPLES AND TARGET shardbus_api)
+if(SHARDBUS_BUILD_EXAMPLES)
   shardbus_python_test(examples all SCRIPT examples_test.py
                        NEEDS shardbusd shardbusctl example_counter example_chat_room example_host
                              example_shop example_bank)

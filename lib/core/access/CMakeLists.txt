@@ -1,1 +1,1 @@
-shardbus_module(core_access SOURCES policy.cpp)
+shardbus_module(data SOURCES policy.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(core_databases SOURCES balancer.cpp)
+shardbus_module(control SOURCES balancer.cpp)

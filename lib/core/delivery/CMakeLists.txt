@@ -1,1 +1,1 @@
-shardbus_module(core_delivery SOURCES route.cpp deadlines.cpp pressed_targets.cpp)
+shardbus_module(data SOURCES route.cpp deadlines.cpp pressed_targets.cpp)

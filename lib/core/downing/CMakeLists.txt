@@ -1,2 +1,2 @@
-shardbus_module(core_downing SOURCES arbiter.cpp downing.cpp picture.cpp policy.cpp
+shardbus_module(control SOURCES arbiter.cpp downing.cpp picture.cpp policy.cpp
   split_healer.cpp)

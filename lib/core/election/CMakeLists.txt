@@ -1,1 +1,1 @@
-shardbus_module(core_election SOURCES election.cpp)
+shardbus_module(control SOURCES election.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(core_entity SOURCES entity_state.cpp)
+shardbus_module(data SOURCES entity_state.cpp)

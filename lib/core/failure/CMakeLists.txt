@@ -1,1 +1,1 @@
-shardbus_module(core_failure SOURCES failure.cpp)
+shardbus_module(control SOURCES failure.cpp)

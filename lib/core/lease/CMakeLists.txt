@@ -1,1 +1,1 @@
-shardbus_module(core_lease SOURCES lease.cpp)
+shardbus_module(control SOURCES lease.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(core_membership SOURCES membership.cpp)
+shardbus_module(control SOURCES membership.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(core_region HOT region.cpp SOURCES region_stream.cpp)
+shardbus_module(data HOT region.cpp SOURCES region_stream.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(core_shard SOURCES operation_window.cpp timer_table.cpp)
+shardbus_module(data SOURCES operation_window.cpp timer_table.cpp)

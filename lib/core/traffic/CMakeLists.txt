@@ -1,1 +1,1 @@
-shardbus_module(core_traffic SOURCES ask_timer.cpp key_sketch.cpp recent_latency.cpp remedy.cpp)
+shardbus_module(data SOURCES ask_timer.cpp key_sketch.cpp recent_latency.cpp remedy.cpp)

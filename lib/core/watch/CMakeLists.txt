@@ -1,1 +1,1 @@
-shardbus_module(core_watch SOURCES feed.cpp)
+shardbus_module(data SOURCES feed.cpp)

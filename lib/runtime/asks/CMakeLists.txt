@@ -1,1 +1,1 @@
-shardbus_module(runtime_asks HOT ask_table.cpp)
+shardbus_module(data HOT ask_table.cpp)

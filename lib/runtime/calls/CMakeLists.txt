@@ -1,2 +1,2 @@
-shardbus_module(runtime_calls SOURCES attempts.cpp
+shardbus_module(data SOURCES attempts.cpp
   calls.cpp memory_history.cpp)

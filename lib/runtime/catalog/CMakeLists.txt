@@ -1,1 +1,1 @@
-shardbus_module(runtime_catalog SOURCES catalog.cpp)
+shardbus_module(data SOURCES catalog.cpp)

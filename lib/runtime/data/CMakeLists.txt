@@ -1,3 +1,3 @@
-shardbus_module(runtime_data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_door.cpp
+shardbus_module(data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_door.cpp
   SOURCES cluster_commands.cpp data_inspector.cpp
   front_access.cpp partition_commands.cpp storage.cpp withdrawals.cpp)

@@ -1,1 +1,1 @@
-shardbus_module(runtime_driver SOURCES downing_lease.cpp driver.cpp shutdown.cpp stored_maps.cpp)
+shardbus_module(control SOURCES downing_lease.cpp driver.cpp shutdown.cpp stored_maps.cpp)

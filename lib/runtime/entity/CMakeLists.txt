@@ -1,4 +1,4 @@
-shardbus_module(runtime_entity
+shardbus_module(data
   HOT admission.cpp entity_runtime.cpp entity_table.cpp entity_messenger.cpp scheduler.cpp
   SOURCES slow_drain.cpp
   failure_log.cpp

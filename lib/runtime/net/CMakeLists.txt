@@ -1,1 +1,1 @@
-shardbus_module(runtime_net HOT links.cpp lost_tells.cpp sessions.cpp)
+shardbus_module(data HOT links.cpp lost_tells.cpp sessions.cpp)

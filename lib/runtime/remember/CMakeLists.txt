@@ -1,1 +1,1 @@
-shardbus_module(runtime_remember SOURCES remember_runtime.cpp remembered_ids.cpp restarts.cpp)
+shardbus_module(data SOURCES remember_runtime.cpp remembered_ids.cpp restarts.cpp)

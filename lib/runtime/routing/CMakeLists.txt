@@ -1,4 +1,4 @@
-shardbus_module(runtime_routing
+shardbus_module(data
   HOT regions.cpp router.cpp
   SOURCES arrivals.cpp ask_trails.cpp audit_trail.cpp departures.cpp foreign_routes.cpp
   held_queues.cpp partition_owner.cpp partition_routes.cpp

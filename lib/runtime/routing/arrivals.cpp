@@ -10,7 +10,7 @@ using wire::StateStatus;
 
 // Acknowledgements repeat, because one may be lost with its link.
 constexpr Duration kAckInterval = milliseconds(100);
-constexpr std::size_t kAckBytes = std::size_t{32} << 10;
+constexpr std::size_t kArrivalAckBytes = std::size_t{32} << 10;
 
 }  // namespace
 
@@ -32,7 +32,7 @@ void Arrivals::on_part(NodeKey from, Type& type, const wire::StatePart& part) {
   ++arrival.parts;
   arrival.unacknowledged += part.bytes.size() + wire::kStatePartOverhead;
   if (part.last) load(type, id, arrival);
-  if (arrival.unacknowledged >= kAckBytes || arrival.status == StateStatus::failed)
+  if (arrival.unacknowledged >= kArrivalAckBytes || arrival.status == StateStatus::failed)
     acknowledge(key, arrival);
 }
 
