@@ -37,6 +37,7 @@ observe python3-venv        python:ensurepip
 observe ca-certificates     optional
 observe openssl             program:openssl
 gateway curl                program:curl
+manual  curl                program:curl
 gateway openssl             program:openssl
 console chromium            program:chromium
 console chromium-driver     program:chromedriver
@@ -86,6 +87,8 @@ tidy    ca-certificates     optional
 full    clang               program:clang++
 full    golang-go           program:go
 full    pgbouncer           program:pgbouncer
+full    doxygen             program:doxygen
+full    curl                program:curl
 full    debootstrap         program:debootstrap
 full    systemd-container   program:systemd-nspawn
 full    iproute2            program:ip

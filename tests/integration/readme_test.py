@@ -14,6 +14,7 @@ import sys
 
 import pytest
 from daemons import BIN, SLOWER, SOURCE, Daemon, environment, free_port
+from reader import Reader
 
 README = (SOURCE / "README.md").read_text(encoding="utf-8")
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.S | re.M)
@@ -40,7 +41,21 @@ def run(command, folder):
     return output
 
 
-def check_commands(text, _folder):
+def check_first_application(text, folder):
+    """Packages this build instead of compiling another."""
+    package, install, dev, call = (line.partition("#")[0] for line in text.splitlines())
+    (folder / "wallet.py").write_text(BLOCK.search(README)[2])
+    with Reader(folder, environment()) as reader:
+        reader.type(f"'{SOURCE}'/{package} --build '{BIN.parent}' --out build/packages")
+        reader.type(install)
+        reader.start_dev(dev)
+        reader.type(call, "5")
+
+
+def check_commands(text, folder):
+    if text.startswith("bin/package"):
+        check_first_application(text, folder)
+        return
     for line in text.splitlines():
         command = " ".join(shlex.split(line, comments=True))
         assert command in NON_RECURSIVE, f"unknown command: {line}"
@@ -116,7 +131,7 @@ def check(language, text, folder):
     CHECKS[language](text, folder)
 
 
-# The `sh` block runs bin/quickstart, which quickstart_test.py does in the default run.
+# The `sh` blocks are slow, and quickstart_test.py runs bin/quickstart in the default run.
 @pytest.mark.parametrize("block", [
     pytest.param(block, id=block[1], marks=[pytest.mark.full] if block[1] == "sh" else [])
     for block in BLOCK.finditer(README)])

@@ -1,4 +1,4 @@
-"""Runs the console blocks of the ticket shop's README in a shell, on ports of the test's own."""
+"""Runs the console block of the ticket shop's README in a shell, on ports of the test's own."""
 
 import contextlib
 import os
@@ -8,13 +8,11 @@ import signal
 import subprocess
 import sys
 
-import pytest
 from daemons import BIN, PATIENCE, SLOWER, SOURCE, environment
 from ports import free_address, free_port
-from postgres import Postgres
 
 README = (SOURCE / "examples/tickets/README.md").read_text()
-ON_SQLITE, ON_POSTGRESQL = re.findall(r"```console\n(.*?)```", README, re.S)
+(ON_SQLITE,) = re.findall(r"```console\n(.*?)```", README, re.S)
 
 
 def check_transcript(transcript, folder, **variables):
@@ -39,11 +37,3 @@ def test_the_commands_for_sqlite(tmp_path):
     check_transcript(ON_SQLITE.replace("127.0.0.1:8080", gateway), tmp_path,
                      SHARDBUS_LISTEN=address, SHARDBUS_NODE=address, TICKETS_GATEWAY=gateway,
                      WEB=f"{SOURCE}/examples/tickets/web")
-
-
-@pytest.mark.full
-def test_the_commands_for_postgresql(tmp_path):
-    ports = {port: str(free_port()) for port in ("7400", "7410", "7420")}
-    transcript = re.sub(r"\b74\d0\b", lambda port: ports[port[0]], ON_POSTGRESQL)
-    with Postgres() as database:
-        check_transcript(transcript, tmp_path, DATABASE=database.url)

@@ -53,6 +53,31 @@ def test_only_the_repository_is_cited(document):
     assert outside_citations(document.read_text()) == []
 
 
+def linked_from(name):
+    page = ROOT / name
+    return {(page.parent / link.partition("#")[0]).resolve()
+            for link in LINK.findall(page.read_text())}
+
+
+def test_the_index_lists_every_page_for_users():
+    index = "lib/docs/README.md"
+    pages = {page.resolve() for page in DOCUMENTS
+             if name_of(page).startswith(("bin/", "bindings/", "examples/", "lib/docs/"))}
+    assert pages - linked_from(index) == {(ROOT / index).resolve()}
+
+
+def test_the_index_of_examples_lists_each():
+    listed = {path if path.is_dir() else path.parent for path in linked_from("examples/README.md")}
+    folders = {path.parent.resolve() for path in project_files()
+               if path.parent.parent == ROOT / "examples"}
+    assert folders and folders <= listed
+
+
+def test_the_header_guide_names_headers_that_exist():
+    named = set(re.findall(r"\w+\.hpp", (ROOT / "lib/docs/cpp-reference.md").read_text()))
+    assert named and named <= {path.name for path in (ROOT / "include/shardbus").iterdir()}
+
+
 def test_broken_links_are_found(tmp_path):
     page = tmp_path / "a.md"
     page.write_text("# 1.2 A `b`\n# C\n# C\n```\n# code\n[x](fenced)\n```\n`[x](inline)`\n"

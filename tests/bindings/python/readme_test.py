@@ -41,8 +41,9 @@ def test_host():
 
 
 def test_rejections():
-    names = {}
-    exec(BLOCKS[5], names)
+    names = {"shardbus": shardbus}
+    page = (SOURCE / "lib/docs/calls.md").read_text()
+    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
     show = names["Show"](None)
     show.buy("A1")
     with pytest.raises(shardbus.Rejected, match="seat_taken"):
