@@ -26,6 +26,7 @@ constexpr const char* kGivenEmpty = "\x01";
 // CLI11 takes them from the end.
 std::vector<std::string> reversed(std::vector<std::string> arguments) {
   for (std::string& word : arguments) {
+    if (word == "--testing") word += "=true";  // a mode, like --check-config
     const bool empty_value = word.starts_with("--") && word.find('=') == word.size() - 1;
     if (word.empty() || empty_value) word += kGivenEmpty;
   }

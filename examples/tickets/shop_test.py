@@ -39,13 +39,19 @@ def order(cluster: Cluster) -> Status:
 
 
 def test_a_seat_is_held_for_15_minutes() -> None:
-    with shop(Mock()) as cluster:
-        assert seat(cluster) == "held"
+    with shop(Mock(return_value=7)) as cluster:
+        bob, wish = cluster.entity(Cart, "bob"), {"show": "carmen", "seats": ["A1"]}
         cluster.advance(HOLD - timedelta(seconds=1))
+        assert seat(cluster) == "held"
         with pytest.raises(Rejected, match="seat_taken"):
-            cluster.entity(Cart, "bob").ask("choose", {"show": "carmen", "seats": ["A1"]})
+            bob.ask("choose", wish)
         cluster.advance(1)
         assert seat(cluster) == "free"
+        bob.ask("choose", wish)
+        bob.ask("checkout", "card")
+        cluster.settle()
+        sales = cluster.entity(Show, "carmen").call.view()
+        assert sales and (sales.sold, sales.revenue) == (1, PRICE)
 
 
 def test_a_failing_payment_is_repeated_and_then_frees_the_seat() -> None:

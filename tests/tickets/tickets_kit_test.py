@@ -1,6 +1,6 @@
 """The example's own tests, and proof that they find a wrong `load`."""
 
-import dataclasses
+from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
@@ -16,7 +16,8 @@ def test_the_example_passes(name):
     getattr(shop_test, name)()
 
 
-def test_a_load_that_drops_a_field_fails_the_first(monkeypatch):
+@pytest.mark.parametrize("dropped", [None, *vars(ShowState())])
+def test_a_load_that_drops_a_field_fails_the_first(monkeypatch, dropped):
     class HandwrittenShow(Show):
         def __init__(self, ctx):
             self.ctx, self.state = ctx, ShowState()
@@ -25,13 +26,11 @@ def test_a_load_that_drops_a_field_fails_the_first(monkeypatch):
             return self.state
 
         def load(self, saved: ShowState):
-            self.state = dataclasses.replace(saved, **dropped)
+            self.state = ShowState(**{key: one for key, one in vars(saved).items()
+                                      if key != dropped})
 
     monkeypatch.setattr(shop_test, "Show", HandwrittenShow)
-    dropped = {}
-    shop_test.test_a_seat_is_held_for_15_minutes()
-    dropped["holds"] = {}
-    with pytest.raises(AssertionError, match="'free' == 'held'"):
+    with pytest.raises((AssertionError, shardbus.Rejected)) if dropped else nullcontext():
         shop_test.test_a_seat_is_held_for_15_minutes()
 
 

@@ -3,6 +3,7 @@
 import asyncio
 import os
 import pathlib
+import queue
 import re
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from shardbus.testing import Cluster
 
 ROOT = pathlib.Path(__file__).parents[3]
 SEEN = []  # (what, when), by all entities
+BLOCKED = queue.Queue()
 HOUR = timedelta(hours=1)
 
 
@@ -44,13 +46,18 @@ class Plain:
     async def hang(self):
         await self.ctx.sleep(HOUR)
 
+    def block(self):
+        BLOCKED.put(gate := threading.Event())
+        gate.wait(300)
+
     def use(self):
         self.uses += 1
         return self.uses
 
     @shardbus.on_deactivate
     def stopped(self, reason):
-        self.note(reason)
+        if reason != "failed":
+            self.note(reason)
 
 
 @dataclass
@@ -90,7 +97,7 @@ class Stored(Plain):
         self.port.send("late")
 
 
-@shardbus.host("eager", shards=1, persistence="events", remember=True)
+@shardbus.host("eager", shards=1, persistence="events", snapshot_every=0, remember=True)
 class Eager(Plain):
     total = 0
 
@@ -192,6 +199,17 @@ def test_a_crash_keeps_only_what_is_stored(kit):
     assert all(isinstance(ask.exception(60), shardbus.UnknownOutcome) for ask in asks)
     kit.advance(600)
     assert seen(start) == [("reminder", 600)] and plain.call.use() == 1
+
+
+def test_crashed_handlers_do_not_use_up_the_threads(kit):
+    gates = []
+    for _ in range(6):
+        kit.entity(Stored, "blocked").tell("block")
+        gates.append(BLOCKED.get(timeout=60))
+        kit.crash()
+    assert kit.entity(Stored, "blocked").call.use() == 1
+    for gate in gates:
+        gate.set()
 
 
 def test_views_and_watches_follow_a_patched_state_through_a_crash(kit):

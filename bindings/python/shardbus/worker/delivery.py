@@ -88,8 +88,10 @@ class Delivery(abc.ABC):
         for turn in slot.running:
             if turn.signal is not None:
                 turn.signal.set()
-            if turn.reason is not None and isinstance(thread := turn.runner, int):
-                self._executor.pool.cover_for(thread)  # the hook may never end
+            # A hook may never end, and neither may a handler that a test has crashed.
+            given_up = turn.reason is not None or self._protocol.test_time is not None
+            if given_up and isinstance(thread := turn.runner, int):
+                self._executor.pool.cover_for(thread)
         self._interrupt(slot)
 
     def _interrupt(self, slot: Slot) -> None:

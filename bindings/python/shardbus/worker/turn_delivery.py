@@ -91,8 +91,9 @@ class TurnDelivery(Delivery):
         if not slot.dormant:  # otherwise it ended gracefully, so its kept ports still work
             self._discard(slot)
         if slot.running:
-            LOG.warning("the node discarded %s and its state while it was busy; finish handlers "
-                        "within the node's handoff_timeout", slot.activation)
+            if self._protocol.test_time is None:  # a test does that on purpose
+                LOG.warning("the node discarded %s and its state while it was busy; finish "
+                            "handlers within the node's handoff_timeout", slot.activation)
             self.busy.pop(slot, None)  # it may never end, and nothing that it does counts
             self._protocol.idle()
 
