@@ -10,6 +10,28 @@ function(shardbus_tool_library target)
   target_link_libraries(${target} PUBLIC shardbus_flags CLI11::CLI11 nlohmann_json::nlohmann_json)
 endfunction()
 
+# First, because it takes longest to compile and Ninja follows this order.
+add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
+               ctl/partitions.cpp ctl/shard_argument.cpp ctl/store/query.cpp ctl/store/reindex.cpp
+               ctl/store/stored_ids.cpp ctl/watch.cpp
+               ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
+               ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
+               ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
+               ctl/ask_members.cpp ctl/latency.cpp
+               ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
+               ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp
+               ctl/bench/figures.cpp ctl/bench/floor.cpp ctl/bench/frozen_clients.cpp
+               ctl/bench/gossip.cpp ctl/bench/handoff.cpp ctl/bench/latency.cpp
+               ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
+               ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
+               ctl/bench/durable/audit.cpp ctl/bench/durable/command.cpp
+               ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/redeliver.cpp
+               ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp
+               ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp
+               ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp
+               ctl/databases/commands.cpp ctl/databases/report.cpp ctl/databases/plan.cpp)
+target_link_libraries(shardbusctl PRIVATE shardbus_load shardbus_render)
+
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
 shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
                       common/process.cpp common/secrets.cpp common/tcp_traffic.cpp common/words.cpp)
@@ -43,28 +65,6 @@ add_executable(shardbusd shardbusd.cpp daemon/accept.cpp daemon/observability.cp
 target_link_libraries(shardbusd PRIVATE shardbus_builtin_types shardbus_config)
 target_link_options(shardbusd PRIVATE -Wl,--export-dynamic-symbol=accept4)
 
-add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
-               ctl/partitions.cpp ctl/shard_argument.cpp ctl/store/query.cpp ctl/store/reindex.cpp
-               ctl/store/stored_ids.cpp ctl/watch.cpp
-               ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
-               ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
-               ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp
-               ctl/ask_members.cpp ctl/latency.cpp
-               ctl/bench/bench.cpp ctl/bench/clients.cpp ctl/bench/cluster_processes.cpp
-               ctl/bench/daemons.cpp ctl/bench/driver.cpp ctl/bench/failover.cpp
-               ctl/bench/figures.cpp ctl/bench/floor.cpp ctl/bench/frozen_clients.cpp
-               ctl/bench/gossip.cpp ctl/bench/handoff.cpp ctl/bench/latency.cpp
-               ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
-               ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
-               ctl/bench/durable/audit.cpp ctl/bench/durable/command.cpp
-               ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/redeliver.cpp
-               ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp
-               ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp)
-target_link_libraries(shardbusctl PRIVATE shardbus_load shardbus_render)
-
-# Hot keys: `spread`, `keys` and `bench hotkey`.
-target_sources(shardbusctl PRIVATE ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp)
-
 # The baselines of `bench durable` use the databases' own libraries.
 foreach(driver IN ITEMS postgresql sqlite)
   string(TOUPPER ${driver} name)
@@ -97,7 +97,3 @@ endforeach()
 
 set_target_properties(shardbusd shardbusctl PROPERTIES INSTALL_RPATH "${program_rpath}")
 install(TARGETS shardbusd shardbusctl)
-
-# Several databases: `store databases`, `store add`, `store remove` and `store move`.
-target_sources(shardbusctl PRIVATE ctl/databases/commands.cpp ctl/databases/report.cpp
-               ctl/databases/plan.cpp)

@@ -63,7 +63,8 @@ function(shardbus_compile_as_test target)
   shardbus_unity(${target})
   # Without optimisation GCC misreads msgpack::zone's own operator new.
   shardbus_precompile(${target} test OPTIONS ${level} -Wno-mismatched-new-delete
-                      HEADERS <future> <gmock/gmock.h> <gtest/gtest.h> <random> LIBS GTest::gmock)
+                      HEADERS <future> <gmock/gmock.h> <gtest/gtest.h> <random>
+                              <shardbus/shardbus.hpp> LIBS GTest::gmock)
 endfunction()
 
 function(shardbus_test_settings target)

@@ -37,6 +37,7 @@ function(shardbus_precompile target set)
     file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cxx CONTENT "")
     add_library(${owner} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cxx)
     target_link_libraries(${owner} PRIVATE shardbus_flags ${arg_LIBS})
+    target_include_directories(${owner} PRIVATE ${PROJECT_SOURCE_DIR}/include)
     target_compile_options(${owner} PRIVATE ${arg_OPTIONS})
     target_precompile_headers(${owner} PRIVATE <algorithm> <chrono> <condition_variable> <deque>
                               <filesystem> <functional> <map> <memory> <msgpack.hpp> <mutex>
