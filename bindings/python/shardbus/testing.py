@@ -37,7 +37,7 @@ class Cluster:
     pass in fakes. A declared `state` is set after that function, unless it has set one.
     With `recover`, a durable entity is rebuilt from its stored bytes between any two messages.
     `timeout` is the real time for all that is due at one instant; a whole `advance` may take 30
-    times as long. `flags` are added to those of shardbusd.
+    times as long. `flags` are for shardbusd, and win over the kit's own.
     """
 
     def __init__(self, classes: Iterable[type], *,
@@ -56,7 +56,9 @@ class Cluster:
             raise InvalidArgument(f"timeout={timeout!r}: use at least 0.001 seconds")
         self._limit = min(_TIMEOUTS_PER_ADVANCE * self._timeout_ms / 1000, _DAY_SECONDS)
         roles = {role for _, mark in hosted for role in mark.placement.role.split(",") if role}
-        self._flags = [*_FLAGS, *(f"--roles={role}" for role in sorted(roles)), *flags]
+        given = {flag.partition("=")[0] for flag in flags}
+        defaults = [flag for flag in _FLAGS if flag.partition("=")[0] not in given]
+        self._flags = [*defaults, *(f"--roles={role}" for role in sorted(roles)), *flags]
         if not checks.flag("recover", recover):
             self._flags.append("--testing-recover=false")
         self._running: tuple[Broker, Client] | None = None

@@ -21,7 +21,7 @@ export interface ClusterOptions {
   recover?: boolean;
   /** Real time for all that is due at one instant (default 10000). An advance gets 30 of these. */
   timeoutMs?: number;
-  /** Further flags of shardbusd. */
+  /** Flags of shardbusd, which win over the kit's own. */
   flags?: readonly string[];
   /** Gets what handlers throw. Default: the console. */
   warn?: Warn;
@@ -34,7 +34,9 @@ export class Cluster implements AsyncDisposable {
     const timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? TIMEOUT_MS);
     const roles = new Set([types].flat().flatMap( // the worker refuses anything else
       (type) => type instanceof EntityType ? type.definition.roles ?? [] : []));
-    const broker = await startBroker([...FLAGS, `--testing-recover=${recover}`,
+    const given = new Set(flags.map((flag) => flag.split("=")[0]));
+    const defaults = FLAGS.filter((flag) => !given.has(flag.split("=")[0]));
+    const broker = await startBroker([...defaults, `--testing-recover=${recover}`,
       ...[...roles].map((role) => `--roles=${role}`), ...flags]);
     let report: Warn | undefined = escaping(options.warn);
     const warn: Warn = (...warning) => report?.(...warning);

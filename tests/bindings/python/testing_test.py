@@ -38,7 +38,7 @@ class Plain:
 
     def flood(self, count):
         for _ in range(count):
-            self.ctx.entity("bare", "").tell("count")
+            self.ctx.entity("counter", "").tell("add", 1)  # which the broker runs itself
 
     def loop(self):
         self.ctx.entity(self.ctx.type, self.ctx.id).tell("loop")
@@ -125,7 +125,8 @@ class Bare:
 
 @pytest.fixture(scope="module")
 def shared():
-    with Cluster([Plain, Stored, Eager, Bare], timeout=60, flags=["--client-credit=16"]) as cluster:
+    flags = ["--client-credit=16", "--builtin-types=true"]
+    with Cluster([Plain, Stored, Eager, Bare], timeout=60, flags=flags) as cluster:
         yield cluster
 
 
@@ -183,9 +184,13 @@ def test_a_cancelled_redelivery_holds_up_nothing(kit):
 
 
 def test_it_waits_for_tells_that_a_worker_has_no_credit_for(kit):
-    kit.entity(Plain, "p").tell("flood", 300)
+    kit.entity(Plain, "p").tell("flood", 1000)
     kit.settle()
-    assert kit.entity(Bare, "").call.count() == 301
+    assert kit.entity("counter", "").ask("get") == 1000
+
+
+def test_a_class_needs_no_constructor(kit):
+    assert kit.entity(Bare, "").call.count() == 1
 
 
 def test_a_crash_keeps_only_what_is_stored(kit):

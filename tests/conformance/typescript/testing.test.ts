@@ -30,7 +30,8 @@ await test("the example of the guide", async () => {
 
 await test("failures are visible, and a stuck handler holds up nothing", async () => {
   const thrown: unknown[] = [];
-  await using cluster = await Cluster.start([auction], { warn: (_, cause) => thrown.push(cause) });
+  await using cluster = await Cluster.start([auction],
+    { warn: (_, cause) => thrown.push(cause), flags: ["--log-level=info"] });
   const vase = cluster.entity(auction, "vase");
   await vase.tell("send", "auction");
   await cluster.settle();
