@@ -277,6 +277,16 @@ def test_a_start_that_cannot_work_names_the_remedy(start, app):
     assert first.ask("counter", "add", 1) == 1
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("marker, statement", [("__init__.py", "import rates"),
+                                               ("other.py", "from . import rates")])
+def test_a_file_in_a_package_finds_its_neighbours(start, app, marker, statement):
+    app.write_text(APP.replace("import rates", statement))
+    app.with_name(marker).touch()
+    package = app.parent.rename(app.parent.with_name("shop"))
+    assert start(package / "app.py").try_suggestion() == 1
+
+
 def test_a_busy_default_port_is_replaced():
     with socket.create_server(("127.0.0.1", 0)) as busy:
         assert choose_port("--port", None, busy.getsockname()[1]) == 0

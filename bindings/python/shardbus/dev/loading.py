@@ -6,6 +6,7 @@ import importlib
 import importlib.util
 import logging
 import os
+import re
 import sys
 from collections.abc import Callable, Sequence
 from importlib.machinery import SourceFileLoader
@@ -43,10 +44,13 @@ def follow_imports(report: Callable[[str], None]) -> None:
 def import_file(file: Path) -> ModuleType:
     """A file in a package gets its full name, so that its relative imports work."""
     root, packages = file.parent, list[str]()
-    while (root / "__init__.py").is_file() and root.name.isidentifier():
+    # A package needs no __init__.py, and then only the imports show its depth.
+    depth = max(map(len, re.findall(rb"(?m)^from (\.+)", file.read_bytes())), default=0)
+    while ((root / "__init__.py").is_file() or len(packages) < depth) and root.name.isidentifier():
         root, packages = root.parent, [root.name, *packages]
     sys.path.insert(0, str(root))
     if packages:
+        sys.path.append(str(file.parent))  # it may have been written to run as a script
         own = [] if file.stem == "__init__" else [file.stem]
         return importlib.import_module(".".join(packages + own))
     name = "_shardbus_application" if file.stem in sys.modules else file.stem
