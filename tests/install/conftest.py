@@ -1,4 +1,5 @@
 import pathlib
+import shutil
 import sys
 
 import pytest
@@ -20,3 +21,15 @@ def fixture_unpacked(packages, tmp_path_factory):
     for package in packages.values():
         debs.run("dpkg-deb", "--extract", package, root)
     return root
+
+
+@pytest.fixture(scope="module", name="url")
+def fixture_url(tmp_path_factory):
+    """A git repository with the working tree, so that uncommitted changes are tested too."""
+    folder = tmp_path_factory.mktemp("git") / "shardbus"
+    shutil.copytree(debs.SOURCE, folder, ignore=shutil.ignore_patterns(".git", "build"))
+    debs.run("git", "init", "-b", "main", cwd=folder)
+    debs.run("git", "add", ".", cwd=folder)
+    debs.run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid",
+             "-c", "commit.gpgsign=false", "commit", "-m", "Snapshot", cwd=folder)
+    return folder.as_uri()

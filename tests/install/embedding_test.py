@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -13,18 +12,6 @@ def run(*command, **options):
     done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
-
-
-@pytest.fixture(scope="module", name="url")
-def fixture_url(tmp_path_factory):
-    """A git repository with the working tree, so that uncommitted changes are tested too."""
-    folder = tmp_path_factory.mktemp("git") / "shardbus"
-    shutil.copytree(SOURCE, folder, ignore=shutil.ignore_patterns(".git", "build"))
-    run("git", "init", "-b", "main", cwd=folder)
-    run("git", "add", ".", cwd=folder)
-    run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid",
-        "-c", "commit.gpgsign=false", "commit", "-m", "Snapshot", cwd=folder)
-    return folder.as_uri()
 
 
 def project(folder, method, url):
@@ -79,6 +66,9 @@ def test_the_database_libraries_are_optional(choice, url, tmp_path):
         assert done.returncode != 0
         assert "libpq-dev" in done.stderr
         return
+    for component in ("the SQLite store", "the PostgreSQL store", "fast checksums"):
+        reason = "wanted " if choice == "AUTO" else "SHARDBUS_WITH_"
+        assert f"building without {component}: {reason}" in done.stdout
     commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
     assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_(?!TOML)", commands)
 

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 
 import pytest
@@ -44,3 +45,16 @@ def test_quickstart_installs_nothing_for_tests(tmp_path):
     assert "libzmq3-dev" in done.stdout
     for word in ("clang", "gtest", "gmock", "benchmark", "rapidcheck", "pytest", "valgrind"):
         assert word not in done.stdout
+
+
+@pytest.mark.full
+def test_quickstart_names_what_configure_leaves_out(url, tmp_path):
+    subprocess.run(["git", "clone", "-q", url, tmp_path / "clone"], check=True)
+    (tmp_path / "libmicrohttpd.pc").write_text("Name: old\nDescription: old\nVersion: 0.9.70\n")
+    only_configure = (f'[ "$1" != --build ] && PKG_CONFIG_PATH="{tmp_path}" '
+                      f'"{shutil.which("cmake")}" "$@" -D SHARDBUS_WITH_ZLIB=OFF')
+    shown = run([tmp_path / "clone/bin/quickstart"], tmp_path,
+                fakes={"cmake": only_configure}).stderr
+    assert "building without libshardbus-http (gateway, console" in shown
+    assert "wanted libmicrohttpd 0.9.75 or later, found 0.9.70" in shown
+    assert "building without fast checksums: SHARDBUS_WITH_ZLIB is OFF" in shown
