@@ -85,6 +85,10 @@ tidy    python3-venv        python:ensurepip
 tidy    ca-certificates     optional
 full    clang               program:clang++
 full    golang-go           program:go
+full    nodejs              command:node
+full    npm                 command:npm
+full    openjdk-17-jdk-headless command:javac
+full    maven               command:mvn
 full    pgbouncer           program:pgbouncer
 full    debootstrap         program:debootstrap
 full    systemd-container   program:systemd-nspawn

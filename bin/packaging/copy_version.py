@@ -22,7 +22,7 @@ BEFORE_VERSION = {
     "bindings/java/src/main/java/io/shardbus/ProcessInfo.java": 'VERSION = "',
     "bindings/typescript/src/process.ts": 'VERSION = "',
     "bindings/python/shardbus/version.py": '__version__ = "',
-    "bindings/typescript/README.md": "PATH/TO/shardbus-",
+    "bindings/typescript/README.md": "typescript/shardbus-",
     "bindings/typescript/package.json": '"version": "',
 }
 

@@ -113,4 +113,19 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- A copy of this folder lacks the wire vectors, which all languages share. -->
+      <id>outside-the-repository</id>
+      <activation>
+        <file>
+          <missing>${basedir}/../../include/shardbus/version.hpp</missing>
+        </file>
+      </activation>
+      <properties>
+        <surefire.excludes>**/WireTest.java,**/*$*</surefire.excludes>
+      </properties>
+    </profile>
+  </profiles>
 </project>

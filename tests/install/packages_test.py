@@ -131,4 +131,4 @@ def test_shell_scripts_pass_shellcheck():
     scripts = [path for path in PACKAGING.rglob("*")
                if path.is_file() and path.suffix != ".py" and path.read_bytes().startswith(b"#!")]
     assert len(scripts) >= 5
-    run("shellcheck", *scripts)
+    run("shellcheck", PACKAGING.with_name("package"), *scripts)

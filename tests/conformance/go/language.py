@@ -48,7 +48,7 @@ def run_example(folder, address):
     example = readme_blocks(readme, "go")[0]
     assert (PACKAGE / "example/main.go").read_text().endswith(example)
     (folder / "main.go").write_text(example)
-    commands = readme_blocks(readme, "sh")[0].replace("127.0.0.1:7400", address)
-    environment = {**os.environ, "SHARDBUS": str(ROOT)}
-    assert run("sh", "-ec", commands, cwd=folder, env=environment) == "5 true\n"
+    (folder.parent / "shardbus").symlink_to(ROOT)  # in place of the first command, which clones
+    commands = "".join(readme_blocks(readme, "sh")).partition("\n")[2]
+    assert run("sh", "-ec", commands.replace("127.0.0.1:7400", address), cwd=folder) == "5 true\n"
     assert run("go", "run", ".", address, cwd=folder) == "10 true\n"

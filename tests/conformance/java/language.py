@@ -64,7 +64,7 @@ def run_example(folder, address):
     (project / "src/main/java").mkdir(parents=True)
     shutil.copy(example, project / "src/main/java")
     (project / "pom.xml").write_text(readme_blocks(readme, "xml")[0])
-    prepare, start = map(shlex.split, readme_blocks(readme, "sh")[0].splitlines())
+    prepare, start = map(shlex.split, readme_blocks(readme, "sh")[1].splitlines())
     maven(project, project / "target", *prepare[1:])
     outputs = [run(*start[:-1], address, cwd=project) for _ in range(2)]
     assert outputs == ["Balance[total=5]\n", "Balance[total=10]\n"]
