@@ -38,7 +38,7 @@ def follow_imports(report: Callable[[str], None]) -> None:
         report(os.path.abspath(self.path))
         return self.source_to_code(self.get_data(self.path), self.path)
 
-    SourceFileLoader.get_code = get_code  # type: ignore[method-assign]
+    SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
 
 
 def import_file(file: Path) -> ModuleType:
