@@ -156,6 +156,7 @@ def test_state_survives_reloads_mistakes_and_a_kill(start, app):
     save(app, APP.replace("shards=4", "shards=3"))
     dev.expect("Reloaded")
     assert dev.ask("counter", "add", 1) == 17
+    assert "on all nodes" not in dev.log.read_text()
     dev.end(signal.SIGKILL)
     dev = start(app)
     dev.expect("Serving")

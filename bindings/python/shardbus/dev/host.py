@@ -78,6 +78,8 @@ def main() -> None:
     # Unlike basicConfig, this leaves the application's own logging settings in effect.
     assert logging.lastResort is not None
     logging.lastResort.setFormatter(logging.Formatter("%(levelname)s %(message)s"))
+    # The parent reports a refusal, and resolves it if it can.
+    loading.LOG.addFilter(lambda record: not str(record.msg).startswith("rejected by "))
     with contextlib.suppress(EOFError, ConnectionError):
         Host(Connection(int(sys.argv[1]))).serve()
 

@@ -66,7 +66,8 @@ class Server:
         except Refused as refusal:
             if not self._has_served:
                 raise
-            warn(f"Restarting the broker, which keeps only durable state: {refusal}")
+            cause = str(refusal).partition("; ")[0]  # its remedy is for a real cluster
+            warn(f"Restarting the broker, which keeps only durable state: {cause}")
             self._attach_to_new_broker(release, old)
         self._serving = release
         if old:
