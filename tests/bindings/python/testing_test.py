@@ -38,7 +38,7 @@ class Plain:
 
     def flood(self, count):
         for _ in range(count):
-            self.ctx.entity("counter", "").tell("add", 1)  # which the broker runs itself
+            self.ctx.entity("counter", "").tell("add", {"amount": 1})  # runs in the broker
 
     def loop(self):
         self.ctx.entity(self.ctx.type, self.ctx.id).tell("loop")
