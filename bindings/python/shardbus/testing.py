@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import overload
 
@@ -14,7 +15,6 @@ from .broker import Broker
 from .client.client import Client, Entity, EntityId, Hosted, TypedEntity, connect
 from .error_table import InvalidArgument
 from .stored_messages import DeadLetter, decode_letter
-from .worker.context import Context
 from .worker.event_loop import HandlerLoop
 from .worker.worker import Worker
 
@@ -33,24 +33,27 @@ class Cluster:
 
     With `async with`, the `async def` handlers run on the caller's event loop.
 
-    `factories` maps a class to a function that makes its objects from a Context, so that a test can
-    pass in fakes. A declared `state` is set after that function, unless it has set one.
+    `arguments` maps a class to keyword arguments for its constructor, such as fakes.
     With `recover`, a durable entity is rebuilt from its stored bytes between any two messages.
     `timeout` is the real time for all that is due at one instant; a whole `advance` may take 30
     times as long. `flags` are for shardbusd, and win over the kit's own.
     """
 
     def __init__(self, classes: Iterable[type], *,
-                 factories: Mapping[type, Callable[[Context], object]] | None = None,
+                 arguments: Mapping[type, Mapping[str, object]] | None = None,
                  recover: bool = True, timeout: float | timedelta = 10.0,
                  flags: Sequence[str] = ()) -> None:
         hosted = checks.hosted(classes).values()
         self._classes = [cls for cls, _ in hosted]
-        self._factories = dict(factories or {})
-        for cls, factory in self._factories.items():
-            if cls not in self._classes or not callable(factory):
-                raise InvalidArgument(f"factories has {cls!r}: {factory!r}; map one of the "
-                                      "cluster's classes to a function that takes a Context")
+        self._arguments = dict(arguments or {})
+        for cls, named in self._arguments.items():
+            if cls not in self._classes:
+                raise InvalidArgument(f"arguments has {cls!r}; use one of the cluster's classes")
+            try:
+                inspect.signature(cls).bind(None, **named)
+            except TypeError as error:
+                raise InvalidArgument(f"cannot call {cls.__name__}(ctx, **{named!r}): {error}; "
+                                      "name parameters that follow the context") from None
         self._timeout_ms = checks.milliseconds("timeout", timeout, days=1)
         if not self._timeout_ms:
             raise InvalidArgument(f"timeout={timeout!r}: use at least 0.001 seconds")
@@ -157,7 +160,7 @@ class Cluster:
             worker = Worker(broker.address, self._classes, max_pause=_DAY_SECONDS)
             worker._serving_on = loop
             for kind in worker._classes.values():
-                kind.state.factory = self._factories.get(kind.cls)
+                kind.state.arguments = self._arguments.get(kind.cls, {})
             cleanup.callback(_drop, worker.start(_START_SECONDS))
             self._running = broker, connect(broker.address, timeout=_START_SECONDS)
             cleanup.callback(setattr, self, "_running", None)

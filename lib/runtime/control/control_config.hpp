@@ -30,6 +30,7 @@ struct ControlConfig {
   Duration stable_after{};  // 0: by size, see downing
   downing::Rules downing;
   std::string downing_store;      // identifies the database of lease-majority
+  bool testing = false;           // no other node may join
   std::uint32_t min_members = 1;  // up, before any shard is given out for the first time
   Duration handoff_timeout = std::chrono::seconds(7);
   Duration move_cooldown = std::chrono::seconds(10);

@@ -33,6 +33,11 @@ JoinRefused JoinCheck::check(const JoinRequest& request) const {
                                               "', node '" + request.node.name + "' of '" +
                                               request.cluster + "'");
   }
+  if (context_.config.testing) {
+    return refuse(Errc::config_mismatch,
+                  "node '" + context_.config.self.name +
+                      "' was started for testing and runs alone; choose other seeds");
+  }
   if (connections_.gone(request.node.key)) {
     return refuse(Errc::stale_incarnation, "incarnation " +
                                                std::to_string(request.node.incarnation) +

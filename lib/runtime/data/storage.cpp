@@ -52,6 +52,10 @@ bool Storage::closed() const {
   return (!durable_ || durable_->closed()) && (!remember_ || remember_->closed());
 }
 
+bool Storage::is_restarting() const {
+  return remember_ && remember_->is_restarting();
+}
+
 void Storage::abandon(std::string_view why) {
   if (durable_) durable_->abandon(why);
   if (remember_) remember_->abandon();

@@ -36,6 +36,8 @@ class Storage {
   [[nodiscard]] bool closed() const;
   void abandon(std::string_view why);
 
+  // Whether remembered entities are waiting to be started.
+  [[nodiscard]] bool is_restarting() const;
   // Only on a node with a store for durable entities.
   [[nodiscard]] DurableRuntime& durable() { return *durable_; }
   [[nodiscard]] std::optional<milliseconds> oldest_outbox_message() const;

@@ -94,13 +94,6 @@ bool TestControls::step() {
 
 void TestControls::crash() {
   EntityRuntime& entities = parts_.entities;
-  std::vector<std::pair<EntityShard*, std::string>> remembered;
-  for (EntityShard* const shard : entities.table.shards()) {
-    for (const Cell::Owner& cell : shard->cells) {
-      if (shard->kind.remember != nullptr && cell->phase() != core::Phase::inactive)
-        remembered.emplace_back(shard, cell->id());
-    }
-  }
   // First, so that no outbox counts what follows as a failed attempt.
   parts_.storage->durable().leases().drop_all(kCrashedByTest);
   for (EntityShard* const shard : entities.table.shards()) crash_shard(entities, *shard);
@@ -110,8 +103,7 @@ void TestControls::crash() {
     work.state.drop_saved();
     entities.turns.refuse_queued(work, Turns::Which::all, Errc::unknown_outcome, kCrashedByTest);
   }
-  // Their usual restart takes real time, which the next advance would not wait for.
-  for (const auto& [shard, id] : remembered) entities.keep_alive(*shard, id);
+  parts_.held.drop_tells_for_unknown_types();
 }
 
 // The clock moves only while nothing runs, and only to the next time at which something is due.

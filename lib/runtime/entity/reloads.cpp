@@ -12,6 +12,7 @@ bool has_been_answered(const std::weak_ptr<Call>& weak) {
 }  // namespace
 
 void Reloads::on_ran(Turn& turn, Changes& changes) {
+  if (exempt_.contains(turn.cell)) return;
   if (turn.kind == Turn::Kind::invoke) {
     std::vector<std::weak_ptr<Call>>& calls = used_[turn.cell];
     std::erase_if(calls, has_been_answered);
@@ -22,7 +23,10 @@ void Reloads::on_ran(Turn& turn, Changes& changes) {
   // The activation hook has run only to complete the object. If it told its own entity each time,
   // that would never end. But a changed state may record that something was sent.
   turn.durable->timers.clear();
-  if (changes.alters_entity()) return;
+  if (changes.alters_entity()) {
+    exempt_.insert(turn.cell);
+    return;
+  }
   changes.tells.clear();
   changes.reminders.clear();
 }

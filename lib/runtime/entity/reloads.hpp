@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <vector>
 
 #include "runtime/entity/entity_table.hpp"
@@ -15,7 +16,10 @@ class Reloads {
  public:
   // For a durable turn that has run, before it is committed.
   void on_ran(Turn& turn, Changes& changes);
-  void forget(const Cell& cell) { used_.erase(&cell); }
+  void forget(const Cell& cell) {
+    used_.erase(&cell);
+    exempt_.erase(&cell);
+  }
   [[nodiscard]] bool is_due(const Work& work, const Letter* next) const {
     return !used_.empty() && next != nullptr && may_replace(work, *next);
   }
@@ -25,6 +29,8 @@ class Reloads {
 
   // The objects that have handled a message, with the calls that they may not have answered yet.
   std::map<const Cell*, std::vector<std::weak_ptr<Call>>> used_;
+  // The activations whose hook changed the state when it was repeated, and so must not run again.
+  std::set<const Cell*> exempt_;
 };
 
 }  // namespace shardbus::runtime

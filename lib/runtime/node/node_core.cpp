@@ -176,6 +176,7 @@ Status NodeCore::open() {
 
   ControlOptions control;
   control.control.cluster = options_.cluster;
+  control.control.testing = options_.testing.enabled;
   control.control.self = info_;
   control.control.seed = std::random_device{}();
   control.control.digest_interval = options_.gossip_interval;

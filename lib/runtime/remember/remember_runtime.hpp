@@ -32,6 +32,7 @@ class RememberRuntime final : public RememberPort {
   // Calls `done` when the changes so far are stored, or an attempt has failed.
   void flush(UniqueFunction<void(Status)> done);
   [[nodiscard]] std::size_t unwritten() const { return ids_.unwritten() + writing_; }
+  [[nodiscard]] bool is_restarting() const { return restarts_.next_deadline() != kNever; }
   // The node has left, and restarts nothing more.
   void close() { closing_ = true; }
   [[nodiscard]] bool closed() const { return unwritten() == 0 || !write_failure_.empty(); }

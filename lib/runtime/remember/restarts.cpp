@@ -4,7 +4,8 @@ namespace shardbus::runtime {
 
 void Restarts::add(RememberedIds::Shard& shard, std::string_view id, RememberedIds::Entry& entry) {
   if (!entry.wanted || std::exchange(entry.restarting, true)) return;
-  const Duration backoff = milliseconds(entry.attempts == 0 ? 0 : 100 << entry.attempts);
+  const int unit = context_.config.test == nullptr ? 100 : 1;  // a test waits for it in real time
+  const Duration backoff = milliseconds(entry.attempts == 0 ? 0 : unit << entry.attempts);
   queue_.emplace(context_.now + backoff, Item{&shard, shard.stay, std::string(id)});
 }
 

@@ -182,6 +182,15 @@ void HeldQueues::drop_held_tells(Errc code) {
   end(over);
 }
 
+void HeldQueues::drop_tells_for_unknown_types() {
+  for (auto& [type, queue] : unknown_) {
+    for (HeldMessage& held : queue) {
+      if (held.slot == 0) held.until = context_.now;
+    }
+  }
+  expire_held();
+}
+
 bool HeldQueues::was_hosted(const std::string& type) {
   const std::shared_ptr<Store>& store = context_.config.store.custom;
   return shards_.find_type(type) != nullptr ||

@@ -31,6 +31,7 @@ class HeldQueues {
   void redistribute(Type& type, const std::vector<ShardId>& changed);
   void expire_held();
   void drop_held_tells(Errc code);
+  void drop_tells_for_unknown_types();
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
   [[nodiscard]] std::size_t tells() const;  // to known types

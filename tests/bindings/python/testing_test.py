@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 
 import pytest
 import shardbus
-from shardbus.broker import Broker, BrokerError
+from shardbus.broker import Broker, BrokerError, find_program
 from shardbus.testing import Cluster
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -347,3 +347,71 @@ def test_the_other_snippets_of_the_guide_are_part_of_tests(language, source):
     guide = (ROOT / "lib/docs/testing.md").read_text()
     (block,) = re.findall(rf"```{language}\n(.*?)```", guide, re.S)
     assert " ".join(block.split()) in " ".join((ROOT / "tests" / source).read_text().split())
+
+
+def test_advance_waits_for_the_restart_of_a_remembered_entity():
+    @shardbus.host("ticker", shards=1, remember=True, on_failure="restart")
+    class Ticker(Plain):
+        @shardbus.on_activate
+        def started(self):
+            self.ctx.set_periodic_timer("t", 10, "note", "tick")
+
+        def fail(self):
+            raise OSError
+
+    with Cluster([Ticker], timeout=60) as cluster:
+        for _ in range(4):
+            SEEN.clear()
+            cluster.entity(Ticker, "t").tell("fail")
+            cluster.advance(30)
+            assert [what for what, _ in SEEN] == ["tick"] * 3
+
+
+def test_a_hook_that_always_changes_the_state_does_not_put_its_reminder_off():
+    @shardbus.host("restless", shards=1, persistence="state")
+    class Restless(Stored):
+        @shardbus.on_activate
+        def started(self):
+            self.add()
+            self.ctx.set_reminder("r", 60, "note", "due")
+
+    SEEN.clear()
+    with Cluster([Restless], timeout=60) as cluster:
+        for _ in range(4):
+            cluster.entity(Restless, "r").call.use()
+            cluster.advance(40)
+    assert "due" in dict(SEEN)
+
+
+def test_a_constructor_with_arguments_sees_its_own_state():
+    @shardbus.host("seeded", shards=1, persistence="state")
+    class Seeded(Stored):
+        def __init__(self, ctx, key=0):
+            self.state.items[key] = ctx.id
+            ctx.now = "an attribute of a program for 0.2.0"
+
+        def keys(self):
+            return list(self.state.items)
+
+    with Cluster([Seeded], arguments={Seeded: {"key": 7}}, timeout=60) as cluster:
+        assert cluster.entity(Seeded, "s").call.keys() == [7]
+    with pytest.raises(shardbus.InvalidArgument, match="kye"):
+        Cluster([Seeded], arguments={Seeded: {"kye": 7}})
+
+
+def test_a_crash_loses_a_tell_that_waits_for_its_type(kit):
+    kit.entity(Plain, "p").call.relay(["nobody"])
+    with pytest.raises(shardbus.NoSuchType):
+        kit.settle()
+    kit.crash()
+    kit.settle()
+
+
+def test_no_node_joins_a_testing_node(kit):
+    environment = {name: value for name, value in os.environ.items() if "SHARDBUS_" not in name}
+    command = [find_program("shardbusd"), "--listen=tcp://127.0.0.1:0", "--store=memory",
+               f"--seeds={kit.broker.address}"]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60,
+                          check=False)
+    assert done.returncode != 0
+    assert "was started for testing" in done.stderr

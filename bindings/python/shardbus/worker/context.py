@@ -114,7 +114,13 @@ class Context:
     @property
     def now(self) -> datetime:
         """The time in UTC: the wall clock, or in a test the clock that `advance` moves."""
-        return self._worker._protocol.test_time or datetime.now(timezone.utc)
+        time: datetime = vars(self).get(
+            "now", self._worker._protocol.test_time or datetime.now(timezone.utc))
+        return time
+
+    @now.setter
+    def now(self, value: Any) -> None:
+        vars(self)["now"] = value  # a program for 0.2.0 may keep its own attribute of this name
 
     @property
     def traceparent(self) -> str | None:

@@ -8,7 +8,7 @@ import inspect
 import logging
 import types
 import typing
-from collections.abc import Callable
+from collections.abc import Mapping
 from typing import Any
 
 from ..error_table import InvalidArgument
@@ -41,17 +41,14 @@ class SavedState:
     def __init__(self, cls: type, scope: hints.Names, options: Durability) -> None:
         self._cls, self._scope, self._options = cls, scope, options
         self.strict = options.strict_state
-        self.factory: Callable[[Any], Any] | None = None  # a test's, in place of the class
+        self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
         custom = inspect.isfunction(cls.__new__) or inspect.isfunction(type(cls).__call__)
         self._takes_context = custom or _takes_context(cls)
         self._codec: SavedStateCodec | None = None
         self._empty: set[Place] | None = None  # in a new entity
 
     def construct(self, context: object) -> Any:
-        if self.factory is not None:
-            entity = self.factory(context)
-        else:
-            entity = self._cls(context) if self._takes_context else self._cls()
+        entity = self._cls(*[context] * self._takes_context, **self.arguments)
         if self._empty is None:
             self._empty = empty_places(entity) if hasattr(self._cls, "load") else set()
         return entity
@@ -94,7 +91,7 @@ class DeclaredState:
     def __init__(self, cls: Any, declared: Declaration, strict: bool) -> None:
         self._cls, self._declared = cls, declared
         self.strict = strict
-        self.factory: Callable[[Any], Any] | None = None  # a test's, in place of the class
+        self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
         self._takes_context = _takes_context(cls)
         self._default = _class_default(cls)
         self._is_provided = False  # an entity has kept the state that it was given
@@ -102,24 +99,14 @@ class DeclaredState:
 
     def construct(self, context: object) -> Any:
         cls, initial = self._cls, self._initial()
-        entity = self._make(context, initial)
+        entity = cls.__new__(cls) if cls.__new__ is object.__new__ else cls.__new__(cls, context)
+        if initial is not _UNSET:
+            entity.state = initial
+        entity.__init__(*[context] * self._takes_context, **self.arguments)
         if self.strict and not hasattr(entity, "state"):
             raise TypeError(f"a new {cls.__name__} has no state; give each of its fields a "
                             "default, or set self.state in __init__")
         self._is_provided |= getattr(entity, "state", None) is initial
-        return entity
-
-    def _make(self, context: object, initial: object) -> Any:
-        if self.factory is not None:
-            entity = self.factory(context)
-            if initial is not _UNSET and getattr(entity, "state", _UNSET) is self._default:
-                entity.state = initial
-            return entity
-        cls = self._cls
-        entity = cls.__new__(cls) if cls.__new__ is object.__new__ else cls.__new__(cls, context)
-        if initial is not _UNSET:
-            entity.state = initial
-        entity.__init__(*[context] * self._takes_context)
         return entity
 
     def _initial(self) -> Any:
