@@ -15,13 +15,12 @@ set_target_properties(shardbus-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_B
 target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CLI11
                       nlohmann_json::nlohmann_json)
 
-# Left to --full: all but the first block of seeds, the policies (sampled below), minimising, the
-# two broken rules that take dozens of seeds to show, the longer loads, and most failovers.
-string(JOIN : long_cases Blocks/Seeds.Hold/1 Blocks/Seeds.Hold/2 Blocks/Seeds.Hold/3
-       Blocks/Seeds.Hold/4 Blocks/Seeds.Hold/5 Blocks/Seeds.Hold/6 Blocks/Seeds.Hold/7
-       Blocks/Seeds.Hold/8 Blocks/Seeds.Hold/9 Beside/Policies.* Minimise.* */answer_unchecked
-       */timer_lost LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
-       Seeds/Failover.* PilotTest.*Advice* PilotTest.*Pinned*)
+# Left to --full: the blocks of seeds and the policies (each mode is sampled below), minimising, the
+# broken rules that take dozens of seeds to show, the longer loads, and most failovers.
+string(JOIN : long_cases Blocks/Seeds.* DurableSeeds.Hold* DurableWorkers.HoldThroughADeployment
+       Beside/Policies.* Minimise.* Replay.The* */answer_unchecked */command_forged */timer_lost
+       LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
+       Seeds/Failover.* PilotTest.*Advice* PilotTest.*Pinned* PilotTest.*SixNodes*)
 shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 140
               ARGS --gtest_filter=-${long_cases})
 shardbus_command_test(sim cases_full COMMAND sim_cases --gtest_filter=${long_cases} FULL BUSY)
@@ -35,9 +34,16 @@ foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lea
   string(REPLACE - _ name ${policy})
   shardbus_seeds(${name} --downing ${policy} --seeds 6)
 endforeach()
+shardbus_seeds(plain --seeds 10)
+shardbus_seeds(durable --durable --seeds 10)
+foreach(mode IN ITEMS rollbacks versions watches)
+  shardbus_seeds(${mode} --${mode} --seeds 4)
+endforeach()
 shardbus_seeds(autopilot --autopilot --splits --watches --seeds 4)
-shardbus_seeds(splits --splits --seeds 20)
-shardbus_seeds(durable_splits --splits --durable --seeds 30)
+shardbus_seeds(splits --splits --seeds 8)
+shardbus_seeds(more_splits --splits --seed 9 --seeds 12 FULL)
+shardbus_seeds(durable_splits --splits --durable --seeds 10)
+shardbus_seeds(more_durable_splits --splits --durable --seed 11 --seeds 20 FULL)
 # In this seed a node is admitted by both sides of a split brain, and brings the newer map along.
 shardbus_seeds(splits_two_sides --splits --seed 1130 --seeds 1)
 # In this one a node learns an owner from the other side, under a higher term than its own side's.
