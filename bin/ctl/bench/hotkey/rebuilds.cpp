@@ -8,7 +8,7 @@ namespace {
 
 using shardbus::milliseconds;
 
-constexpr milliseconds kPatience{30'000};
+constexpr milliseconds kRebuildTimeout{30'000};
 
 struct RebuildCount {};
 
@@ -44,7 +44,7 @@ RebuildingNode::RebuildingNode() : node_(start_rebuilding_node()) {
                         shardbus::on<std::uint32_t>("get").reentrant(),
                         shardbus::on<RebuildCount>("rebuilds"))
       .check();
-  node_.wait_ready(kPatience).check();
+  node_.wait_ready(kRebuildTimeout).check();
 }
 
 Stampede RebuildingNode::stampede(const std::vector<shardbus::Client>& clients, SingleFlight mode,
@@ -61,12 +61,13 @@ Stampede RebuildingNode::stampede(const std::vector<shardbus::Client>& clients, 
   result.reads = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(rate * rebuild_ms / 1000));
   result.load = run_open_load({result.reads, rate, 32'768}, [&](std::uint64_t n, AskEnded ended) {
     pages[n % pages.size()].ask<bool>(
-        "get", rebuild_ms, kPatience,
+        "get", rebuild_ms, kRebuildTimeout,
         [ended = std::move(ended)](const shardbus::Result<bool>& got) {
           ended(got ? (*got ? "" : "the value was not built") : got.error().message());
         });
   });
-  result.rebuilds = node_.entity("page", id).ask<std::uint64_t>("rebuilds", {}, kPatience).value();
+  result.rebuilds =
+      node_.entity("page", id).ask<std::uint64_t>("rebuilds", {}, kRebuildTimeout).value();
   return result;
 }
 
