@@ -168,8 +168,8 @@ void Context::emit_bytes(std::string event) const {
 }
 
 std::uint64_t Context::revision() const {
-  const runtime::DurableTurn& turn = turn_of(*this, "revision()");
-  return turn.before.revision + environment_of(*this).result.changes.events.size();
+  const std::uint64_t stored = turn_of(*this, "revision()").before.revision;
+  return stored + environment_of(*this).result.changes.events.size();
 }
 
 void Context::erase() const {
