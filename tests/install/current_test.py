@@ -50,6 +50,8 @@ def test_everything_builds_and_the_quickstart_passes(configured):
         built = subprocess.run(["ninja", "-C", BUILD, "-k0", "-j", jobs], env=ENVIRONMENT,
                                stdout=output, stderr=output, check=False)
     assert built.returncode == 0, (log, re.findall(r"^.*error.*: .*", log.read_text(), re.M)[:20])
+    # Each release of msgpack-cxx has other adaptors, which must not change our values.
+    run("ctest", "--test-dir", BUILD, "--output-on-failure", "-R", r"^unit\.base$", env=ENVIRONMENT)
     for store in ([], ["--postgres"]):
         assert "all was right" in run(SOURCE / "bin/quickstart", "--no-setup", "--bin",
                                       BUILD / "bin", *store, env=environment(LD_LIBRARY_PATH=""))

@@ -243,6 +243,30 @@ struct convert<T, void> {
   }
 };
 
+// These releases bring their own adaptors for time points, which would win over those above. They
+// read no text and no unit longer than a second.
+#if MSGPACK_VERSION_MAJOR >= 5
+template <class Duration>
+struct as<std::chrono::sys_time<Duration>> {};
+
+template <class Duration>
+struct pack<std::chrono::sys_time<Duration>> {
+  auto& operator()(auto& to, std::chrono::sys_time<Duration> time) const {
+    return to.pack(shardbus::detail::PlainForm<decltype(time)>::write(time));
+  }
+};
+
+template <class Duration>
+struct convert<std::chrono::sys_time<Duration>> {
+  using OfValueModel = void;
+  using Time = std::chrono::sys_time<Duration>;
+  const msgpack::object& operator()(const msgpack::object& from, Time& time) const {
+    time = shardbus::detail::PlainForm<Time>::read(from);
+    return from;
+  }
+};
+#endif
+
 }  // namespace msgpack::v1::adaptor
 
 namespace msgpack::v2::adaptor {

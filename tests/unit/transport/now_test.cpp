@@ -1,6 +1,7 @@
 #include "transport/now.hpp"
 
 #include <gtest/gtest.h>
+#include <linux/sched.h>
 #include <sched.h>
 #include <sys/wait.h>
 #include <unistd.h>
