@@ -30,7 +30,7 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp
                ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp
                ctl/databases/commands.cpp ctl/databases/report.cpp ctl/databases/plan.cpp)
-target_link_libraries(shardbusctl PRIVATE shardbus_load shardbus_render)
+target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
 shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
@@ -39,11 +39,11 @@ shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
                       ctl/bench/paced_sender.cpp ctl/bench/sender.cpp ctl/bench/durable/load.cpp
-                      demo/ledger.cpp demo/readings.cpp demo/workload.cpp
-                      ctl/bench/cluster_in_process.cpp ctl/bench/handoff_cluster.cpp
-                      ctl/bench/io_load.cpp ctl/bench/hotkey/open_load.cpp
-                      ctl/bench/hotkey/rebuilds.cpp ctl/keys/key_column.cpp ctl/keys/key_lines.cpp
-                      ctl/keys/key_sample.cpp)
+                      demo/ledger.cpp demo/readings.cpp demo/workload.cpp)
+shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
+                      ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp
+                      ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp
+                      ctl/keys/key_column.cpp ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
                       ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp
                       ctl/problems.cpp ctl/workers/report.cpp)
@@ -91,7 +91,7 @@ foreach(program IN ITEMS shardbusd shardbusctl shardbus-quickstart-driver)
 endforeach()
 shardbus_compile_quickly(shardbus_config shardbus_render shardbusd shardbusctl
                          shardbus-quickstart-driver)
-foreach(library IN ITEMS tools builtin_types load)
+foreach(library IN ITEMS tools builtin_types load bench_nodes)
   shardbus_precompile(shardbus_${library} optimised)
 endforeach()
 
