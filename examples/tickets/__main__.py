@@ -86,7 +86,8 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
 def main() -> int:
     options = parse_arguments()
     try:
-        with shardbus.connect(settings.NODES, timeout=30) as bus:
+        with shardbus.connect(settings.NODES, timeout=30, client_key=settings.CLIENT_KEY,
+                              server_key=settings.SERVER_KEY) as bus:
             return run(BoxOffice(bus), options)
     except shardbus.Rejected as rejected:
         print(f"{rejected.reason}: {rejected.details}", file=sys.stderr)

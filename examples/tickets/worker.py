@@ -20,4 +20,5 @@ if __name__ == "__main__":
     options = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     classes = [Cart, RELEASES[options.release], Show]
-    shardbus.Worker(options.addresses, classes).run(timeout=60, stop_timeout=30)
+    shardbus.Worker(options.addresses, classes, client_key=settings.CLIENT_KEY,
+                    server_key=settings.SERVER_KEY).run(timeout=60, stop_timeout=30)
