@@ -40,12 +40,12 @@ bool is_service_link(std::string_view name, std::string_view value) {
   return name.substr(0, last).ends_with("_PORT") && is_number(name.substr(last + 1));
 }
 
-// Set by others for good reasons: shardbusctl's own variables, and those of Kubernetes.
+// Set by others for good reasons: the variables of shardbusctl, the packages and Kubernetes.
 bool belongs_to_others(std::string_view name, std::string_view value) {
   return name == "SHARDBUS_NODE" || name == "SHARDBUS_CLIENT_KEY" ||
-         name == "SHARDBUS_SERVER_KEY" || name == "SHARDBUS_PORT" ||
-         name.starts_with("SHARDBUS_PORT_") || name.starts_with("SHARDBUS_SERVICE_") ||
-         is_service_link(name, value);
+         name == "SHARDBUS_SERVER_KEY" || name == "SHARDBUS_BIN_DIR" || name == "SHARDBUS_URL" ||
+         name == "SHARDBUS_PORT" || name.starts_with("SHARDBUS_PORT_") ||
+         name.starts_with("SHARDBUS_SERVICE_") || is_service_link(name, value);
 }
 
 std::string unknown_variable(const std::string& name) {

@@ -13,7 +13,8 @@ from datetime import datetime, timedelta
 
 import pytest
 import shardbus
-from shardbus.broker import Broker, BrokerError, find_program
+from daemons import Daemon, environment, run_daemon
+from shardbus.broker import Broker, BrokerError
 from shardbus.testing import Cluster
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -408,10 +409,10 @@ def test_a_crash_loses_a_tell_that_waits_for_its_type(kit):
 
 
 def test_no_node_joins_a_testing_node(kit):
-    environment = {name: value for name, value in os.environ.items() if "SHARDBUS_" not in name}
-    command = [find_program("shardbusd"), "--listen=tcp://127.0.0.1:0", "--store=memory",
-               f"--seeds={kit.broker.address}"]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60,
-                          check=False)
-    assert done.returncode != 0
-    assert "was started for testing" in done.stderr
+    with Daemon(f"--seeds={kit.broker.address}") as other:
+        other.wait_for_log("was started for testing")
+
+
+def test_the_broker_accepts_the_variables_of_the_installation_steps():
+    done = run_daemon("--check-config", env=environment(SHARDBUS_URL="x", SHARDBUS_BIN_DIR="y"))
+    assert done.returncode == 0, done.stderr
