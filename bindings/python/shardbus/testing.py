@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import inspect
 import sys
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import overload
@@ -14,6 +15,7 @@ from . import behaviour, checks, clock
 from .broker import Broker
 from .client.client import Client, Entity, EntityId, Hosted, TypedEntity, connect
 from .error_table import InvalidArgument
+from .errors import ShardbusError
 from .stored_messages import DeadLetter, decode_letter
 from .worker.event_loop import HandlerLoop
 from .worker.worker import Worker
@@ -21,6 +23,7 @@ from .worker.worker import Worker
 __all__ = ["Cluster"]
 
 _START_SECONDS = 60.0
+_LAST_LOOK_SECONDS = 5.0
 _DAY_SECONDS = 86_400
 _TIMEOUTS_PER_ADVANCE = 30
 # With the long times, a session outlasts a stop in a debugger.
@@ -65,6 +68,7 @@ class Cluster:
         if not checks.flag("recover", recover):
             self._flags.append("--testing-recover=false")
         self._running: tuple[Broker, Client] | None = None
+        self._last_read = 0  # the number of a dead letter
         self._cleanup = contextlib.ExitStack()
 
     @property
@@ -91,9 +95,10 @@ class Cluster:
         """What handlers read from `ctx.now`. It changes only in `advance`."""
         return clock.from_unix_ms(self._node.ask("test_now", None, self._limit))
 
-    def advance(self, seconds: float | timedelta) -> None:
+    def advance(self, seconds: float | timedelta | datetime) -> None:
         """Moves the clock, and returns once all that came due has been handled, in due order.
 
+        A datetime with a zone is the time to move to.
         Raises Timeout if something does not end, and NoSuchType if a message has no host. The
         clock then stays at the time that it had reached.
         """
@@ -110,7 +115,9 @@ class Cluster:
         """
         self._node.ask("test_crash", None, self._limit)
 
-    async def advance_async(self, seconds: float | timedelta) -> None:
+    async def advance_async(self, seconds: float | timedelta | datetime) -> None:
+        if isinstance(seconds, datetime):
+            seconds = await asyncio.to_thread(self._time_until, seconds)
         await self._node.ask_async("test_advance", self._request(seconds), self._limit)
 
     async def settle_async(self) -> None:
@@ -120,21 +127,35 @@ class Cluster:
         await self._node.ask_async("test_crash", None, self._limit)
 
     def dead_letters(self) -> list[DeadLetter]:
-        """Returns the stored messages that were given up, oldest first."""
+        """Returns the stored messages that were given up, oldest first.
+
+        One that this has never returned causes a RuntimeWarning when the cluster ends.
+        """
         letters, number = [], 0
         while found := self._node.ask("test_dead_letter", number, self._limit):
             number, fields = found
             letters.append(decode_letter(fields))
+        self._last_read = number
         return letters
+
+    def _warn_of_unread(self) -> None:
+        with contextlib.suppress(ShardbusError):  # the test may have ended the broker or client
+            if found := self._node.ask("test_dead_letter", self._last_read, _LAST_LOOK_SECONDS):
+                first = decode_letter(found[1])
+                warnings.warn(f"the test left dead letters, first {first.method!r} to "
+                              f"{first.type!r} {first.id!r} ({first.error}: {first.text!r}); fix "
+                              "the cause, or read cluster.dead_letters()", RuntimeWarning, 3)
 
     def __enter__(self) -> Cluster:
         self._start(None)
         return self
 
     def __exit__(self, failure: object, *_: object) -> None:
-        if failure is not None:
-            sys.stderr.write(self.broker.log())
-        self._cleanup.close()
+        with self._cleanup:
+            if failure is not None:
+                sys.stderr.write(self.broker.log())
+            elif self._running and self.broker.process.poll() is None:
+                self._warn_of_unread()
 
     async def __aenter__(self) -> Cluster:
         loop = HandlerLoop(asyncio.get_running_loop())
@@ -154,6 +175,7 @@ class Cluster:
     def _start(self, loop: HandlerLoop | None) -> None:
         if self._running is not None:
             raise RuntimeError("this Cluster is running already; enter it only once")
+        self._last_read = 0
         with contextlib.ExitStack() as cleanup:
             broker = Broker(self._flags)
             cleanup.callback(broker.kill)
@@ -179,7 +201,16 @@ class Cluster:
     def _node(self) -> Entity:
         return self.client.entity("$node", "")
 
-    def _request(self, seconds: float | timedelta) -> dict[str, int]:
+    def _time_until(self, moment: datetime) -> timedelta:
+        now = self.now
+        if moment.utcoffset() is None or moment < now:
+            raise InvalidArgument(f"cannot advance to {moment}; give a time with a zone, and not "
+                                  f"before {now}")
+        return moment - now
+
+    def _request(self, seconds: float | timedelta | datetime) -> dict[str, int]:
+        if isinstance(seconds, datetime):
+            seconds = self._time_until(seconds)
         return {"ms": checks.milliseconds("seconds", seconds, behaviour.REMINDER_DAYS),
                 "timeout_ms": self._timeout_ms}
 

@@ -10,6 +10,7 @@ import { Reads } from "./reads.js";
 import { completePolicy, type RetryPolicy } from "./retry.js";
 import type { Session } from "./session.js";
 import { Kind } from "./wire.js";
+import type { ValueOf } from "./shape.js";
 
 export interface ClientOptions extends ConnectOptions {
   /** The default for every ask. Without it, an ask has one attempt. */
@@ -64,6 +65,11 @@ export class Client implements AsyncDisposable {
   }
 
   /** Yields the views of a type that has a `storedView`. It fetches one page at a time. */
+  query<Declared>(type: string | EntityType, options: QueryOptions & { viewShape: Declared }):
+      AsyncGenerator<Row<ValueOf<Declared>>, void>;
+  query<View = Record<string, unknown>>(
+    type: string | EntityType<unknown, View>, options?: QueryOptions,
+  ): AsyncGenerator<Row<View>, void>;
   query<View = Record<string, unknown>>(
     type: string | EntityType<unknown, View>, options: QueryOptions = {},
   ): AsyncGenerator<Row<View>, void> {

@@ -4,6 +4,7 @@ import { ShardbusError } from "./errors.js";
 import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
+import type { ValueOf } from "./shape.js";
 import { read, type Rules, rulesFor, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
@@ -100,6 +101,10 @@ export class EntityRef<Methods = AnyMethods> {
     if (typeof type === "object") this.#replies = type.replies;
   }
 
+  /** With `replyShape`, the reply has the type of that shape. */
+  ask<Name extends keyof Methods & string, Declared>(
+    method: Name, payload: Arguments<Methods[Name], never>[0],
+    options: AskOptions & { replyShape: Declared }): Promise<ValueOf<Declared>>;
   /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
   ask<Name extends keyof Methods & string>(
     method: Name, ...rest: Arguments<Methods[Name], AskOptions>): Promise<Reply<Methods[Name]>>;
@@ -130,6 +135,10 @@ export class EntityRef<Methods = AnyMethods> {
     return sent;
   }
 
+  /** With `replyShape`, the results have the type of that shape. */
+  watch<Name extends keyof Methods & string, Declared>(
+    method: Name, payload: Arguments<Methods[Name], never>[0],
+    options: WatchOptions & { replyShape: Declared }): Watch<ValueOf<Declared>>;
   /**
    * Follows the result of a read-only method; nothing is sent before the first read. Throws for a
    * bad argument, and for a handler's reference.

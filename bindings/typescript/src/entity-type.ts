@@ -4,6 +4,7 @@ import type { Context } from "./context.js";
 import { DEAD_LETTER_METHOD, DeadLetter, NOTICE } from "./dead-letter.js";
 import type { EntityId } from "./entity-ref.js";
 import { checkHooks } from "./hooks.js";
+import type { AsCalled, Plain } from "./plain.js";
 import { encodePolicy, type Redelivery } from "./redelivery.js";
 import { type Rules, rulesFor } from "./values.js";
 
@@ -258,8 +259,11 @@ export function defineEntity<
   Writes extends Handlers<State, Event> = Handlers<State, Event>,
   Reads extends Handlers<State, Event> = Handlers<State, Event>,
   View = unknown,
->(name: string, definition: Definition<State, Event, Writes, Reads, View>):
-    EntityType<MethodsOf<Known<Writes> & Known<Reads>>, View> {
+  StateShape = unknown, Strict extends boolean = false, Replies = unknown, ViewShape = unknown,
+>(name: string, definition: Definition<State, Event, Writes, Reads, View> & {
+  stateShape?: StateShape; strictState?: Strict; replyShapes?: Replies; viewShape?: ViewShape;
+}): EntityType<AsCalled<MethodsOf<Known<Writes> & Known<Reads>>, StateShape, Strict, Replies>,
+               unknown extends ViewShape ? Plain<View, string> : View> {
   return new EntityType(name, definition as unknown as AnyDefinition);
 }
 

@@ -90,6 +90,24 @@ export class Journal {
     }
   }
 
+  /** Returns a check that throws if the state has changed since this call. */
+  guard(query: string): () => void {
+    const look = () => {
+      try {
+        return Buffer.from(this.save() ?? []);
+      } catch {
+        return Buffer.of(); // an initial state need not be storable
+      }
+    };
+    const before = look();
+    return () => {
+      const after = look();
+      // The second look excuses a save that never returns the same twice.
+      if (after.equals(before) || !after.equals(look())) return;
+      throw new TypeError(`the query ${query} changed the state; move it to handlers`);
+    };
+  }
+
   #load(version: number, data: Uint8Array): void {
     this.state = this.type.codec.unpackState(version, data, this.state);
   }

@@ -11,6 +11,7 @@ import type { ValueOf } from "./shape.js";
 import { Worker } from "./worker.js";
 
 const TIMEOUT_MS = 10_000;
+const LAST_LOOK_MS = 5000;
 const TIMEOUTS_PER_ADVANCE = 30;
 // With the long times, a session outlasts a stop in a debugger.
 const FLAGS = ["--testing", "--builtin-types=false", "--log-level=warn", "--lease-time=600s",
@@ -29,6 +30,8 @@ export interface ClusterOptions {
 
 /** A private broker with a memory store and a clock that the test moves, and a worker for it. */
 export class Cluster implements AsyncDisposable {
+  #lastRead = 0; // the number of a dead letter
+
   static async start(types: readonly EntityType[], options: ClusterOptions = {}): Promise<Cluster> {
     const { recover = true, flags = [] } = options;
     const timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? TIMEOUT_MS);
@@ -51,7 +54,8 @@ export class Cluster implements AsyncDisposable {
     try {
       worker = await Worker.start(broker.address, types, { warn, maxPauseMs: check.DAY_MS });
       client = await Client.connect(broker.address, { warn });
-      const cluster = new Cluster(broker, client, timeoutMs, close);
+      const cluster: Cluster = new Cluster(broker, client, timeoutMs,
+        () => cluster.#warnOfUnread(warn).finally(close));
       // Otherwise the first ask would spend its timeout waiting for the shards.
       await cluster.#control("test_advance", { timeout_ms: Math.max(timeoutMs, TIMEOUT_MS) });
       return cluster;
@@ -84,8 +88,14 @@ export class Cluster implements AsyncDisposable {
   /**
    * Moves the clock, and resolves once all that came due has been handled, in order of due time.
    * Rejects with `timeout` if something does not end, and `no_such_type` if a message has no host.
+   * A Date is the time to move to.
    */
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number | Date): Promise<void> {
+    if (ms instanceof Date) {
+      const now = await this.now();
+      if (!(ms >= now)) throw check.invalid("the time", ms, `use ${now.toISOString()} or later`);
+      ms = ms.getTime() - now.getTime();
+    }
     await this.#control("test_advance",
       { ms: check.duration("ms", ms, 0, 100 * check.YEAR_MS), timeout_ms: this.timeoutMs });
   }
@@ -103,14 +113,27 @@ export class Cluster implements AsyncDisposable {
     await this.#control("test_crash");
   }
 
-  /** The stored messages that were given up, oldest first. */
-  async deadLetters(): Promise<DeadLetter[]> {
+  /** The stored messages that were given up, oldest first. `close` warns of unread ones. */
+  deadLetters(): Promise<DeadLetter[]> {
+    return this.#lettersAfter(0);
+  }
+
+  async #warnOfUnread(warn: Warn): Promise<void> {
+    // The test may have closed the client.
+    const unread = await this.#lettersAfter(this.#lastRead, LAST_LOOK_MS).catch(() => []);
+    if (!unread[0]) return;
+    const { type, id, method, error, text } = unread[0];
+    warn(`the test left ${unread.length} dead letter(s), first ${method} to ${type} "${id}" `
+      + `(${error}: ${text}); fix the cause, or read cluster.deadLetters()`);
+  }
+
+  async #lettersAfter(after: number, limitMs?: number): Promise<DeadLetter[]> {
     const letters: DeadLetter[] = [];
-    for (let after = 0; ;) {
-      const found = await this.#control("test_dead_letter", after) as
+    for (;;) {
+      const found = await this.#control("test_dead_letter", after, limitMs) as
         [number, ValueOf<typeof NOTICE>] | null;
       if (!found) return letters;
-      after = found[0];
+      this.#lastRead = after = found[0];
       letters.push(new DeadLetter({ ...found[1], payload: found[1].payload ?? undefined }));
     }
   }
@@ -119,8 +142,8 @@ export class Cluster implements AsyncDisposable {
     return this.close();
   }
 
-  #control(method: string, payload?: unknown): Promise<unknown> {
-    const timeoutMs = Math.min(TIMEOUTS_PER_ADVANCE * this.timeoutMs, check.DAY_MS);
+  #control(method: string, payload?: unknown, limitMs = check.DAY_MS): Promise<unknown> {
+    const timeoutMs = Math.min(TIMEOUTS_PER_ADVANCE * this.timeoutMs, limitMs);
     return this.client.entity("$node", "").ask(method, payload, { timeoutMs });
   }
 }

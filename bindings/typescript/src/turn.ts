@@ -141,11 +141,15 @@ export class Turn {
       try {
         ran = true;
         const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
+        const check = durable && this.readOnly && this.activation.host.testTime !== undefined
+          ? this.journal.guard(method) : undefined;
         const result = await handlers.get(method)?.run(
           this.#context(headers, deadline, this.cancellation), argument.value as never);
+        check?.();
         if (result instanceof Rejected) throw result;
         if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
       } catch (error) {
+        if (argument.value !== undefined) this.#suggestShape(method, error);
         const refusal = this.#asRefusal(error);
         this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
         if (refusal) refused ??= refusal;
@@ -156,6 +160,13 @@ export class Turn {
     else report = refused && durable ? this.#undo(refused) : this.#commit(ran && !this.readOnly);
     if (report[0] !== Outcome.failed) this.#reportRefusedTells();
     return report;
+  }
+
+  #suggestShape(method: string, error: unknown): void {
+    if (error instanceof TypeError && error.message.startsWith("Cannot mix BigInt")
+        && !this.activation.type.payloads.has(method)) {
+      error.message += `; a bigint arrives as a number unless payloadShapes declares ${method}`;
+    }
   }
 
   /** Returns the caller's error, if the handler ended this way on purpose. */

@@ -184,7 +184,8 @@ export class Writer {
     if (equivalent && !(strict && this.#exact)) return form;
     if (strict || form.kind === "set" && kind === "list"
         || form.kind === "map" && kind === "record") {
-      throw this.#path.error(value, `${declaredAs(form)}, so convert it or change the declaration`);
+      throw this.#path.error(value, `${declaredAs(form)}, so convert it or change the declaration`
+        + "; if it came from a payload, declare that in payloadShapes");
     }
     return UNDECLARED;
   }

@@ -299,3 +299,21 @@ def test_a_broker_that_is_missing_or_does_not_start_says_why(monkeypatch, tmp_pa
     monkeypatch.setenv("SHARDBUS_BIN_DIR", str(tmp_path))
     with pytest.raises(BrokerError, match="unset the variable"):
         find_program("shardbusd")
+
+
+def test_it_shows_lost_messages_and_commands_that_work(app, start):
+    app.write_text(APP + '''
+@shardbus.host("lot", shards=1, persistence="state", view=True)
+class Lot(Base):
+    def __init__(self, ctx): self.ctx = ctx
+    def view(self): return {}
+    def send(self, to): self.ctx.entity(to, "b").tell("wirte")
+''')
+    dev = start(app)
+    assert "reindex" in dev.expect(r"(?s).*Serving")[0]
+    dev.ask("lot", "send", "lot")
+    dev.expect(r"outbox.dead_letter .*method=wirte.*\n.*--redeliver")
+    for line in re.findall(r"`shardbusctl (.*?)`", dev.log.read_text()):
+        subprocess.run([BIN / "shardbusctl", *shlex.split(line)], check=True, env=environment())
+    dev.ask("lot", "send", "lto")
+    dev.expect(r"outbox.stalled .*to_type=lto")

@@ -49,3 +49,51 @@ await test("failures are visible, and a stuck handler holds up nothing", async (
 await test("a broker that cannot start says why", async () => {
   await assert.rejects(Cluster.start([auction], { flags: ["--no-such-flag"] }), /no-such-flag/);
 });
+
+const lot = defineEntity("lot", {
+  persistence: "state",
+  stateShape: { cents: 0n, ends: new Date(0) },
+  replyShapes: { exact: 0n },
+  state: () => ({ cents: 0n, ends: new Date(0) }),
+  storedView: (state) => state,
+  handlers: {
+    set({ state }, cents: bigint) { state.cents = cents; },
+    add({ state }, cents: bigint) { state.cents += cents; },
+    typo: (self) => self.entity("lot", "b").tell("wirte"),
+  },
+  queries: {
+    get: ({ state }) => state, exact: ({ state }) => state.cents,
+    peek: ({ state }) => state.cents++,
+  },
+});
+
+await test("common mistakes are reported", async (t) => {
+  const warnings: string[] = [];
+  await using cluster = await Cluster.start([lot], { warn: (text) => warnings.push(text) });
+  const vase = cluster.entity(lot, "vase");
+  await vase.ask("typo");
+  await cluster.settle();
+  await t.test("types say what arrives", async () => {
+    // @ts-expect-error without a shape, it may be a number
+    const plain: bigint = (await vase.ask("get")).cents;
+    const exact: bigint = await vase.ask("exact");
+    const asked: { cents: bigint } =
+      await vase.ask("get", undefined, { replyShape: { cents: 0n, ends: new Date(0) } });
+    const ends: string[] = [];
+    for await (const { view } of cluster.client.query(lot)) ends.push(view.ends);
+    assert.deepEqual([plain, exact, asked.cents, typeof ends[0]], [0, 0n, 0n, "string"]);
+  });
+  await t.test("a payload without a shape", async () => {
+    await assert.rejects(vase.ask("set", 1n), /payloadShapes/);
+    await assert.rejects(vase.ask("add", 1n), /payloadShapes/);
+  });
+  await t.test("a query that writes", () => assert.rejects(vase.ask("peek"), /changed the state/));
+  await t.test("advancing to a date", async () => {
+    const end = new Date(Number(await cluster.now()) + 5000);
+    await cluster.advance(end);
+    assert.deepEqual(await cluster.now(), end);
+    await assert.rejects(cluster.advance(new Date(0)), { code: "invalid_argument" });
+  });
+  await cluster.close();
+  assert.match(String(warnings), /1 dead letter.*wirte/);
+});

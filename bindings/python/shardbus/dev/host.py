@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import shlex
 import sys
 import threading
 import traceback
 from multiprocessing.connection import Connection
 from pathlib import Path
 
+from .. import checks
 from ..error_table import ConfigMismatch
 from ..errors import ShardbusError
 from ..worker import declaration
@@ -57,6 +59,11 @@ class Host:
     def suggest(self, gateway: str) -> str:
         assert self._worker is not None
         return example.curl_line(self._classes, self._worker, gateway)
+
+    def reindex_commands(self, address: str) -> str:
+        marks = [mark for _, mark in checks.hosted(self._classes).values()]
+        return ", ".join(f"`shardbusctl --node {address} reindex {shlex.quote(mark.name)}`"
+                         for mark in marks if mark.durability.view)
 
     def serve(self) -> None:
         while True:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import IO
 
 from ..broker import Broker, BrokerError
+from .notices import Notices
 from .options import DEFAULT_PORTS, flag_of
 from .output import warn
 
@@ -51,6 +52,7 @@ class Site:
         self.data: Path = (options.data or file.parent / ".shardbus" / file.stem).absolute()
         self.log = self.data / "broker.log"
         self._lock = _lock(self.data)
+        self._notices = Notices(self.log)
         # The built-in types would take names such as "counter" from the application.
         self._flags = ["--name", "dev", "--builtin-types", "false",
                        "--store", f"sqlite:{self.data / 'data.db'}",
@@ -73,6 +75,7 @@ class Site:
                       for url in (old.address, old.gateway, old.http)))
 
     def check(self) -> None:
+        self._notices.show(self.broker.address)
         if (code := self.broker.process.poll()) is not None:
             raise BrokerError(f"the broker ended with exit code {code}; see {self.log}", code)
 

@@ -32,10 +32,10 @@ def converter(hint: Any, names: hints.Names, rules: Rules,
               parameter: bool = False) -> Converter | None:
     """Returns the converter for an annotation, or None if values pass unchanged.
 
-    Enums, tuples and sets of plain values are not rebuilt for an unchecked `parameter` of a
-    handler: those that annotate one rely on receiving the plain value.
+    Enums, tuples and sets of plain values are not rebuilt for a `parameter` of a handler that
+    0.2.0 could run: those that annotate one rely on receiving the plain value.
     """
-    read = _Builder(rules, names, rules.checked or not parameter, {}).reader(hint)
+    read = _Builder(rules, names, rules.new_handler or not parameter, {}).reader(hint)
 
     def convert(value: Any, path: str) -> Any:
         try:
@@ -75,7 +75,8 @@ class _Builder(typing.NamedTuple):
         hint = hints.resolve(hint, self.names)
         if hint in self.parents:  # a recursive alias
             again = cache(partial(self._replace(parents=()).reader, hint))
-            return (lambda value: again()(value)) if self.rules.checked else unchanged
+            follows = self.rules.checked or self.rules.new_handler
+            return (lambda value: again()(value)) if follows else unchanged
         inner, cls = self._replace(parents=(*self.parents, hint)), hints.class_of(hint)
         if hints.origin(hint) in hints.UNIONS:
             return inner._union(hint)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import reprlib
 from collections.abc import Callable, Collection, Iterable
+from decimal import Decimal
 from typing import Any, NamedTuple
 
 from .map import Omitted
@@ -18,6 +19,7 @@ Reader = Callable[[Any], Any]  # raises Mismatch
 class Rules(NamedTuple):
     stored: bool = False  # nothing may be rounded or guessed
     checked: bool = False  # plain values must fit their annotations too
+    new_handler: bool = False  # for a parameter in a class that 0.2.0 could not run
 
     def mismatch(self, value: Any, wanted: str) -> Mismatch:
         link = ", but the class declares" if self.stored else "; send"
@@ -68,7 +70,10 @@ class Plain:
 def scalar(rules: Rules, kind: Scalar, value: Any) -> Any:
     if type(value) in kind.forms:
         try:
-            return kind.read(value, rules.stored)
+            made = kind.read(value, rules.stored)
+            if rules.new_handler and isinstance(made, Decimal) and not made.is_finite():
+                raise rules.mismatch(value, "a finite decimal such as '12.50'")
+            return made
         except Inexact as error:
             raise Mismatch(f": {error}") from None
         except (ValueError, ArithmeticError):

@@ -23,11 +23,13 @@ from ..values.readers import Rules
 from ..values.records import CLASS_KEY, declared_record
 from . import durability
 from .context import ReplyPort
+from .recovery_log import RecoveryLog
 from .state_access import state_access
 
 LOG = logging.getLogger("shardbus")
 
 RESERVED = frozenset({"save", "load"})
+_NEW_SETTINGS = frozenset({"max_concurrency", "redelivery", "on_dead_letter", "view"})
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 # Recognised by name, because the import may exist only for type checkers.
 _PORT_NAMES = ("ReplyPort", "shardbus.ReplyPort")
@@ -51,8 +53,9 @@ class Binding:
     """
 
     def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any],
-                 validate: bool) -> None:
-        self._validates = validate
+                 rules: Rules) -> None:
+        self._rules = rules
+        self._validates = rules.checked
         self.function = _identity(method)
         inner = inspect.unwrap(method)
         self.decorated = inner is not method
@@ -83,17 +86,18 @@ class Binding:
         if self.port is None and (written in _PORT_NAMES or ReplyPort in members):
             self.port, self.port_is_optional = name, len(members) > 1
             return
-        converter = convert.converter(hint, names, Rules(checked=self._validates), parameter=True)
+        is_new = self._rules.new_handler
+        converter = convert.converter(hint, names, self._rules, parameter=True)
         if parameter.kind is Parameter.VAR_KEYWORD:
             self._other_keywords = converter
-        if parameter.kind is Parameter.VAR_POSITIONAL and self._validates and not self._parameters:
+        if parameter.kind is Parameter.VAR_POSITIONAL and is_new and not self._parameters:
             self._only_variadic = (name, converter) if converter else None
         if parameter.kind in _VARIADIC:
             return
         self._parameters[name] = parameter
         if any(map(hints.is_map, members)):
             self._maps.add(name)
-        if converter is None or (not self._validates and expects_dict(function, name, hint, names)):
+        if converter is None or (not is_new and expects_dict(function, name, hint, names)):
             return
         self._converters[name] = converter
         for record in filter(None, map(declared_record, members)):
@@ -224,8 +228,8 @@ class EntityClass:
     """A hosted class, with what is known about its methods."""
 
     def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any],
-                 options: durability.Durability | None = None, validate: bool = False) -> None:
-        self._validates = validate
+                 options: durability.Durability | None = None, validate: bool = False,
+                 new_placement: bool = False) -> None:
         self.durability = options or durability.Durability()
         self.durability.check_class(cls)  # it may be a subclass of the decorated one
         self.version = self.durability.version
@@ -261,10 +265,19 @@ class EntityClass:
         self.overlaps = any(mark.access for mark in marks.values())
         self.restarts = bool(settings.get("on_failure"))
         self.behaviour = behaviour.with_methods(settings, marks, self.on_dead_letter)
+        self._rules = Rules(checked=validate,
+                            new_handler=validate or new_placement or self._is_new(marks))
+        self.recovery_log = RecoveryLog()
         for problem in self._near_misses():
             if self.state.strict:
                 raise InvalidArgument(problem)
             LOG.warning("%s", problem)  # 0.2.0 accepted the class
+
+    def _is_new(self, marks: Mapping[str, Marks]) -> bool:
+        """Whether 0.2.0 could not run the class, which then cannot rely on plain arguments."""
+        return (self.state.strict or not self.state.takes_context
+                or not _NEW_SETTINGS.isdisjoint(self.behaviour)
+                or any(mark.coalesce or mark.cancellable for mark in marks.values()))
 
     def _dead_letter_hook(self, marks: Mapping[str, Marks]) -> str:
         names = [name for name, mark in marks.items() if mark.on_dead_letter]
@@ -314,5 +327,5 @@ class EntityClass:
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
             form = DeadLetterBinding if name == self.on_dead_letter else Binding
-            known = self._bindings[name] = form(method, self.scope, self._validates)
+            known = self._bindings[name] = form(method, self.scope, self._rules)
         return known

@@ -82,7 +82,7 @@ class DurableActivation(Activation):
         if turn.is_invoke or turn.reason:
             LOG.error("%s: save failed, its changes are discarded: %r", self, error, exc_info=error)
             return Failure(FAILED, replies.describe(error))
-        LOG.error("%s: recovery failed: %r", self, error, exc_info=error)
+        self.kind.recovery_log.report(str(self), error)
         self.entity = self._state = None
         self._inactive = Failure(INACTIVE, replies.describe(error))
         return self._inactive

@@ -120,6 +120,17 @@ class DurableTurn(Turn):
         self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
         return self.refuse(str(error))
 
+    def guarded_state(self) -> bytes | None:
+        if self.writes or self.context._worker._protocol.test_time is None:
+            return None
+        kind, entity = self.subject.kind, self.subject.entity
+        if kind.is_async("save"):
+            return None
+        try:
+            return kind.state.codec(entity).pack(kind.state.save(entity))
+        except Exception:  # it has no `save`, or cannot be saved yet
+            return b""
+
     def save(self) -> Any:
         """Returns None, a Failure or an awaitable.
 

@@ -70,6 +70,7 @@ async def invoke(turn: Turn) -> None:
             tracing.begin_handler(calls)
         method = getattr(activation.entity, name)
         binding = activation.kind.binding(name, method)
+        before = turn.guarded_state() if turn.durable else None
         if name in activation.kind.batch_limits:
             batch, ran = _decode_batch(turn, binding), True
             result: Any = method(list(batch.values())) if batch else None
@@ -86,6 +87,10 @@ async def invoke(turn: Turn) -> None:
         elif type(result) not in ATOMS and awaitable(result):
             result = await turn.result_of(turn.signal.guard(result) if turn.signal else result)
         arguments = None
+        # The second look excuses a `save` that never returns the same twice.
+        if before is not None and before != turn.guarded_state() == turn.guarded_state():
+            raise RuntimeError(f"{name} is read_only, but the state changed while it ran; remove "
+                               "the change or the decorator")
         if isinstance(result, Rejected):
             raise result
         if batch is not None:
@@ -132,7 +137,7 @@ def _failed(turn: Turn, error: BaseException, mismatch: str | None, ran: bool) -
         except Exception as problem:
             error, refusal = problem, None
     if refusal is None:
-        LOG.error("%s %r %s failed", context.type, context.id_bytes, name, exc_info=error)
+        LOG.error("%s %r %s failed", context.type, context.id, name, exc_info=error)
         text = turn.subject.explain(error)
         if active or context._activation is None:  # otherwise the node answers
             for port in turn.open_ports():

@@ -43,12 +43,12 @@ class SavedState:
         self.strict = options.strict_state
         self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
         custom = inspect.isfunction(cls.__new__) or inspect.isfunction(type(cls).__call__)
-        self._takes_context = custom or _takes_context(cls)
+        self.takes_context = custom or _takes_context(cls)
         self._codec: SavedStateCodec | None = None
         self._empty: set[Place] | None = None  # in a new entity
 
     def construct(self, context: object) -> Any:
-        entity = self._cls(*[context] * self._takes_context, **self.arguments)
+        entity = self._cls(*[context] * self.takes_context, **self.arguments)
         if self._empty is None:
             self._empty = empty_places(entity) if hasattr(self._cls, "load") else set()
         return entity
@@ -92,7 +92,7 @@ class DeclaredState:
         self._cls, self._declared = cls, declared
         self.strict = strict
         self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
-        self._takes_context = _takes_context(cls)
+        self.takes_context = _takes_context(cls)
         self._default = _class_default(cls)
         self._is_provided = False  # an entity has kept the state that it was given
         self._codec: DeclaredStateCodec | None = None
@@ -102,7 +102,7 @@ class DeclaredState:
         entity = cls.__new__(cls) if cls.__new__ is object.__new__ else cls.__new__(cls, context)
         if initial is not _UNSET:
             entity.state = initial
-        entity.__init__(*[context] * self._takes_context, **self.arguments)
+        entity.__init__(*[context] * self.takes_context, **self.arguments)
         if self.strict and not hasattr(entity, "state"):
             raise TypeError(f"a new {cls.__name__} has no state; give each of its fields a "
                             "default, or set self.state in __init__")

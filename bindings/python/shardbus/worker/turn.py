@@ -260,6 +260,10 @@ class Turn(Scope):
             else:
                 self.open_ports()[0]._send(payload)
 
+    def guarded_state(self) -> bytes | None:
+        """On a testing node, returns the durable state that this turn must not change."""
+        return None
+
     def save(self) -> Any:
         """Only a durable turn has something to do here, and in the next two methods."""
 

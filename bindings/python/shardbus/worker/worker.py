@@ -157,7 +157,8 @@ class Worker(Caller):
         hosted = checks.hosted(classes).values()
         self._classes = {
             mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability,
-                                   mark.validate)
+                                   mark.validate, bool(mark.placement.role)
+                                   or mark.placement.spread_zones)
             for cls, mark in hosted}
         types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
         self._max_pause_ms = checks.milliseconds(
