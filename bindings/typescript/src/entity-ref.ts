@@ -101,13 +101,10 @@ export class EntityRef<Methods = AnyMethods> {
     if (typeof type === "object") this.#replies = type.replies;
   }
 
-  /** With `replyShape`, the reply has the type of that shape. */
-  ask<Name extends keyof Methods & string, Declared>(
-    method: Name, payload: Arguments<Methods[Name], never>[0],
-    options: AskOptions & { replyShape: Declared }): Promise<ValueOf<Declared>>;
   /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
-  ask<Name extends keyof Methods & string>(
-    method: Name, ...rest: Arguments<Methods[Name], AskOptions>): Promise<Reply<Methods[Name]>>;
+  ask<Name extends keyof Methods & string, Declared = unknown>(
+    method: Name, ...rest: Arguments<Methods[Name], AskOptions & { replyShape?: Declared }>
+  ): Promise<unknown extends Declared ? Reply<Methods[Name]> : NoInfer<ValueOf<Declared>>>;
   ask(method: string, payload?: unknown, options?: AskOptions): Promise<unknown> {
     return this.#ask(method, payload, options);
   }
@@ -135,16 +132,13 @@ export class EntityRef<Methods = AnyMethods> {
     return sent;
   }
 
-  /** With `replyShape`, the results have the type of that shape. */
-  watch<Name extends keyof Methods & string, Declared>(
-    method: Name, payload: Arguments<Methods[Name], never>[0],
-    options: WatchOptions & { replyShape: Declared }): Watch<ValueOf<Declared>>;
   /**
    * Follows the result of a read-only method; nothing is sent before the first read. Throws for a
    * bad argument, and for a handler's reference.
    */
-  watch<Name extends keyof Methods & string>(
-    method: Name, ...rest: Arguments<Methods[Name], WatchOptions>): Watch<Reply<Methods[Name]>>;
+  watch<Name extends keyof Methods & string, Declared = unknown>(
+    method: Name, ...rest: Arguments<Methods[Name], WatchOptions & { replyShape?: Declared }>
+  ): Watch<unknown extends Declared ? Reply<Methods[Name]> : NoInfer<ValueOf<Declared>>>;
   watch(method: string, payload?: unknown, options: WatchOptions = {}): Watch<unknown> {
     const { reads } = this.#route;
     if (!reads) {

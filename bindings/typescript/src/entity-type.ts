@@ -17,7 +17,8 @@ export type DeactivationReason = (typeof REASONS)[number];
 export type Handlers<State, Event> =
   Record<string, (context: Context<State, Event>, payload: never) => unknown>;
 
-export interface Definition<State, Event, Writes, Reads, View = unknown> {
+export interface Definition<State, Event, Writes, Reads, View = unknown, StateShape = unknown,
+                            Strict = boolean, Replies = unknown, ViewShape = unknown> {
   /** Returns the state of a new entity. */
   state?: () => State;
   /** An entity runs one of these at a time, even while it awaits. The result is the reply. */
@@ -44,19 +45,19 @@ export interface Definition<State, Event, Writes, Reads, View = unknown> {
   storedView?: (state: NoInfer<State>) => View | null;
 
   /** Declares the state, or what `save` returns, with `shape`. Default: the initial state. */
-  stateShape?: unknown;
+  stateShape?: StateShape;
   /** Declares the events, usually with `shape.variant`. */
   eventShape?: unknown;
   /** Declare the payloads and replies of methods, by name. Others arrive as plain data. */
   payloadShapes?: Record<string, unknown>;
-  replyShapes?: Record<string, unknown>;
+  replyShapes?: Replies & Record<string, unknown>;
   /** Declares the stored view. Without it, a query gives plain data, with dates as text. */
-  viewShape?: unknown;
+  viewShape?: ViewShape;
   /**
    * Treats the initial state as a shape: an added field gets its default, and a removed or retyped
    * one is refused. Also checks at each write that `load` restores the state. Default: false.
    */
-  strictState?: boolean;
+  strictState?: Strict;
 
   /** Fixed for the life of the cluster. Default: 256. */
   shards?: number;
@@ -260,9 +261,9 @@ export function defineEntity<
   Reads extends Handlers<State, Event> = Handlers<State, Event>,
   View = unknown,
   StateShape = unknown, Strict extends boolean = false, Replies = unknown, ViewShape = unknown,
->(name: string, definition: Definition<State, Event, Writes, Reads, View> & {
-  stateShape?: StateShape; strictState?: Strict; replyShapes?: Replies; viewShape?: ViewShape;
-}): EntityType<AsCalled<MethodsOf<Known<Writes> & Known<Reads>>, StateShape, Strict, Replies>,
+>(name: string, definition: Definition<State, Event, Writes, Reads, View, StateShape, Strict,
+                                       Replies, ViewShape>):
+    EntityType<AsCalled<MethodsOf<Known<Writes> & Known<Reads>>, StateShape, Strict, Replies>,
                unknown extends ViewShape ? Plain<View, string> : View> {
   return new EntityType(name, definition as unknown as AnyDefinition);
 }
