@@ -4,6 +4,7 @@ import { ShardbusError } from "./errors.js";
 import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
+import type { ValueOf } from "./shape.js";
 import { read, type Rules, rulesFor, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
@@ -101,8 +102,9 @@ export class EntityRef<Methods = AnyMethods> {
   }
 
   /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
-  ask<Name extends keyof Methods & string>(
-    method: Name, ...rest: Arguments<Methods[Name], AskOptions>): Promise<Reply<Methods[Name]>>;
+  ask<Name extends keyof Methods & string, Declared = unknown>(
+    method: Name, ...rest: Arguments<Methods[Name], AskOptions & { replyShape?: Declared }>
+  ): Promise<unknown extends Declared ? Reply<Methods[Name]> : NoInfer<ValueOf<Declared>>>;
   ask(method: string, payload?: unknown, options?: AskOptions): Promise<unknown> {
     return this.#ask(method, payload, options);
   }
@@ -134,8 +136,9 @@ export class EntityRef<Methods = AnyMethods> {
    * Follows the result of a read-only method; nothing is sent before the first read. Throws for a
    * bad argument, and for a handler's reference.
    */
-  watch<Name extends keyof Methods & string>(
-    method: Name, ...rest: Arguments<Methods[Name], WatchOptions>): Watch<Reply<Methods[Name]>>;
+  watch<Name extends keyof Methods & string, Declared = unknown>(
+    method: Name, ...rest: Arguments<Methods[Name], WatchOptions & { replyShape?: Declared }>
+  ): Watch<unknown extends Declared ? Reply<Methods[Name]> : NoInfer<ValueOf<Declared>>>;
   watch(method: string, payload?: unknown, options: WatchOptions = {}): Watch<unknown> {
     const { reads } = this.#route;
     if (!reads) {
