@@ -88,7 +88,8 @@ endif()
 if(SHARDBUS_SANITIZER)
   # Instrumented code confuses flow analysis, so its guesses at bad reads are noise here.
   target_compile_options(shardbus_flags INTERFACE ${sanitizer_flags} -fno-omit-frame-pointer
-                         -Wno-maybe-uninitialized -Wno-array-bounds)
+                         -Wno-maybe-uninitialized -Wno-array-bounds
+                         $<$<COMPILE_LANGUAGE:CXX>:-Wno-mismatched-new-delete>)
   target_link_options(shardbus_flags INTERFACE ${sanitizer_flags})
   if(SHARDBUS_SANITIZER STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(shardbus_flags INTERFACE -Wno-tsan)
