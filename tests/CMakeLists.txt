@@ -53,21 +53,24 @@ function(shardbus_register_test label name)
   set_property(GLOBAL APPEND_STRING PROPERTY SHARDBUS_TEST_MANIFEST "${line}\n")
 endfunction()
 
-# Test code is not optimised; the library under it is. Sanitizer builds inline little, so there the
-# library would link to the tests' copies of templates, which must not be slow.
+# Test code is not optimised; the library under it is.
 function(shardbus_compile_as_test target)
-  set(level -O0)
-  if(SHARDBUS_SANITIZER)
-    set(level -Og)
-  endif()
   shardbus_unity(${target})
   # Without optimisation GCC misreads msgpack::zone's own operator new.
-  shardbus_precompile(${target} test OPTIONS ${level} -Wno-mismatched-new-delete
+  shardbus_precompile(${target} test OPTIONS -O0 -Wno-mismatched-new-delete
                       HEADERS <future> <gmock/gmock.h> <gtest/gtest.h> <random>
                               <shardbus/shardbus.hpp> LIBS GTest::gmock)
 endfunction()
 
+# The linker keeps the first copy of each template. An optimised archive therefore goes before the
+# tests' own objects, or it would run their slow copies.
+function(shardbus_link_first target archive)
+  target_link_options(${target} PUBLIC
+                      LINKER:--whole-archive,$<TARGET_FILE:${archive}>,--no-whole-archive)
+endfunction()
+
 function(shardbus_test_settings target)
+  shardbus_link_first(${target} shardbus_static)
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${target} PRIVATE shardbus_flags shardbus_all_objects GTest::gmock
                         GTest::gtest)
@@ -82,30 +85,48 @@ function(shardbus_test_host target source)
   shardbus_compile_quickly(${target})
 endfunction()
 
-# shardbus_test(<label> <name> SOURCES ... [ARGS ...] [LIBS ...] [OWN_MAIN] [OPTIMISED])
+add_library(shardbus_test_main OBJECT support/gtest_main.cpp)
+target_link_libraries(shardbus_test_main PRIVATE shardbus_flags)
+shardbus_compile_as_test(shardbus_test_main)
+
+# shardbus_test(<label> <name> SOURCES ... [PROGRAM target] [LONG pattern ...] [LIBS ...]
+#               [OPTIMISED])
 #
-# A GoogleTest executable <label>_<name> and one ctest entry <label>.<name> that runs all of it.
-# Its sources are compiled as one unit, because most of the time goes to the templates that they
-# share. So add a file to a program that exists, and give it a namespace of its own if names clash.
-# OWN_MAIN: the sources bring main(). OPTIMISED: it runs for longer than it compiles.
+# Adds GoogleTest sources to a program, by default <label>_<name>, and registers the ctest entry
+# <label>.<name>, which runs the program's cases of this folder. A program is compiled as one unit,
+# because most of the time goes to the templates that its files share. So choose one that includes
+# the same headers, and give a file a namespace of its own if names clash.
+# LONG: the cases that only --full runs, as <label>.<name>_full.
+# OPTIMISED: the program runs for longer than it compiles.
 function(shardbus_test label name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags};OWN_MAIN;OPTIMISED" COST
-                        "SOURCES;ARGS;LIBS;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "${test_flags};OPTIMISED" "COST;PROGRAM"
+                        "SOURCES;LONG;LIBS;NEEDS")
   set(target ${label}_${name})
-  add_executable(${target} ${arg_SOURCES})
+  if(arg_PROGRAM)
+    set(target ${arg_PROGRAM})
+  endif()
+  if(NOT TARGET ${target})
+    add_executable(${target})
+    shardbus_test_settings(${target})
+    target_link_libraries(${target} PRIVATE shardbus_test_main)
+    target_compile_definitions(${target} PRIVATE SHARDBUS_TESTS="${PROJECT_SOURCE_DIR}/tests")
+    if(arg_OPTIMISED)
+      shardbus_unity(${target})
+      shardbus_compile_quickly(${target})
+    else()
+      shardbus_compile_as_test(${target})
+    endif()
+  endif()
+  target_sources(${target} PRIVATE ${arg_SOURCES})
   target_link_libraries(${target} PRIVATE ${arg_LIBS})
-  shardbus_test_settings(${target})
-  if(arg_OPTIMISED)
-    shardbus_unity(${target})
-    shardbus_compile_quickly(${target})
-  else()
-    shardbus_compile_as_test(${target})
-  endif()
-  if(NOT arg_OWN_MAIN)
-    target_link_libraries(${target} PRIVATE GTest::gtest_main)
-  endif()
   list(APPEND arg_NEEDS ${target})
-  shardbus_register_test(${label} ${name} $<TARGET_FILE:${target}> ${arg_ARGS})
+  set(command $<TARGET_FILE:${target}> --label=${label})
+  list(JOIN arg_LONG : long)
+  shardbus_register_test(${label} ${name} ${command} --gtest_filter=-${long})
+  if(long)
+    set(arg_FULL TRUE)
+    shardbus_register_test(${label} ${name}_full ${command} --gtest_filter=${long})
+  endif()
 endfunction()
 
 # shardbus_python_test(<label> <name> SCRIPT f.py ... [REST glob] [ARGS ...])

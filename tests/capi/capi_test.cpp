@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+namespace capi_test {
 namespace {
 
 using testing::HasSubstr;
@@ -247,3 +248,4 @@ TEST_F(CApi, WrongArgumentsAreNamed) {
 }
 
 }  // namespace
+}  // namespace capi_test

@@ -1,9 +1,7 @@
 # The remedies for hot keys, and shardbusctl's `spread`, `keys` and `bench hotkey`.
-shardbus_test(hotkeys remedies SOURCES read_cache_test.cpp split_calls_test.cpp cluster_test.cpp
-              watch_test.cpp
+shardbus_test(hotkeys remedies PROGRAM integration_library
+              SOURCES read_cache_test.cpp split_calls_test.cpp cluster_test.cpp watch_test.cpp
               LIBS nlohmann_json::nlohmann_json)
-target_compile_definitions(hotkeys_remedies PRIVATE
-                           SHARDBUS_VECTORS_DIR="${PROJECT_SOURCE_DIR}/tests/vectors")
 if(SHARDBUS_BUILD_TOOLS)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
   shardbus_python_test(hotkeys commands REST *_test.py COST 20)

@@ -7,7 +7,7 @@
 #include <shardbus/read_cache.hpp>
 #include <shardbus/split_key.hpp>
 
-namespace shardbus::test {
+namespace shardbus::test::remedies_test {
 namespace {
 
 struct Peek {};
@@ -168,4 +168,4 @@ TEST(Remedies, ACustomPartitionerChoosesTheShards) {
 }
 
 }  // namespace
-}  // namespace shardbus::test
+}  // namespace shardbus::test::remedies_test

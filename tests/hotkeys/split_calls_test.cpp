@@ -19,7 +19,8 @@ struct Split : testing::Test {
 };
 
 TEST_F(Split, IdsMatchTheVectors) {
-  const auto vectors = nlohmann::json::parse(std::ifstream(SHARDBUS_VECTORS_DIR "/copy_ids.json"));
+  const auto vectors =
+      nlohmann::json::parse(std::ifstream(SHARDBUS_TESTS "/vectors/copy_ids.json"));
   ASSERT_GT(vectors.size(), 10U);
   for (const auto& one : vectors) {
     const auto expected = one["copies"].get<std::vector<std::string>>();

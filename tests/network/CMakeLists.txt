@@ -5,7 +5,7 @@ shardbus_test(network connections LIBS ${CMAKE_DL_LIBS}
               SOURCES connections_test.cpp mock_dns.cpp names_test.cpp)
 
 if(SHARDBUS_BUILD_TOOLS)
-  shardbus_test(network grammar SOURCES grammar_test.cpp LIBS shardbus_config)
+  shardbus_test(network grammar PROGRAM unit_bin SOURCES grammar_test.cpp LIBS shardbus_config)
 
   add_library(mock_dns MODULE mock_dns.cpp)
   target_link_libraries(mock_dns PRIVATE ${CMAKE_DL_LIBS})

@@ -11,7 +11,7 @@
 #include "transport/seeds.hpp"
 #include "transport/validate.hpp"
 
-namespace shardbus {
+namespace shardbus::grammar_test {
 namespace {
 
 using shardbusd::load_config;
@@ -188,4 +188,4 @@ TEST(NodeAddresses, GiveValidAndDistinctDefaultNames) {
 }
 
 }  // namespace
-}  // namespace shardbus
+}  // namespace shardbus::grammar_test

@@ -132,7 +132,8 @@ TypeMap fixture_map() {
 // The fixture and these homes are stored data: neither may ever change.
 TEST(StoredMapTest, Version1KeepsOpening) {
   std::ostringstream bytes;
-  bytes << std::ifstream(SHARDBUS_FIXTURES "/map-v1.msgpack", std::ios::binary).rdbuf();
+  bytes << std::ifstream(SHARDBUS_TESTS "/partitions/fixtures/map-v1.msgpack", std::ios::binary)
+               .rdbuf();
   TypeMap read;
   ASSERT_EQ(wire::decode_stored_map(bytes.str(), read), Errc::ok);
   EXPECT_EQ(read, fixture_map());

@@ -1,8 +1,6 @@
 # Remembered entities: the stores alone, then real brokers.
 
-shardbus_test(remember store SOURCES store_test.cpp)
-target_compile_definitions(remember_store PRIVATE
-                           SHARDBUS_FIXTURES="${CMAKE_CURRENT_SOURCE_DIR}/fixtures")
+shardbus_test(remember store PROGRAM unit_runtime SOURCES store_test.cpp)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(remember scale SCRIPT scale_test.py FULL)

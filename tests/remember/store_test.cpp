@@ -29,7 +29,7 @@ extern "C" int fsync(int fd) {
   return sync_fails ? -1 : static_cast<int>(::syscall(SYS_fsync, fd));
 }
 
-namespace shardbus {
+namespace shardbus::remember_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -155,7 +155,8 @@ TEST_F(Remembered, ChangesApplyInOrderAndFoldIntoFewerShards) {
 TEST_F(Remembered, ReadsAndWritesTheFixtureOfVersion1) {
   const std::string longest(256, 'x'), binary = "\0\xff\n"s;
   open()->write({add("alice"), add("bob"), add(""), add(binary), forget("bob"), add(longest)});
-  const std::string fixture = read_file(SHARDBUS_FIXTURES "/v1/shardbus/counter/7.log");
+  const std::string fixture =
+      read_file(SHARDBUS_TESTS "/remember/fixtures/v1/shardbus/counter/7.log");
   EXPECT_EQ(read_file(file), fixture);
   write_file(file, fixture);
   EXPECT_EQ(ids_in(*open()), (Ids{"alice", "", binary, longest}));
@@ -363,4 +364,4 @@ TEST_F(Remembered, BadArgumentsAreRefused) {
 }
 
 }  // namespace
-}  // namespace shardbus
+}  // namespace shardbus::remember_test

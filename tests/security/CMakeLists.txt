@@ -1,6 +1,7 @@
 # Keys, access rules, limits, and the robustness of the transport. README.md is the index.
 
-shardbus_test(security library SOURCES embedded_test.cpp guard_test.cpp rules_test.cpp)
+shardbus_test(security library PROGRAM integration_library
+              SOURCES embedded_test.cpp guard_test.cpp rules_test.cpp)
 
 shardbus_test_host(security_host host.cpp)
 

@@ -9,7 +9,7 @@
 #include <shardbus/shardbus.hpp>
 #include <thread>
 
-namespace shardbus {
+namespace shardbus::secured_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -188,4 +188,4 @@ TEST(RequireAuth, RefusesANodeWithoutAKey) {
 }
 
 }  // namespace
-}  // namespace shardbus
+}  // namespace shardbus::secured_test

@@ -7,7 +7,7 @@
 #include "transport/curve.hpp"
 #include "transport/router.hpp"
 
-namespace shardbus::transport {
+namespace shardbus::transport::guard_test {
 namespace {
 
 constexpr std::size_t kFrameLimit = 4096;
@@ -100,4 +100,4 @@ TEST(Guard, OnlyNodeKeysPassThePeerPort) {
 }
 
 }  // namespace
-}  // namespace shardbus::transport
+}  // namespace shardbus::transport::guard_test

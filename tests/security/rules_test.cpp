@@ -12,7 +12,7 @@
 #include "security/files.hpp"
 #include "security/secret_numbers.hpp"
 
-namespace shardbus {
+namespace shardbus::rules_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -151,4 +151,4 @@ TEST(SecretSlots, AreFoundOnlyByTheirOwnNumber) {
 }
 
 }  // namespace
-}  // namespace shardbus
+}  // namespace shardbus::rules_test

@@ -8,23 +8,27 @@ shardbus_unity(shardbus_sim)
 target_include_directories(shardbus_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(shardbus_sim PUBLIC shardbus_all_objects PRIVATE shardbus_flags)
 shardbus_precompile(shardbus_sim optimised)
+shardbus_link_first(shardbus_sim shardbus_sim)
+shardbus_link_first(shardbus_sim shardbus_static)
 
 add_executable(shardbus-sim main.cpp)
-shardbus_compile_quickly(shardbus-sim)
+shardbus_compile_as_test(shardbus-sim)
 set_target_properties(shardbus-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 target_link_libraries(shardbus-sim PRIVATE shardbus_sim shardbus_flags CLI11::CLI11
                       nlohmann_json::nlohmann_json)
 
 # Left to --full: the blocks of seeds and the policies (each mode is sampled below), minimising, the
-# broken rules that take dozens of seeds to show, the longer loads, and most failovers.
-string(JOIN : long_cases Blocks/Seeds.* DurableSeeds.Hold* DurableWorkers.HoldThroughADeployment
-       Beside/Policies.* Minimise.* Replay.The* */answer_unchecked */command_forged */timer_lost
-       LoadTest.*Cordoned* LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget*
-       Seeds/Failover.* PilotTest.*Advice* PilotTest.*Pinned* PilotTest.*SixNodes*)
-shardbus_test(sim cases SOURCES ${cases} LIBS shardbus_sim OPTIMISED BUSY COST 140
-              ARGS --gtest_filter=-${long_cases})
-shardbus_command_test(sim cases_full COMMAND sim_cases --gtest_filter=${long_cases} FULL BUSY)
-shardbus_command_test(sim failover BUSY COMMAND sim_cases
+# broken rules that take many seeds to show, the longer loads, and most failovers.
+shardbus_test(sim cases PROGRAM unit_runtime SOURCES ${cases} LIBS shardbus_sim BUSY COST 60
+              LONG Blocks/Seeds.* DurableSeeds.Hold* DurableWorkers.HoldThroughADeployment
+                   PilotSeeds.* Beside/Policies.* LeaseMajority.TheLargerSide* Minimise.*
+                   Faults.LeavingOneOut* Replay.The* */answer_unchecked */command_forged
+                   */timer_lost */lower_term_repeated */lease_ignored */history_unchecked
+                   */place_kept */limit_lowered */operation_renamed LoadTest.*Cordoned*
+                   LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget* LoadTest.AHotShard*
+                   LoadTest.ANewCoordinator* LoadTest.WithoutLoad* Seeds/Failover.*
+                   PilotTest.*Advice* PilotTest.*Pinned* PilotTest.*SixNodes*)
+shardbus_command_test(sim failover BUSY COMMAND unit_runtime
                       --gtest_filter=Seeds/Failover.*/?:Seeds/Failover.*/23:Seeds/Failover.*/190)
 
 function(shardbus_seeds name)
@@ -32,18 +36,18 @@ function(shardbus_seeds name)
 endfunction()
 foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lease-majority)
   string(REPLACE - _ name ${policy})
-  shardbus_seeds(${name} --downing ${policy} --seeds 6)
+  shardbus_seeds(${name} --downing ${policy} --seeds 3)
 endforeach()
-shardbus_seeds(plain --seeds 10)
-shardbus_seeds(durable --durable --seeds 10)
+shardbus_seeds(plain --seeds 5)
+shardbus_seeds(durable --durable --seeds 5)
 foreach(mode IN ITEMS rollbacks versions watches)
   shardbus_seeds(${mode} --${mode} --seeds 4)
 endforeach()
 shardbus_seeds(autopilot --autopilot --splits --watches --seeds 4)
-shardbus_seeds(splits --splits --seeds 8)
-shardbus_seeds(more_splits --splits --seed 9 --seeds 12 FULL)
-shardbus_seeds(durable_splits --splits --durable --seeds 10)
-shardbus_seeds(more_durable_splits --splits --durable --seed 11 --seeds 20 FULL)
+shardbus_seeds(splits --splits --seeds 4)
+shardbus_seeds(more_splits --splits --seed 5 --seeds 16 FULL)
+shardbus_seeds(durable_splits --splits --durable --seeds 4)
+shardbus_seeds(more_durable_splits --splits --durable --seed 5 --seeds 26 FULL)
 # In this seed a node is admitted by both sides of a split brain, and brings the newer map along.
 shardbus_seeds(splits_two_sides --splits --seed 1130 --seeds 1)
 # In this one a node learns an owner from the other side, under a higher term than its own side's.

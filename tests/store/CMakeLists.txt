@@ -3,13 +3,14 @@ if(NOT SHARDBUS_SQLITE_TARGET OR NOT SHARDBUS_POSTGRESQL_TARGET)
   return()
 endif()
 
-shardbus_test(store drivers ARGS --gtest_filter=-*FullSize* COST 150
+shardbus_test(store drivers COST 150
+              LONG *FullSize* */Backup.EverythingComesBack*/sqlite */Backup.ATargetWith*/sqlite
+                   */Backup.AnInterruptedRestore*/postgresql */Backup.AFailedBackup*/postgresql
+                   */Backup.ChosenEntities*/sqlite
               SOURCES backup_test.cpp conformance_test.cpp databases.cpp fixture_test.cpp
                       history_test.cpp balancer_test.cpp
                       memory_test.cpp postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp)
-target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}"
-                           SHARDBUS_STORE_TESTS="${CMAKE_CURRENT_SOURCE_DIR}")
-shardbus_command_test(store sizes FULL COMMAND store_drivers --gtest_filter=*FullSize*)
+target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}")
 # It installs PostgreSQL from conda-forge.
 shardbus_python_test(store newest_postgresql SCRIPT newest_postgresql_test.py FULL
                      NEEDS store_drivers COST 150)

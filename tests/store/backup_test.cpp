@@ -19,7 +19,7 @@ using testing::HasSubstr;
 using Lines = std::vector<std::string>;
 
 const std::string kOddId = "\0'\\\xff"s;
-const std::string kFixtureArchive = SHARDBUS_STORE_TESTS "/fixtures/backup-v1.sbb";
+const std::string kFixtureArchive = SHARDBUS_TESTS "/store/fixtures/backup-v1.sbb";
 
 template <class T>
 Status status_of(const Result<T>& result) {
@@ -374,9 +374,9 @@ TEST_F(BackupTest, OfRestoresThatRunTogetherOneSucceeds) {
 
 TEST_F(BackupTest, SchemaVersion1IsReadAndNeverMigrated) {
   const std::string file = new_store("sqlite");
-  write_file(file.substr(7), read_file(SHARDBUS_STORE_TESTS "/fixtures/sqlite-v1.db"));
+  write_file(file.substr(7), read_file(SHARDBUS_TESTS "/store/fixtures/sqlite-v1.db"));
   const std::string database = new_store("postgresql");
-  Psql{database}(read_file(SHARDBUS_STORE_TESTS "/fixtures/postgresql-v1.sql"));
+  Psql{database}(read_file(SHARDBUS_TESTS "/store/fixtures/postgresql-v1.sql"));
   for (const std::string& url : {file, database}) {
     std::filesystem::remove(archive);
     EXPECT_EQ(back_up(url).shards.at(0).reminders, 1);

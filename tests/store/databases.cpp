@@ -23,8 +23,8 @@ class ServerProcess {
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, ends[1], STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    const char* modules = "PYTHONPATH=" SHARDBUS_STORE_TESTS "/../support";
-    const char* script = SHARDBUS_STORE_TESTS "/server.py";
+    const char* modules = "PYTHONPATH=" SHARDBUS_TESTS "/store/../support";
+    const char* script = SHARDBUS_TESTS "/store/server.py";
     std::array<const char*, 6> words{"env", modules, SHARDBUS_PYTHON, "-B", script};
     posix_spawnp(&pid_, "env", &actions, nullptr, const_cast<char**>(words.data()), environ);
     posix_spawn_file_actions_destroy(&actions);

@@ -85,7 +85,7 @@ void adopt(const std::string& url, std::uint32_t version) {
 std::string load_postgresql(std::uint32_t version) {
   std::string url = server("new_database");
   Psql{url}(
-      read_file(SHARDBUS_STORE_TESTS "/fixtures/postgresql-v" + std::to_string(version) + ".sql"));
+      read_file(SHARDBUS_TESTS "/store/fixtures/postgresql-v" + std::to_string(version) + ".sql"));
   return url;
 }
 
@@ -94,7 +94,7 @@ INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3));
 
 TEST_P(Fixtures, MV44_SqliteIsAdopted) {
   const TemporaryFolder folder;
-  write_file(folder / "old", read_file(SHARDBUS_STORE_TESTS "/fixtures/sqlite-v" +
+  write_file(folder / "old", read_file(SHARDBUS_TESTS "/store/fixtures/sqlite-v" +
                                        std::to_string(GetParam()) + ".db"));
   adopt("sqlite:" + folder / "old", GetParam());
   EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"), std::to_string(GetParam()))
@@ -177,7 +177,7 @@ TEST(Fixture, ABackupOfFormat2IsRestored) {
   const TemporaryFolder folder;
   for (const std::string& url : {"sqlite:" + folder / "new", server("new_database")}) {
     const StoreOptions options{.url = url, .timeout = 60s};
-    EXPECT_EQ(restore_store(SHARDBUS_STORE_TESTS "/fixtures/backup-v2.sbb", options).value().format,
+    EXPECT_EQ(restore_store(SHARDBUS_TESTS "/store/fixtures/backup-v2.sbb", options).value().format,
               2);
     EXPECT_THAT(Caller{open_url(url)}.scan(), testing::ElementsAre("\0\xff"s + kFixtureView));
   }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -34,29 +35,27 @@ std::string perform(const std::string& script, Player& player) {
 
 class GoldenTest : public testing::Test {
  public:
-  GoldenTest(fs::path path, MakePlayer make, bool rewrite)
-      : path_(std::move(path)), make_(std::move(make)), rewrite_(rewrite) {}
+  GoldenTest(fs::path path, MakePlayer make) : path_(std::move(path)), make_(std::move(make)) {}
 
   void TestBody() override {
     const std::string expected = read(path_);
     const auto player = make_();
     const std::string actual = perform(expected, *player);
-    if (rewrite_) {
+    if (std::getenv("SHARDBUS_REWRITE") != nullptr) {
       std::ofstream(path_) << actual;
     } else {
-      EXPECT_EQ(actual, expected) << path_ << "\nIf the change is wanted: run with --rewrite";
+      EXPECT_EQ(actual, expected) << path_ << "\nIf the change is wanted: set SHARDBUS_REWRITE=1";
     }
   }
 
  private:
   fs::path path_;
   MakePlayer make_;
-  bool rewrite_;
 };
 
 }  // namespace
 
-void register_folder(const std::string& folder, const MakePlayer& make, bool rewrite) {
+void register_folder(const std::string& folder, const MakePlayer& make) {
   std::vector<fs::path> files;
   for (const auto& entry : fs::directory_iterator(folder)) {
     if (entry.path().extension() == ".txt") files.push_back(entry.path());
@@ -64,16 +63,9 @@ void register_folder(const std::string& folder, const MakePlayer& make, bool rew
   std::sort(files.begin(), files.end());
   for (const fs::path& path : files) {
     testing::RegisterTest(fs::path(folder).filename().c_str(), path.stem().c_str(), nullptr,
-                          nullptr, __FILE__, __LINE__,
-                          [=]() -> testing::Test* { return new GoldenTest(path, make, rewrite); });
+                          nullptr, path.c_str(), 1,
+                          [=]() -> testing::Test* { return new GoldenTest(path, make); });
   }
-}
-
-bool take_rewrite_flag(int& argc, char** argv) {
-  const auto end = std::remove(argv, argv + argc, std::string("--rewrite"));
-  const bool found = end != argv + argc;
-  argc = static_cast<int>(end - argv);
-  return found;
 }
 
 }  // namespace shardbus::golden

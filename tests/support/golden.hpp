@@ -1,5 +1,5 @@
 // Golden transcripts: a file holds commands ("> ...") and, below each, exactly what it gave.
-// Run with --rewrite to write the files anew; then read the diff.
+// Run with SHARDBUS_REWRITE=1 to write the files anew; then read the diff.
 #pragma once
 
 #include <functional>
@@ -18,10 +18,7 @@ class Player {
 
 using MakePlayer = std::function<std::unique_ptr<Player>()>;
 
-// Registers one test per *.txt of `folder`. `rewrite`: writes instead of comparing.
-void register_folder(const std::string& folder, const MakePlayer& make, bool rewrite);
-
-// Takes --rewrite off the arguments.
-bool take_rewrite_flag(int& argc, char** argv);
+// Registers one test per *.txt of `folder`.
+void register_folder(const std::string& folder, const MakePlayer& make);
 
 }  // namespace shardbus::golden

@@ -1,7 +1,8 @@
 // The vectors in files are what the samples say, and the codec agrees with each of them.
-// `--rewrite` writes the files anew; read the diff before you commit it: bytes are the protocol.
+// With SHARDBUS_REWRITE set, it writes the files first. Read the diff: the bytes are the protocol.
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -20,7 +21,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::filesystem::path folder() {
-  return SHARDBUS_VECTORS_DIR;
+  return SHARDBUS_TESTS "/vectors";
 }
 
 Json valid_json(const ValidSample& sample) {
@@ -97,13 +98,21 @@ std::string print(const Json& items) {
   return out + "]\n";
 }
 
+void rewrite() {
+  for (const auto& [name, content] : all_files()) {
+    std::filesystem::create_directories((folder() / name).parent_path());
+    std::ofstream(folder() / name) << print(content);
+  }
+}
+
 TEST(Vectors, FilesAreWhatTheSamplesSay) {
+  if (std::getenv("SHARDBUS_REWRITE") != nullptr) rewrite();
   std::set<std::string> expected{"copy_ids.json"};  // checked by the key splitting tests
   for (const auto& [name, content] : all_files()) {
     std::ifstream file(folder() / name);
     std::ostringstream text;
     text << file.rdbuf();
-    EXPECT_EQ(text.str(), print(content)) << name << " is stale; run this test with --rewrite";
+    EXPECT_EQ(text.str(), print(content)) << name << " is stale; run with SHARDBUS_REWRITE=1";
     expected.insert(name);
   }
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder())) {
@@ -175,21 +184,5 @@ TEST(Vectors, RefusedOnesLeaveTheNextEnvelopeReadable) {
   }
 }
 
-void rewrite() {
-  for (const auto& [name, content] : all_files()) {
-    std::filesystem::create_directories((folder() / name).parent_path());
-    std::ofstream(folder() / name) << print(content);
-  }
-}
-
 }  // namespace
 }  // namespace shardbus::test
-
-int main(int argc, char** argv) {
-  if (argc == 2 && std::string_view(argv[1]) == "--rewrite") {
-    shardbus::test::rewrite();
-    return 0;
-  }
-  testing::InitGoogleTest(&argc, argv);
-  return RUN_ALL_TESTS();
-}

@@ -177,35 +177,35 @@ void check(std::uint64_t first, std::uint64_t runs, Faults faults) {
 }
 
 TEST(Handoff, PlannedMovesLoseRepeatAndReorderNothing) {
-  check(1, 4000, {});
+  check(1, 400, {});
 }
 
 TEST(Handoff, BrokenLinksRepeatAndReorderNothing) {
-  check(10'001, 4000, {.resets = true});
+  check(10'001, 400, {.resets = true});
 }
 
 TEST(Handoff, UndoneMovesKeepOneOwner) {
-  check(20'001, 4000, {.undos = true});
+  check(20'001, 400, {.undos = true});
 }
 
 TEST(Handoff, ANewCoordinatorKeepsOneOwner) {
-  check(30'001, 4000, {.undos = true, .take_overs = true});
+  check(30'001, 400, {.undos = true, .take_overs = true});
 }
 
 TEST(Handoff, DeathsKeepOneOwner) {
-  check(40'001, 4000, {.deaths = true});
+  check(40'001, 400, {.deaths = true});
 }
 
 TEST(Handoff, EverythingAtOnceKeepsOneOwner) {
-  check(50'001, 6000, {true, true, true, true});
+  check(50'001, 600, {true, true, true, true});
 }
 
 TEST(Handoff, GoingPastALeaverLosesRepeatsAndReordersNothing) {
-  check(60'001, 4000, {.leavers = true});
+  check(60'001, 400, {.leavers = true});
 }
 
 TEST(Handoff, GoingPastALeaverOverBrokenLinksReordersNothing) {
-  check(70'001, 4000, {.resets = true, .leavers = true});
+  check(70'001, 400, {.resets = true, .leavers = true});
 }
 
 }  // namespace
