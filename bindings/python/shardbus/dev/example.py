@@ -24,6 +24,7 @@ from ..values.dict_style import source_nodes
 from ..values.records import declared_record
 from ..worker import binding, durability
 from ..worker.context import ReplyPort
+from .loading import starts_quietly
 
 _ID = "example"
 _MAX_DEPTH = 6
@@ -68,7 +69,7 @@ def _sample(hint: Any, names: hints.Names, depth: int = 0) -> Any:
 def _calls(cls: Any) -> Iterator[Call]:
     hosted, marks = cls.__shardbus_type__, marks_in(cls)
     reserved = binding.RESERVED | (durability.RESERVED if hosted.durability.durable else set())
-    starts_quietly = not (hosted.durability.remember or any(mark.hook for mark in marks.values()))
+    quiet = starts_quietly(cls)
     members = {name: item for base in reversed(cls.__mro__) for name, item in vars(base).items()}
     for name, method in members.items():
         mark = marks.get(name)
@@ -88,7 +89,7 @@ def _calls(cls: Any) -> Iterator[Call]:
             batch = next(iter(payload.values()), None)
             payload = batch[0] if isinstance(batch, list) and batch else 1
         reads = mark is not None and mark.access == "read_only"
-        yield Call(hosted.name, name, payload, reads and starts_quietly and not needed, doubts)
+        yield Call(hosted.name, name, payload, reads and quiet and not needed, doubts)
 
 
 def _fails(caller: Caller, call: Call) -> bool:

@@ -8,19 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import shlex
 import sys
 import threading
 import traceback
 from multiprocessing.connection import Connection
 from pathlib import Path
 
-from .. import checks
 from ..error_table import ConfigMismatch
 from ..errors import ShardbusError
-from ..worker import declaration
+from ..worker import declaration, durable_turn
 from ..worker.worker import Worker
-from . import example, loading, sources
+from . import example, loading, sources, views
 
 _DEBUGGER_PAUSE_SECONDS = 3600
 
@@ -60,10 +58,9 @@ class Host:
         assert self._worker is not None
         return example.curl_line(self._classes, self._worker, gateway)
 
-    def reindex_commands(self, address: str) -> str:
-        marks = [mark for _, mark in checks.hosted(self._classes).values()]
-        return ", ".join(f"`shardbusctl --node {address} reindex {shlex.quote(mark.name)}`"
-                         for mark in marks if mark.durability.view)
+    def reindex(self, address: str) -> str:
+        assert self._worker is not None
+        return "\n".join(views.reindex(self._classes, self._worker, address))
 
     def serve(self) -> None:
         while True:
@@ -82,6 +79,8 @@ class Host:
 def main() -> None:
     # A node that knows the methods lets calls of a removed one wait, in case its release returns.
     declaration.MAX_HANDLERS = -1
+    # Otherwise each saved draft of a field or an upgrade would be stored in every entity.
+    durable_turn.REINDEX_SAVES_STATE = False
     # Unlike basicConfig, this leaves the application's own logging settings in effect.
     assert logging.lastResort is not None
     logging.lastResort.setFormatter(logging.Formatter("%(levelname)s %(message)s"))

@@ -15,6 +15,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from ..error_table import InvalidArgument
+from ..marks import marks_in
 
 LOG = logging.getLogger("shardbus")
 _LIBRARIES = (f"{Path(os.__file__).parent}/", f"{Path(__file__).parents[1]}/", "<")
@@ -60,6 +61,12 @@ def import_file(file: Path) -> ModuleType:
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
     loader.exec_module(module)
     return module
+
+
+def starts_quietly(cls: Any) -> bool:
+    """Whether `dev` can activate an entity without an effect that the user has not asked for."""
+    return not (cls.__shardbus_type__.durability.remember
+                or any(mark.hook for mark in marks_in(cls).values()))
 
 
 def _marked(module: ModuleType) -> list[Any]:

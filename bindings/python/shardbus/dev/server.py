@@ -92,8 +92,8 @@ class Server:
             say(f"Gateway  {broker.gateway}/")
             say(f"Data     {self._site.data}")
         try:
-            if commands := release.call("reindex_commands", broker.address):
-                say(f"Views    After adding or changing one, run {commands}")
+            for outcome in release.call("reindex", broker.address).splitlines():
+                say(f"Views    {outcome}")
             line = release.call("suggest", broker.gateway)
         except Failed as error:
             warn(f"No call to suggest: {error}")

@@ -22,6 +22,7 @@ from .turn import Slot, Turn
 if TYPE_CHECKING:
     from .delivery import Delivery
 
+REINDEX_SAVES_STATE = True
 _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
 
@@ -148,7 +149,8 @@ class DurableTurn(Turn):
             raise RuntimeError(self.failure.text)  # which discards the new object
         journal, changes = self.context._journal, self.changes
         # A snapshot must follow the last event of its turn, which may run several times.
-        if self.writes and not changes.erase and (changes.state or journal.needs_state()):
+        if (self.writes and not changes.erase and (changes.state or journal.needs_state())
+                and (REINDEX_SAVES_STATE or self.method != VIEW_METHOD)):
             state = self.subject.kind.state.save(self.subject.entity)
             if awaitable(state):
                 return self._save_awaited(state)
