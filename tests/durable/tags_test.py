@@ -4,6 +4,7 @@ import pathlib
 
 import msgpack
 from counter_load import HALF, ONE, ask_all, ids
+from daemons import ctl
 from several import sql, without_password
 from waiting import wait_until
 
@@ -37,6 +38,8 @@ def test_a_confined_type_stays_within_its_tags(start, several, tmp_path):
     several.store("move", "counter", "--to", "second")
     assert "--drop-source" in several.refusal("set", "first", "--tag", "region=us")
     several.store("backup", tmp_path / "all.sbb")
+    merged = ctl("store", "restore", tmp_path / "all.sbb", "--store", f"sqlite:{tmp_path}/one.db")
+    assert merged.returncode == 0 and "`store confine`" in merged.stderr
     several.first.clear()
     several.store("restore", tmp_path / "all.sbb", "--database", "first")
     assert several.store("databases")["confined"] == before["confined"] != []

@@ -161,6 +161,26 @@ void restore_lost(const Globals& globals, const BackupArguments& given) {
   print_progress("warning: " + lost_messages_warning(given.lost.name));
 }
 
+// An archive does not say whether there was a directory, which even one PostgreSQL database can
+// have.
+void restore_whole(const Globals& globals, const BackupArguments& given) {
+  const auto info = with_archive(given.file, [&](const std::string& path) {
+    return shardbus::restore_store(path, backup_options(globals, given), given.cluster,
+                                   watch_backup(globals));
+  });
+  if (!info) fail_on_store(info.error());
+  const std::string dropped =
+      "database tags, pool sizes and confinements are not restored; if you had any, repeat `store "
+      "set` and `store confine`";
+  const bool several = info->databases.size() > 1;
+  Json more = Json::object();
+  if (several) more["warning"] = dropped;
+  show_backup(globals, given, info, more);
+  if (globals.json) return;
+  print_progress("restored; start the nodes with this --store");
+  print_progress((several ? "warning: " : "note: ") + dropped);
+}
+
 // CLI11 would read 010 as 8, which must not decide what is removed.
 std::string as_archive_count(std::string& text) {
   const bool digits = !text.empty() && text.size() <= 6 &&
@@ -263,11 +283,7 @@ void add_backup_commands(CLI::App& store, const Globals& globals) {
   const CLI::Option* database = add_lost_options(restore, in->lost);
   restore.callback([&globals, in, database] {
     if (database->count() > 0) return restore_lost(globals, *in);
-    show_backup(globals, *in, with_archive(in->file, [&](const std::string& path) {
-                  return shardbus::restore_store(path, backup_options(globals, *in), in->cluster,
-                                                 watch_backup(globals));
-                }));
-    if (!globals.json) print_progress("restored; start the nodes with this --store");
+    restore_whole(globals, *in);
   });
 }
 
