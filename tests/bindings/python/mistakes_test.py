@@ -29,6 +29,9 @@ class Methods:
     def pay(self, prices: list[Decimal]):
         return str(prices[0])
 
+    def extend(self, grace: timedelta):
+        return grace
+
 
 @shardbus.host("lot", shards=1, persistence="state")
 class Lot(Methods):
@@ -108,3 +111,15 @@ def test_unread_dead_letters_warn(looks):
         own.settle()
         assert not looks or own.dead_letters()
     assert any("wirte" in str(one.message) for one in caught) != looks
+
+
+@pytest.mark.parametrize("value", ["PT2M", 1.5])
+def test_a_duration_in_another_form_does_not_reach_the_handler(cluster, value):
+    with pytest.raises(shardbus.DecodeFailed, match="grace is .* nanoseconds"):
+        cluster.entity("lot", "a").ask("extend", value)
+    assert cluster.entity("old", "a").ask("extend", value) == value
+
+
+def test_a_misspelt_argument_is_named(cluster):
+    with pytest.raises(shardbus.DecodeFailed, match="'prices'.*'prcies'"):
+        cluster.entity("lot", "a").ask("pay", {"prcies": []})

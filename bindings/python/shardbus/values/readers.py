@@ -79,7 +79,7 @@ def scalar(rules: Rules, kind: Scalar, value: Any) -> Any:
         except (ValueError, ArithmeticError):
             if not rules.stored:
                 raise rules.mismatch(value, kind.wanted) from None
-    if rules.checked:
+    if rules.checked or (rules.new_handler and value is not None):
         raise rules.mismatch(value, kind.wanted)
     return value  # 0.2.0 ignored this annotation, so a program may use it for another form
 

@@ -157,7 +157,13 @@ class Binding:
         try:
             self._signature.bind(*arguments[0], **arguments[1])
         except TypeError as reason:
-            return str(error if self.decorated else reason)
+            if self.decorated:
+                return str(error)
+            # `bind` stops at the missing argument, before it sees the misspelt one.
+            unknown = [name for name in arguments[1] if not self._accepts({name: None})]
+            if unknown and str(reason).startswith("missing"):
+                return f"{reason}; it has no argument {unknown[0]!r}"
+            return str(reason)
         return None
 
     def _convert(self, name: str, value: Any) -> Any:
