@@ -4,11 +4,16 @@
 usage: postgres.py COMMAND [ARGUMENT ...]
 
 Runs the command with the server's URL in SHARDBUS_TEST_POSTGRES. SHARDBUS_TEST_POSTGRES_BIN names
-a folder with the programs of another PostgreSQL than the system's.
+a folder with the programs of another PostgreSQL than the system's. If SHARDBUS_BUILD_DIR is set,
+initdb runs once and later servers start from a copy of its result, which is kept there.
 """
 
+import base64
 import contextlib
 import csv
+import fcntl
+import hashlib
+import hmac
 import io
 import itertools
 import os
@@ -27,6 +32,8 @@ from typing import Any
 from ports import free_port
 
 START_SECONDS = 120
+NO_INPUT = Path(os.devnull)
+INITDB_OPTIONS = "-U postgres --auth-host=scram-sha-256 -E UTF8 --no-locale --no-sync"
 
 
 def program(name: str) -> str:
@@ -49,6 +56,24 @@ def server_can_enter(folder: Path) -> bool:
 def _environment() -> dict[str, str]:
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
     return kept | {"LC_ALL": "C", "PGCLIENTENCODING": "UTF8"}
+
+
+def _verifier(password: str) -> str:
+    """A SCRAM secret with one iteration. The usual 4,096 slow down every connection."""
+    salt = secrets.token_bytes(16)
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 1)
+    stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+    parts = (salt, stored, hmac.digest(salted, b"Server Key", "sha256"))
+    return "SCRAM-SHA-256$1:{}${}:{}".format(*(base64.b64encode(part).decode() for part in parts))
+
+
+def _template() -> Path | None:
+    """Where the result of this initdb is kept for this user."""
+    if not (build := os.environ.get("SHARDBUS_BUILD_DIR")):
+        return None
+    initdb = Path(program("initdb"))
+    key = f"{initdb} {initdb.stat().st_mtime_ns} {INITDB_OPTIONS} {os.geteuid()}"
+    return Path(build, f"initdb-{hashlib.sha256(key.encode()).hexdigest()[:16]}")
 
 
 def _state_and_parent(pid: int) -> tuple[str, int]:
@@ -130,6 +155,8 @@ class Postgres:
             start_new_session=True,
         )
         try:
+            if self.account:
+                os.chown(self.folder, self.account["user"], self.account["group"])
             self._create()
             self.port = self.port or free_port()
             self.start()
@@ -222,25 +249,43 @@ class Postgres:
         return f"postgresql://postgres:{self.password}@127.0.0.1:{self.port}/{database}"
 
     def _create(self) -> None:
-        (self.folder / "password").write_text(self.password)
-        if self.account:
-            for path in (self.folder, self.folder / "password"):
-                os.chown(path, self.account["user"], self.account["group"])
-        options = "-U postgres -A scram-sha-256 --pwfile=password -E UTF8 --no-locale --no-sync"
-        initdb = self._run("initdb", *options.split())
-        self._reap()
-        if initdb.returncode != 0:
-            raise RuntimeError(f"initdb failed:\n{self.log()}")
+        if template := _template():
+            self._copy(template)
+        else:
+            self._complete("initdb", *INITDB_OPTIONS.split())
+        script = self.folder / "password.sql"
+        script.write_text(f"ALTER ROLE postgres PASSWORD '{_verifier(self.password)}'\n")
+        self._complete("postgres", "--single", "-F", "--exit_on_error=on", "postgres", stdin=script)
 
-    def _run(self, name: str, *arguments: str) -> subprocess.Popen[bytes]:
-        with (self.folder / "log").open("ab") as log:
+    def _copy(self, template: Path) -> None:
+        data = self.folder / "data"
+        with template.with_suffix(".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not template.exists():
+                self._complete("initdb", *INITDB_OPTIONS.split())
+                partial = template.with_suffix(".partial")
+                shutil.rmtree(partial, ignore_errors=True)
+                shutil.move(data, partial)
+                partial.rename(template)
+        subprocess.run(["cp", "-a", template, data], check=True)
+        if self.account:
+            subprocess.run(["chown", "-R", f"--reference={self.folder}", data], check=True)
+
+    def _complete(self, name: str, *arguments: str, stdin: Path = NO_INPUT) -> None:
+        process = self._run(name, *arguments, stdin=stdin)
+        self._reap()
+        if process.returncode != 0:
+            raise RuntimeError(f"{name} failed:\n{self.log()}")
+
+    def _run(self, name: str, *arguments: str, stdin: Path = NO_INPUT) -> subprocess.Popen[bytes]:
+        with (self.folder / "log").open("ab") as log, stdin.open("rb") as source:
             self._server = subprocess.Popen(
-                [program(name), "-D", self.folder / "data", *arguments],
-                stdin=subprocess.DEVNULL,
+                [program(name), *arguments],
+                stdin=source,
                 stdout=log,
                 stderr=log,
                 cwd=self.folder,
-                env=_environment(),
+                env=_environment() | {"PGDATA": str(self.folder / "data")},
                 start_new_session=True,
                 **self.account,
             )

@@ -1,7 +1,6 @@
 """Snapshots and standbys of a private PostgreSQL server, and a PgBouncer in front of one."""
 
 import contextlib
-import os
 import shutil
 
 from daemons import PATIENCE, Process
@@ -24,13 +23,8 @@ class Snapshot(Postgres):
         self.source, self.password = source, source.password
 
     def _create(self) -> None:
-        if self.account:
-            os.chown(self.folder, self.account["user"], self.account["group"])
-        backup = self._run("pg_basebackup", "--dbname", self.source.url, "--checkpoint=fast",
-                           "--no-sync", "--no-manifest")
-        self._reap()
-        if backup.returncode != 0:
-            raise RuntimeError(f"pg_basebackup failed:\n{self.log()}")
+        self._complete("pg_basebackup", "--pgdata=data", "--dbname", self.source.url,
+                       "--checkpoint=fast", "--no-sync", "--no-manifest")
         forget_standby(self)
 
 
