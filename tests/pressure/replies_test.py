@@ -8,11 +8,12 @@ from sinks import MIB, Sinks
 from waiting import wait_until
 
 SIZE = 1_000_000
+TIMEOUT_MS = 120_000 * SLOWER
 
 
 def ask_many(peer, count, flags):
     payload = msgpack.packb({"size": SIZE})
-    peer.send(b"".join(pack(ASK, flags, number, "sink", b"big", "large", None, None, 120_000, 0,
+    peer.send(b"".join(pack(ASK, flags, number, "sink", b"big", "large", None, None, TIMEOUT_MS, 0,
                             None, payload) for number in range(count)))
 
 
