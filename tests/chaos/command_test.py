@@ -29,6 +29,7 @@ def test_wrong_usage_ends_with_2(arguments, part):
     assert done.returncode == 2 and part in done.stderr, done.stderr
 
 
+@pytest.mark.full
 def test_what_cannot_run_here_ends_with_77_and_says_why(tmp_path):
     done = chaos(SHARDBUS_BIN_DIR=str(tmp_path))
     assert done.returncode == 77 and f"no {tmp_path}/shardbusd" in done.stdout
@@ -50,6 +51,7 @@ def test_a_short_run_without_namespaces_holds_and_tells_what_it_left_out():
     assert "round 1: rolling restart" in done.stderr and "sent" in done.stderr
 
 
+@pytest.mark.full
 def test_a_run_that_breaks_ends_with_1_and_tells_how_to_repeat_it(tmp_path):
     # A broken product: its node never leaves in order.
     (tmp_path / "shardbusctl").symlink_to(BIN / "shardbusctl")

@@ -36,8 +36,8 @@ SCENES = {"split": Scene(cut=(4, 5)),
           "declared gone": Scene(cut=(5,), declared=(5,)),
           "declared gone, soon healed": Scene(cut=(5,), declared=(5,), short=True)}
 UNTOLD = pytest.mark.xfail(strict=False, reason="overlaps below a gossip interval are not told")
-# The default run has a one-way cut, and a cut with a kill; --full has every combination.
-DEFAULT = {("available", "only heard"), ("strict", "oldest cut, second killed")}
+# The default run has a one-way cut; --full has every combination.
+DEFAULT = {("available", "only heard")}
 CASES = [pytest.param(consistency, scene, id=f"{consistency}, {name}",
                       marks=([UNTOLD] if consistency == "available" and scene.short else [])
                       + ([] if (consistency, name) in DEFAULT else [pytest.mark.full]))

@@ -62,6 +62,7 @@ def hosted_by(cluster, member, of):
 
 # --- H010: a second node joins -----------------------------------------------------------------
 
+@pytest.mark.full
 def test_h010_a_second_node_takes_over_rooms_that_were_stopped_before(tmp_path):
     rooms = [f"room-{number}" for number in range(1, 101)]
     with cluster_of(2, tmp_path, *PATIENT, start=False) as cluster:
@@ -115,12 +116,12 @@ def restart(cluster, member, delay, half_way_out=False):
 
 # With PATIENT, a node that had to wait for the failure detector would not be back before the test
 # gives up. The longer cases have the default timers, so that some restarts coincide with them.
+@pytest.mark.full
 @pytest.mark.parametrize("half_way_out, delays, flags", [
     pytest.param(False, [0, 0.5], PATIENT, id="killed"),
-    pytest.param(True, [0], PATIENT, id="killed while leaving", marks=pytest.mark.full),
-    pytest.param(False, [0, 0.5, 1, 2] * 5, (), id="killed, 20 times", marks=pytest.mark.full),
-    pytest.param(True, [0, 0.5, 1, 2], (), id="killed while leaving, 4 times",
-                 marks=pytest.mark.full)])
+    pytest.param(True, [0], PATIENT, id="killed while leaving"),
+    pytest.param(False, [0, 0.5, 1, 2] * 5, (), id="killed, 20 times"),
+    pytest.param(True, [0, 0.5, 1, 2], (), id="killed while leaving, 4 times")])
 def test_h096_a_node_killed_and_started_again_is_back_within_two_failure_timeouts(
         tmp_path, half_way_out, delays, flags):
     with cluster_of(3, tmp_path, *flags) as cluster:
@@ -243,6 +244,7 @@ def test_h002_what_is_queued_when_a_shard_moves_is_handled_once_and_in_order(tmp
 
 # --- H018: an entity that does not stop --------------------------------------------------------
 
+@pytest.mark.full
 def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_path):
     limit = 2
     # Only the stop's own deadline ends the handler.
@@ -313,6 +315,7 @@ def begun_since(cluster, member, since_ns):
             and note.ns > since_ns]
 
 
+@pytest.mark.full
 def test_a_worker_drops_its_queue_with_its_node(tmp_path):
     with cluster_of(3, tmp_path, *PATIENT) as cluster:
         hosted_by(cluster, cluster[1], cluster.members)
@@ -399,7 +402,8 @@ def leave_under_load(cluster, bus, names):
     return took, asking.result()
 
 
-@pytest.mark.parametrize("pauses", [1, pytest.param(2, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("pauses", [1, 2])
 def test_a_client_that_stands_still_does_not_delay_a_move(tmp_path, pauses):
     # Whoever waited for the client would do so until one of these timers, which outlast the test.
     flags = ("--ping-interval", "60s", "--handoff-timeout", "600s", "--leave-timeout", "1h")

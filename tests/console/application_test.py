@@ -7,6 +7,7 @@ from browser import Browser
 from failing_shop import ADMIN_TOKEN, SECRET_SHOWN, OlderCart, make_dead_letters, shop, token_flags
 
 
+@pytest.mark.full
 def test_failures_and_then_the_missing_worker_are_named(browser: Browser) -> None:
     with shop() as (node, worker):
         browser.open(node.daemon.fields["http"])

@@ -3,12 +3,12 @@
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(durable databases SCRIPT backup_test.py databases_test.py removal_test.py
                      COST 60)
-shardbus_python_test(durable autopilot SCRIPT autopilot_test.py tags_test.py COST 40)
+shardbus_python_test(durable autopilot SCRIPT autopilot_test.py tags_test.py COST 35)
 shardbus_python_test(durable linearizability SCRIPT linearizability_test.py FULL)
 shardbus_python_test(durable failover SCRIPT failover_test.py)
 shardbus_python_test(durable failover_bank SCRIPT failover_bank_test.py FULL COST 90)
 shardbus_python_test(durable leases SCRIPT leases_test.py round_trips_test.py)
 shardbus_python_test(durable stalls SCRIPT stalls_test.py FULL COST 90)
-shardbus_python_test(durable faults REST *_test.py COST 60)
+shardbus_python_test(durable faults REST *_test.py COST 80)
 shardbus_command_test(durable takeover_bench COMMAND ${SHARDBUS_PYTHON} takeover_bench.py --rounds 1
                       FULL ALONE NEEDS ${SHARDBUS_SCRIPT_NEEDS})

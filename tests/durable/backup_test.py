@@ -177,6 +177,7 @@ def stalled(database, table, *arguments):
     tool.wait(PATIENCE)
 
 
+@pytest.mark.full
 def test_a_killed_restore_keeps_nodes_out_until_it_is_repeated(database):
     store("restore", FIXTURE, database.url, "--cluster", "neighbour")
     with stalled(database, "reminders", "restore", FIXTURE) as tool:
@@ -187,6 +188,7 @@ def test_a_killed_restore_keeps_nodes_out_until_it_is_repeated(database):
     assert ctl_json("state", "counter", "bob", "--store", database.url)["state"] == 1000
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("how, left", [(signal.SIGTERM, 0), (signal.SIGKILL, 1)])
 def test_an_interrupted_backup_does_not_pass_for_one(how, left, database, tmp_path):
     store("restore", FIXTURE, database.url)

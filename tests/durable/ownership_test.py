@@ -29,6 +29,7 @@ def test_mv24_mv38_entities_relocate_on_leave_and_on_kill(start, database, persi
         cluster.wait_settled()
 
 
+@pytest.mark.full
 def test_mv25_without_a_majority_the_next_owner_waits_for_the_lease(start, database):
     cluster = start(2, *LONG_LEASE, "--death-proof", "false")
     survivor, victim = cluster.members
@@ -123,6 +124,7 @@ def rivals(start):
     return start(1, *LONG_LEASE)[1], start(1, *LONG_LEASE, prefix="rival")[1]
 
 
+@pytest.mark.full
 def test_mv34_mv35_another_system_recovers_the_state_and_its_operations(rivals, database):
     holder, rival = rivals
     assert holder.ask("counter", "c", "add", ONE, operation="once") == 1
@@ -135,6 +137,7 @@ def test_mv34_mv35_another_system_recovers_the_state_and_its_operations(rivals, 
     assert rival.ask("counter", "c", "get") == 2 == len(database.events("counter"))
 
 
+@pytest.mark.full
 def test_mv36_tells_keep_their_order_while_a_rival_holds_the_lease(rivals, database):
     holder, rival = rivals
     values = [f"value-{number:02}" for number in range(33)]

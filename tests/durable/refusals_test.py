@@ -164,6 +164,7 @@ def test_mv28_a_second_node_with_its_own_sqlite_file(file, copied):
     expect_mismatch(durable(f"sqlite:{file}"), durable(f"sqlite:{other}"), "PostgreSQL")
 
 
+@pytest.mark.full
 def test_nodes_with_different_databases(server, database):
     logs = expect_mismatch(durable(database.url), durable(server.new_database()), "store of")
     assert server.password not in logs

@@ -63,8 +63,9 @@ def test_bank_through_a_rolling_restart(start):
     bank.audit(cluster)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("how, shards, accounts", [
-    (signal.SIGKILL, 7, 100), *(pytest.param(*case, 1000, marks=pytest.mark.full) for case in [
+    (signal.SIGKILL, 7, 100), *((*case, 1000) for case in [
         (signal.SIGKILL, 7), (signal.SIGKILL, 16), (signal.SIGTERM, 16), (signal.SIGTERM, 64)])])
 def test_bank_through_a_full_restart_with_any_shard_count(start, how, shards, accounts):
     cluster = start(3, *SHORT_LEASE, account_shards=16)

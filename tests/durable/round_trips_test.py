@@ -26,7 +26,7 @@ class RoundTrips(Proxy):
         connection.sending = inbound
 
 
-@pytest.mark.parametrize("persistence", ["state", "events"])
+@pytest.mark.parametrize("persistence", ["state", pytest.param("events", marks=pytest.mark.full)])
 def test_a_lone_write_takes_one_round_trip(database, persistence):
     with RoundTrips(database.server.port) as proxy, \
             Daemon("--store", database.url_with(proxy.port), "--builtin-persistence", persistence,

@@ -105,9 +105,9 @@ def another_file(node):
     alone(node)
 
 
-@pytest.mark.parametrize("case", [alone, *(
-    pytest.param(case, marks=pytest.mark.full)
-    for case in (overlapping_readers, long_reader, crash_while_full, another_file))])
+@pytest.mark.full
+@pytest.mark.parametrize("case", [
+    alone, overlapping_readers, long_reader, crash_while_full, another_file])
 def test_writes_go_on(case, tmp_path):
     if subprocess.run([*MOUNT, tmp_path, "true"], check=False).returncode != 0:
         pytest.skip("this user may not mount a tmpfs in a namespace")

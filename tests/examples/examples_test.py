@@ -3,6 +3,7 @@
 import subprocess
 import sys
 
+import pytest
 from daemons import BIN, SOURCE, environment
 
 
@@ -69,6 +70,7 @@ def test_bank_continues_from_its_stored_events(tmp_path):
         assert (done.returncode, done.stdout) == (0, expected), done.stderr
 
 
+@pytest.mark.full
 def test_durable_cart_survives_the_kill_of_worker_and_broker(cluster, tmp_path):
     def ask_and_kill(*message):
         node = cluster.add("a", "--store", f"sqlite:{tmp_path}/shop.db")

@@ -152,6 +152,7 @@ def test_its_metrics_are_documented(node):
     assert len(names) == 5 and all(f"`{name}`" in page for name in names)
 
 
+@pytest.mark.full
 def test_a_worker_outage_is_not_a_wrong_name():
     def settled(path):
         """On a busy machine, the short timeout may pass before the node says why."""

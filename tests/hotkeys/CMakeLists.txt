@@ -6,5 +6,5 @@ target_compile_definitions(hotkeys_remedies PRIVATE
                            SHARDBUS_VECTORS_DIR="${PROJECT_SOURCE_DIR}/tests/vectors")
 if(SHARDBUS_BUILD_TOOLS)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-  shardbus_python_test(hotkeys commands REST *_test.py COST 20)
+  shardbus_python_test(hotkeys commands REST *_test.py COST 15)
 endif()

@@ -15,6 +15,7 @@ def rows_of(result):
     return {(row["remedy"], row["copies"]): row for row in result["rows"]}
 
 
+@pytest.mark.full
 def test_small_run():
     result = ctl_json("bench", "hotkey", "--nodes", "4", "--clients", "4", "--rate", "2100",
                       "--hot-rate", "1900", "--seconds", "0.3", "--copies", "2,4", "--rebuild-ms",

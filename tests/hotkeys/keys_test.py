@@ -77,7 +77,8 @@ def test_doubtful_lines_are_reported_and_stay_text(sample):
     assert shown.stderr.count("warning") == 4
 
 
-@pytest.mark.parametrize("strategy", ["ring", pytest.param("rendezvous", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("strategy", ["ring", "rendezvous"])
 def test_a_real_cluster_agrees(sample, cluster, strategy):
     def owners():
         cluster.wait()

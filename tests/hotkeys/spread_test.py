@@ -51,6 +51,7 @@ def test_pins_are_respected_and_copies_return_after_a_restart(cluster):
     assert spread(cluster, 3) == placed
 
 
+@pytest.mark.full
 def test_mistakes_change_nothing(cluster):
     join(cluster, "a")
     for arguments, code, complaint in [

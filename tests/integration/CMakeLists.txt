@@ -10,17 +10,17 @@ shardbus_test_host(lifecycle_host lifecycle/host.cpp)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 set(quickstart shardbus-quickstart-driver example_host)
-shardbus_python_test(integration daemon SCRIPT daemon_test.py COST 50)
+shardbus_python_test(integration daemon SCRIPT daemon_test.py COST 30)
 shardbus_python_test(integration ctl SCRIPT bench_options_test.py ctl_test.py ctl_control_test.py
-                     COST 60)
+                     COST 35)
 shardbus_python_test(integration operate SCRIPT operate_test.py pause_test.py peers_test.py
-                     placement_test.py recovery_test.py COST 70)
+                     placement_test.py recovery_test.py COST 45)
 shardbus_python_test(integration quickstart SCRIPT quickstart_test.py readme_test.py NEEDS
-                     ${quickstart} COST 40)
+                     ${quickstart} COST 60)
 shardbus_python_test(integration lifecycle SCRIPT custom_worker_test.py lifecycle_test.py
-                     worker_leave_test.py NEEDS custom_node lifecycle_host COST 40)
+                     worker_leave_test.py NEEDS custom_node lifecycle_host COST 25)
 shardbus_python_test(integration compile_errors SCRIPT compile_errors_test.py FULL BUSY)
 shardbus_python_test(integration python_scale SCRIPT python_scale_test.py FULL)
 shardbus_python_test(integration timings SCRIPT timings_test.py NEEDS ${quickstart} FULL ALONE)
-shardbus_python_test(integration python REST python_*_test.py COST 40)
+shardbus_python_test(integration python REST python_*_test.py COST 30)
 shardbus_python_test(integration input REST *_test.py COST 40)

@@ -45,6 +45,7 @@ def test_times_are_printed_as_text_on_request(node):
         *times[3:]]
 
 
+@pytest.mark.full
 def test_listed_ids_are_distinct_and_can_be_pasted_into_a_shell(node):
     ids = sorted([b"user:42", b"user/42", b"user 42", b"user:42 ", b"~", b"it's", b"$HOME",
                   b"\x1b[2J\n", b"\xff", "größer".encode()])

@@ -199,6 +199,7 @@ def test_down_of_a_name_that_nobody_has(node):
     assert done.returncode == 1 and "no member is called 'nobody'" in done.stderr
 
 
+@pytest.mark.full
 def test_a_node_in_no_cluster_says_so_and_whom_it_waits_for():
     listen, seed = (f"tcp://127.0.0.1:{free_port()}" for _ in "ab")
     with Daemon("--name", "alone", "--seeds", seed, listen=listen) as daemon:
@@ -285,6 +286,7 @@ def test_wait_wants_a_number_of_members(members, node):
     assert done.returncode == 2 and "--members" in done.stderr
 
 
+@pytest.mark.full
 def test_a_type_that_lost_its_last_host_holds_up_nobody():
     with Daemon("--name", "alone", "--cluster", "lonely") as alone:
         address = alone.ready().address
@@ -395,11 +397,12 @@ def test_bench_throughput_checks_itself(arguments):
     assert result["p50_us"] <= result["p99_us"] <= result["max_us"] * 1.04
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("arguments", [
     ["--layout", "local", "--skew", "zipf"], ["--blocking", "--threads", "3"],
-    pytest.param(["--senders", "one", "--payload", "5000"], marks=pytest.mark.full),
-    pytest.param(["--layout", "processes", "--blocking"], marks=pytest.mark.full),
-    pytest.param(["--layout", "processes", "--clients", "3"], marks=pytest.mark.full)])
+    ["--senders", "one", "--payload", "5000"],
+    ["--layout", "processes", "--blocking"],
+    ["--layout", "processes", "--clients", "3"]])
 def test_bench_throughput_of_other_kinds_checks_itself(arguments):
     result = ctl_json("bench", "throughput", "--asks", "5000", "--entities", "50", *arguments)
     assert result["asks"] == result["replies"] == 5000
@@ -409,8 +412,8 @@ def test_bench_throughput_of_other_kinds_checks_itself(arguments):
     assert result["senders"] == (1 if alone else 3)
 
 
-@pytest.mark.parametrize("layout", ["inprocess", "local",
-                                    pytest.param("processes", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("layout", ["inprocess", "local", "processes"])
 def test_bench_tells_are_all_handled(layout):
     result = ctl_json("bench", "throughput", "--tells", "--asks", "20000", "--entities", "50",
                       "--layout", layout)
@@ -520,6 +523,7 @@ def test_an_interrupted_benchmark_leaves_no_line_behind():
     os.close(ours)
 
 
+@pytest.mark.full
 def test_bench_memory_looks_at_nodes_from_outside():
     result = ctl_json("bench", "memory", "--seconds", "0.2", "--clients", "20", "--entities",
                       "20000")
@@ -534,6 +538,7 @@ def test_bench_memory_says_how_many_descriptors_it_needs():
     assert done.returncode == 2 and "19256 descriptors, and 900" in done.stderr, done.stderr
 
 
+@pytest.mark.full
 def test_bench_gossip_counts_what_nodes_publish():
     result = ctl_json("bench", "gossip", "--nodes", "2", "--seconds", "1")
     assert result["idle_messages_per_s"] > 1 and result["loaded_messages_per_s"] > 1
@@ -550,6 +555,7 @@ def test_a_client_that_stands_still_holds_up_no_move():
     # timings_test.py bounds the longest pause.
 
 
+@pytest.mark.full
 def test_bench_handoff_checks_itself():
     result = ctl_json("bench", "handoff", "--messages", "20000", "--moves", "10", "--joins", "1",
                       "--shards", "16", "--entities", "50", "--rate", "20000")
@@ -560,7 +566,8 @@ def test_bench_handoff_checks_itself():
     assert 0 < result["pause_p50_ms"] <= result["pause_p99_ms"] <= result["pause_max_ms"] * 1.04
 
 
-@pytest.mark.parametrize("kind", ["kill", pytest.param("stop", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["kill", "stop"])
 def test_bench_failover_checks_itself(kind):
     done = ctl("--json", "bench", "failover", "--runs", "1", "--entities", "50", "--signal", kind)
     assert done.returncode == 0 and done.stderr == "", done.stderr
@@ -570,6 +577,7 @@ def test_bench_failover_checks_itself(kind):
     assert isinstance(result["other_errors"], dict)
 
 
+@pytest.mark.full
 def test_a_map_of_many_keys_goes_both_ways(node):
     value = {f"key{number}": number for number in range(60_000)}
     done = subprocess.run([BIN / "shardbusctl", "--node", node, "ask", "echo", "x", "echo", "-"],

@@ -269,6 +269,7 @@ def test_the_first_seed_founds_nothing_while_another_one_stands_still():
             b.send(signal.SIGCONT)
 
 
+@pytest.mark.full
 def test_a_founder_notices_another_cluster_at_one_of_its_seeds():
     late = f"tcp://127.0.0.1:{free_port()}"
     with Daemon("--name", "a", "--bootstrap=true", "--seeds", late) as founder:
@@ -297,10 +298,11 @@ def test_seeds_that_lead_to_the_node_itself_are_no_others(tmp_path):
                    ctl_json("status", node=address)["why"], "the reason")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name, cluster, event, way_out, reason", [
     ("first", "c", "join.refused", "choose another --name", "duplicate_node"),
-    pytest.param("other", "d", "join.cluster_mismatch", "set --cluster",
-                 'is of cluster "c", this node of "d"', marks=pytest.mark.full)])
+    ("other", "d", "join.cluster_mismatch", "set --cluster",
+     'is of cluster "c", this node of "d"')])
 def test_a_refused_node_says_why_once_and_what_to_do(name, cluster, event, way_out, reason):
     with Daemon("--name", "first", "--cluster", "c") as first:
         first.ready()
@@ -489,6 +491,7 @@ def test_leaving_ends_at_its_deadline_with_code_6(cluster):
     assert time.monotonic() - begin > 0.9
 
 
+@pytest.mark.full
 def test_the_first_seed_knows_itself_under_another_name():
     # Every node of a cluster gets the same list; its addresses need not be those that nodes bind.
     port = free_port()

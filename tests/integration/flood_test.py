@@ -68,6 +68,7 @@ class Watch:
         self._thread.join()
 
 
+@pytest.mark.full
 def test_a_flood_that_the_broker_keeps_up_with_is_served(broker):
     # Whoever ignores CREDIT but never exceeds it does no harm.
     before = resident(broker.process.pid)
@@ -120,6 +121,7 @@ def test_asks_over_credit_are_answered_overloaded_and_then_no_session(broker):
     assert counters(broker)["kicked"] == 1
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("payload", [10, 1000, 60_000])
 def test_who_never_reads_is_bounded(broker, payload):
     before = resident(broker.process.pid)

@@ -277,6 +277,7 @@ def test_a_singleton_starts_by_itself_and_is_kept_alive(two):
     wait_until(lambda: ask(starts) > before + 1)
 
 
+@pytest.mark.full
 def test_h048_odd_ids_stay_distinct_through_moves(two):
     ids = ["user:42", "user/42", "user_42", "user%3A42", "user 42", "USER:42", "user:42 ",
            "../user", ".", "~"]
@@ -308,6 +309,7 @@ def test_a_long_mailbox_loses_no_tell(one):  # B14
     assert ask(entity) == 5000
 
 
+@pytest.mark.full
 def test_moves_do_not_wait_for_entities_that_await_each_other(two):
     entities, stop = [two.new() for _ in range(24)], threading.Event()
     forced = two.counted("forced_stops")

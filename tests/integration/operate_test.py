@@ -159,6 +159,7 @@ def test_a_pinned_shard_stays_until_it_is_unpinned(cluster):
     assert cluster.ctl_json("moves")["pins"] == []
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("words, part", [
     (["--actor", "ok", "my node"], "'my node' is no name of a node"),
     (["--actor", "ok", "x" * 65], "is no name of a node: 1 to 64"),
@@ -211,6 +212,7 @@ def start_drain(pool, cluster, via, name):
     return drain
 
 
+@pytest.mark.full
 def test_a_drain_whose_node_dies_or_that_is_taken_back_is_not_done():
     with Cluster("--failure-timeout", "20s") as cluster, \
             concurrent.futures.ThreadPoolExecutor() as pool:

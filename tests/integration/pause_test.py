@@ -48,6 +48,7 @@ class Tally:
         return self.total
 
 
+@pytest.mark.full
 def test_a_worker_keeps_its_entities_while_its_node_is_paused():
     with Daemon(*PATIENT, "--ping-interval", "500ms") as node:
         with shardbus.Worker(node.ready().address, [Tally]):

@@ -100,6 +100,7 @@ def test_a_tell_has_nobody_to_answer(start):
         assert cart.ask("noted") == [False, True, False]
 
 
+@pytest.mark.full
 def test_a_type_runs_where_it_is_hosted_and_every_node_routes_to_it(start):
     cluster = start(3, "--builtin-types", "false")
 
@@ -130,6 +131,7 @@ def test_a_type_runs_where_it_is_hosted_and_every_node_routes_to_it(start):
 
 # --- who gets which shard ----------------------------------------------------------------------
 
+@pytest.mark.full
 def test_joiners_get_their_part_once_levelling_is_resumed(start):
     cluster = start(1)
     for i in range(20):
@@ -149,9 +151,10 @@ def test_joiners_get_their_part_once_levelling_is_resumed(start):
                for i in range(20))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("decides, number", [
-    (True, signal.SIGKILL), pytest.param(True, signal.SIGSTOP, marks=pytest.mark.full),
-    (False, signal.SIGSTOP), pytest.param(False, signal.SIGKILL, marks=pytest.mark.full)])
+    (True, signal.SIGKILL), (True, signal.SIGSTOP),
+    (False, signal.SIGSTOP), (False, signal.SIGKILL)])
 def test_the_shards_of_a_lost_node_move_and_all_others_stay(start, number, decides):
     cluster = start(3)
     lost = next(node for node in cluster if (node is cluster.coordinator()) == decides)
@@ -213,6 +216,7 @@ def test_a_node_joins_while_the_coordinator_leaves(start):
     assert add(cluster["late"], "c") == 1
 
 
+@pytest.mark.full
 def test_the_order_of_starts_does_not_matter():
     addresses = [f"tcp://127.0.0.1:{free_port()}" for _ in range(3)]
     seeds = ("--seeds", ",".join(addresses))
@@ -256,6 +260,7 @@ def test_a_node_that_can_carry_nothing_is_refused():
 
 # --- moves -------------------------------------------------------------------------------------
 
+@pytest.mark.full
 def test_a_shard_moves_there_and_back(start):
     cluster = start(2)
     cluster.ctl_json("rebalance", "--suspend")
@@ -329,6 +334,7 @@ class Rooms:
         return held
 
 
+@pytest.mark.full
 def test_a_move_waits_for_the_handler_that_runs_and_holds_up_no_other_type(start):
     rooms = Rooms(8)
     cluster = start(1, "--handoff-timeout", "60s")
@@ -362,6 +368,7 @@ def test_a_move_waits_for_the_handler_that_runs_and_holds_up_no_other_type(start
         assert tables[0] == tables[1]
 
 
+@pytest.mark.full
 def test_a_tenth_of_the_shards_moves_at_a_time_and_no_more(start):
     rooms = Rooms(64)
     cluster = start(1, "--handoff-timeout", "60s", "--builtin-types", "false")

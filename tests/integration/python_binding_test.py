@@ -85,6 +85,7 @@ def test_a_client_and_a_worker_answer_in_every_way(node):
         assert basket.ask("get") == [102, "first"]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("route", ["any", "owners"])
 def test_who_calls_faster_than_is_sent_is_refused_and_loses_nothing(node, route):
     def insist(call):
@@ -103,6 +104,7 @@ def test_who_calls_faster_than_is_sent_is_refused_and_loses_nothing(node, route)
         assert all(future.exception() is None for future in futures)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("route", ["any", "owners"])
 def test_a_client_that_ends_has_sent_what_it_told(node, route):
     for i in range(5):
@@ -182,6 +184,7 @@ def restart_one_by_one(addresses, bus):
             worker.stop()
 
 
+@pytest.mark.full
 def test_workers_of_one_node_restart_one_by_one_and_keep_every_count(node):
     with shardbus.connect(node.address) as bus:
         restart_one_by_one([node.address] * 2, bus)
@@ -230,6 +233,7 @@ def worker_process(node):
     return worker
 
 
+@pytest.mark.full
 def test_a_worker_killed_in_mid_message_is_replaced(cluster, node):
     second = cluster.add("second", NO_TYPES)
     cluster.wait()
@@ -254,6 +258,7 @@ def test_a_worker_killed_in_mid_message_is_replaced(cluster, node):
     assert wait_until(answered, "it answers elsewhere") == 1
 
 
+@pytest.mark.full
 def test_the_example_serves_and_ends_in_order(node):
     worker = worker_process(node)
     done = node.ctl("ask", "cart", "cart-42", "add", '{"amount": 3}')
@@ -294,9 +299,10 @@ def shop_process(form, node, folder):
     return worker
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("form, number", [
-    ("command", signal.SIGTERM), pytest.param("command", signal.SIGINT, marks=pytest.mark.full),
-    ("run", signal.SIGINT), pytest.param("run", signal.SIGTERM, marks=pytest.mark.full)])
+    ("command", signal.SIGTERM), ("command", signal.SIGINT),
+    ("run", signal.SIGINT), ("run", signal.SIGTERM)])
 def test_a_worker_that_a_signal_ends_leaves_its_state_behind(node, tmp_path, form, number):
     first, _ = (shop_process(form, node, tmp_path) for _ in range(2))
     shops = [node.client.entity("shop", f"s{i}") for i in range(40)]

@@ -230,7 +230,8 @@ def test_stop_finishes_received_messages_without_another_host():
         assert [ask.result() for ask in asks] == list(range(1, 52))
 
 
-@pytest.mark.parametrize("how", [pytest.param("drain", marks=pytest.mark.full), "stop"])
+@pytest.mark.full
+@pytest.mark.parametrize("how", ["drain", "stop"])
 def test_a_move_under_nested_calls_keeps_states_timers_and_operations(how):
     done = threading.Event()
 

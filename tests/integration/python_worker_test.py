@@ -93,6 +93,7 @@ def calls(bus, count, source, form, to, method):
     return [bus.entity(source, str(n)).ask_future(form, payload, timeout=30) for n in range(count)]
 
 
+@pytest.mark.full
 def test_entities_ask_entities_of_the_same_worker(stack):
     _, _, bus = start(stack)
     for form in ("call", "call_blocking", "call_async"):
@@ -101,6 +102,7 @@ def test_entities_ask_entities_of_the_same_worker(stack):
             assert [ask.result() for ask in asks] == [[]] * 50
 
 
+@pytest.mark.full
 def test_two_workers_ask_each_other_with_all_their_threads(stack):
     node, _, bus = start(stack)
     stack.enter_context(shardbus.Worker(node.address, [Right]))
@@ -116,6 +118,7 @@ def test_more_nested_asks_than_the_worker_has_credit(stack):
     assert [ask.result() for ask in asks] == [[]] * 300
 
 
+@pytest.mark.full
 def test_a_backlog_keeps_its_order_and_delays_no_neighbour(stack):
     _, _, bus = start(stack)
     hang(bus, "busy")

@@ -35,8 +35,8 @@ def test_raw_client(cluster, count):
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("count,asked", [(1, 0), (3, 2),
-                                         pytest.param(3, 0, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("count,asked", [(1, 0), (3, 2), (3, 0)])
 def test_a_worker_killed_in_mid_message_ends_its_asks_and_another_takes_over(cluster, count, asked):
     def call(client, i, method="say"):
         client.send(ask(i, f"r{i % 20}", method, type_name="raw", flags=GREETED))

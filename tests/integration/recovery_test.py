@@ -124,6 +124,7 @@ def test_a_node_joins_when_the_real_seed_appears(kind):
                 assert_echo(node, i)
 
 
+@pytest.mark.full
 @kinds("pub")
 def test_a_member_comes_back_when_something_else_had_its_ports(kind):
     # All three ports: the links of messages and of gossip meet the impostor too.

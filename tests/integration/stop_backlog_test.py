@@ -51,6 +51,7 @@ def test_every_flushed_tell_is_stored(cluster):
         assert bus.entity("ledger", "x").ask("add", {"seconds": 0}, timeout=20) == 62
 
 
+@pytest.mark.full
 def test_the_exit_counts_the_tells_that_the_deadline_cut_off(cluster):
     cluster.flags += ("--leave-timeout", "300ms")
     assert stop_with_backlog(cluster, 9, 3600) == 6

@@ -127,6 +127,7 @@ def leave_with_nobody_to_go_to(cluster, *options):
     return code, cluster["a"].log()
 
 
+@pytest.mark.full
 def test_states_that_nobody_takes_in_time_are_given_up_with_a_word(cluster):
     code, log = leave_with_nobody_to_go_to(cluster, "--handoff-timeout", "2s",
                                            "--leave-timeout", "1h")

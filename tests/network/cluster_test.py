@@ -62,7 +62,8 @@ def downed_itself(node):
 IDS = [f"c{i}" for i in range(60)]
 
 
-@pytest.mark.parametrize("death_proof", ["yes", pytest.param("no", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("death_proof", ["yes", "no"])
 def test_survivors_keep_their_state_when_a_dead_node_has_a_stalled_name(cluster, dns, death_proof):
     for name in "abc":
         dns.set(f"{name}.test", "127.0.0.1")
@@ -107,6 +108,7 @@ def test_nodes_join_although_the_first_record_of_each_is_dead(cluster, dns):
     assert add_to_counters(literal(second), IDS) == [2] * len(IDS)
 
 
+@pytest.mark.full
 def test_a_name_that_does_not_resolve_is_logged_and_joins_once_it_does(cluster, dns):
     first = cluster.join()
     with Daemon("--advertise", "late.test", "--seeds", first.address, env=dns.env) as late:

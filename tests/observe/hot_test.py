@@ -116,6 +116,7 @@ def test_ids_stay_text_in_the_terminal():
         assert {"$bin": "ff9b"} in ids
 
 
+@pytest.mark.full
 def test_ids_stay_text_in_the_log():
     with cluster(1) as (node,), worker(node, "a"), shardbus.connect(node.address) as bus:
         bus.entity("a", "x\n\x1b\u009b\u202e\u2028y").tell("fail")
@@ -123,6 +124,7 @@ def test_ids_stay_text_in_the_log():
         assert all(line.isprintable() for line in node.lines())
 
 
+@pytest.mark.full
 def test_top_redraws_a_terminal_within_its_height(nodes):
     with shardbus.connect(nodes[0].address) as bus:
         for index in range(100):

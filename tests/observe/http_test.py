@@ -103,6 +103,7 @@ def test_a_workers_queue_and_latencies_are_measured():
         assert metric("wait_seconds_sum", type="slow") > 0
 
 
+@pytest.mark.full
 def test_a_backlog_inside_a_worker_counts_as_queued():
     with cluster(1) as (node,), worker(node, "slow"), shardbus.connect(node.address) as bus:
         for _ in range(5):

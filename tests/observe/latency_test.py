@@ -90,6 +90,7 @@ def test_no_asks_and_wrong_arguments_are_explained(pair: Cluster) -> None:
         pair["a"].client.entity("$node", "").ask("latency", {"limit": 4097})
 
 
+@pytest.mark.full
 def test_a_quiet_shard_is_timed_beside_a_flood(pair: Cluster) -> None:
     bus = pair["b"].client
     hot = next(key for key in map(str, range(99)) if pair.where("echo", key)["owner"] == "b")
@@ -101,6 +102,7 @@ def test_a_quiet_shard_is_timed_beside_a_flood(pair: Cluster) -> None:
     assert latency(pair, "echo")[0]["asks"] == pytest.approx(5000, rel=0.3)
 
 
+@pytest.mark.full
 def test_all_shards_are_listed_but_only_the_slowest_exported() -> None:
     with Cluster(*HTTP) as cluster:
         node = cluster.add("a")

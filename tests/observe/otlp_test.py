@@ -107,6 +107,7 @@ def test_a_commit_has_a_span_that_shows_its_failure():
     assert server.spans[1].kind == trace_pb2.Span.SPAN_KIND_CLIENT
 
 
+@pytest.mark.full
 def test_a_node_starts_traces_and_flushes_them_when_it_stops():
     with (collector() as server,
           cluster(1, "--otlp-endpoint", server.url, "--trace-one-in", "1") as (node,)):

@@ -15,4 +15,4 @@ shardbus_command_test(partitions million COMMAND ${with_database} --gtest_filter
                       NEEDS partitions_load FULL)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-shardbus_python_test(partitions commands SCRIPT commands_test.py COST 30)
+shardbus_python_test(partitions commands SCRIPT commands_test.py COST 20)

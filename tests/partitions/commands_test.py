@@ -131,6 +131,7 @@ def postgres():
         yield server
 
 
+@pytest.mark.full
 def test_asks_take_one_hop_after_a_split(boxes):
     def forwarded():
         before = sum(node.counter("forwarded") for node in boxes)
@@ -188,6 +189,7 @@ def test_a_dry_run_changes_nothing(boxes):
     assert boxes.cuts() == [(2, 1, None)]
 
 
+@pytest.mark.full
 def test_entities_call_each_other_across_the_changes(boxes):
     stop = threading.Event()
 
@@ -336,6 +338,7 @@ def test_split_shards_follow_their_root_to_another_database(postgres, tmp_path, 
         assert boxes.all("add") == [5] * len(IDS)
 
 
+@pytest.mark.full
 def test_remembered_entities_restart_under_the_stored_map(tmp_path):
     with Boxes(1, "--store", f"sqlite:{tmp_path}/ids.db", "--remember-mode", "strict",
                remember=True) as boxes:
@@ -350,6 +353,7 @@ def test_remembered_entities_restart_under_the_stored_map(tmp_path):
         assert boxes.cuts() == cuts
 
 
+@pytest.mark.full
 def test_a_store_that_is_down_refuses_the_split():
     with Postgres() as server, Boxes(1, "--store", server.url) as boxes:
         boxes.all("add")

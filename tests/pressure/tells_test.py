@@ -44,8 +44,8 @@ def test_large_tells_are_bounded_in_bytes():
         assert max(node.daemon.memory("VmHWM") for node in cluster) < 256 * MIB
 
 
-@pytest.mark.parametrize("backend, count", [("pool", 12000),
-                                            pytest.param("worker", 3000, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("backend, count", [("pool", 12000), ("worker", 3000)])
 def test_entities_that_tell_each_other_finish(backend, count):
     with Sinks(backend, buffered=10000 if backend == "pool" else BUFFERED) as cluster:
         first = cluster.client.entity("sink", "a")
@@ -55,6 +55,7 @@ def test_entities_that_tell_each_other_finish(backend, count):
         cluster.expect("b", count)
 
 
+@pytest.mark.full
 def test_a_worker_waits_for_its_own_slow_entity():
     with Sinks("worker", BUFFERED) as cluster:
         source = cluster.client.entity("sink", "source")
@@ -76,7 +77,8 @@ def test_a_worker_waits_for_its_own_slow_entity():
         assert cluster.counted("tells_dropped") == 0
 
 
-@pytest.mark.parametrize("kind", ["smart", pytest.param("simple", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["smart", "simple"])
 def test_a_full_backlog_survives_a_graceful_leave(kind):
     with Sinks("pool", BUFFERED) as cluster:
         gateway = cluster.gateway()

@@ -114,6 +114,7 @@ def test_fail_open_outlasts_its_queue(files, tmp_path):
         cluster.restart().wait_active("counter", ids)
 
 
+@pytest.mark.full
 def test_ids_that_could_not_be_read_return_later(files, tmp_path):
     with Cluster([*files, "--remember-mode", "strict"], [Room]) as cluster:
         cluster.start().ask("room", "r", "since")
@@ -158,6 +159,7 @@ def test_ids_that_can_be_written_but_not_read(database, mode, policy):
         wait_until(lambda: not refusal(), "the entity starts")
 
 
+@pytest.mark.full
 def test_an_outage_fails_the_flush_and_reaches_subscribers(files, tmp_path):
     with Cluster(files) as cluster:
         control = cluster.start().bus.control()

@@ -43,6 +43,7 @@ def test_a_crash_keeps_all_but_the_passivated(store, mode):
         assert cluster.ask("counter", b"gone", "$activate")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("store", stores("file"), indirect=True)
 def test_a_node_stop_writes_its_queue_and_forgets_nothing(store):
     with Cluster([*store, "--remember-queue", "4"]) as cluster:
@@ -51,6 +52,7 @@ def test_a_node_stop_writes_its_queue_and_forgets_nothing(store):
         assert cluster.counter("remember_restarts") == len(IDS)
 
 
+@pytest.mark.full
 def test_failures_and_lost_workers_forget_nothing(files):
     with Cluster(files) as cluster:
         process = cluster.start().worker_process(Room)

@@ -6,10 +6,10 @@ shardbus_test_host(security_host host.cpp)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl security_host)
 shardbus_python_test(security keys SCRIPT test_authentication.py test_access.py test_rotation.py
-                     test_audit_log.py COST 25)
+                     test_audit_log.py COST 20)
 set(with_http test_daemon_options.py test_keygen.py test_http_token.py)
 if(SHARDBUS_HTTP)
   shardbus_python_test(security daemon SCRIPT ${with_http} COST 15)
 endif()
 set_property(DIRECTORY APPEND PROPERTY SHARDBUS_NAMED_SCRIPTS ${with_http})
-shardbus_python_test(security peers REST test_*.py COST 35)
+shardbus_python_test(security peers REST test_*.py COST 30)

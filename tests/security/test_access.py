@@ -328,6 +328,7 @@ def test_a_worker_cannot_answer_an_ask_that_it_was_not_given(keys):
                 assert [asked.result() for asked, _ in victims] == ["honest"] * 4
 
 
+@pytest.mark.full
 def test_a_forwarded_reply_port_still_works(keys):
     first = keys.admit("first", host=["relay"], call={"helper": ["answer"]})
     second = keys.admit("second", host=["helper"])

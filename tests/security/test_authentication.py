@@ -162,8 +162,9 @@ def test_http_shows_nothing_without_the_current_token(keys):
                 assert b"hidden-name" not in body
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("who", "rounds"), [("revoked key", 15), *(
-    pytest.param(who, 500, marks=pytest.mark.full) for who in INTRUDERS)])
+    (who, 500) for who in INTRUDERS)])
 def test_refused_connections_leave_memory_flat(keys, who, rounds):
     large = tell("safe", "set", msgpack.packb(bytes(900_000)), "kv")
     with node_with_http(keys) as (node, url, revoked):

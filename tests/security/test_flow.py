@@ -157,6 +157,7 @@ def test_late_frames_of_a_replaced_link_are_not_delivered(rig):
     assert client.ask("counter", "c", "get") == 2
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("count", sized(1, 12))
 def test_large_frames_on_a_narrow_link_are_no_failure(rig, count):
     a, b, client = proxied_pair(rig)

@@ -70,6 +70,7 @@ def refuse_at_once(connections, cases):
         assert (answer[0], answer[3]) == (ERROR, code(name)), (body[:40], answer)
 
 
+@pytest.mark.full
 def test_h067_a_thousand_claims_of_four_billion_elements_allocate_nothing(rig):
     node = rig.node("a", preexec_fn=limit_address_space)
     connections = [rig.enter_context(zmtp(node.address)) for _ in range(1000)]

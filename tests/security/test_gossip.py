@@ -92,8 +92,8 @@ def without_deltas(body):
     return [b"".join(map(msgpack.packb, rest))] if rest else []
 
 
-@pytest.mark.parametrize("fault", [
-    "replayed", *(pytest.param(one, marks=pytest.mark.full) for one in ("lost", "gaps"))])
+@pytest.mark.full
+@pytest.mark.parametrize("fault", ["replayed", "lost", "gaps"])
 def test_tables_converge_whatever_happens_to_deltas(rig, fault):
     deltas, source = [], random.Random(36)
 
@@ -126,6 +126,7 @@ def test_a_late_joiner_gets_the_table_although_its_first_copy_is_lost(rig):
     assert lost and late.ask("counter", "c", "get") == 1
 
 
+@pytest.mark.full
 def test_a_subscriber_that_never_reads_holds_up_nobody(rig):
     cluster = Trio(rig)
     proxy = cluster.nodes[0].proxies["gossip"]

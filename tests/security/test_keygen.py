@@ -69,6 +69,7 @@ def node(keys):
         yield daemon.ready().address
 
 
+@pytest.mark.full
 def test_call_rights_suffice_for_ask_and_tell(keys, node):
     def run(*arguments):
         return keys.ctl("--json", *arguments, node=node, key=keys.shop)

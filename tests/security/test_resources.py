@@ -120,6 +120,7 @@ def visit(node, number):
             assert connection.recv(1)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("cycles", sized(600, 10_000))
 def test_connections_that_come_and_go_leave_nothing_behind(rig, cycles):
     node = rig.node("a", "--ping-interval", "100ms")

@@ -127,6 +127,7 @@ def test_repeated_hellos_give_one_session_and_one_window_of_credit(rig):
     assert client.admin("status")["sessions"] == 1
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("seconds", sized(2.5, 60))
 def test_a_paused_node_keeps_the_sessions_of_clients_that_went_on_pinging(rig, seconds):
     node = rig.node("a", *PATIENT, "--ping-interval", "500ms")

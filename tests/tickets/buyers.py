@@ -110,9 +110,10 @@ def overtaken_during_payment(office, cart, shows, provider):
 
 
 def expired_during_payment(office, cart, shows, provider):
-    """Nobody else wants the seat, so the late payment still gets it."""
+    """Nobody else wants the seats, so the late payment still gets them."""
     buyer = Buyer(office, cart, expected=Status.CONFIRMED)
-    buyer.choose(shows[0], ["Z3"])
+    for show in shows:
+        buyer.choose(show, ["Z3"])
     with provider.withholding(cart) as charged:
         buyer.checkout()
         wait_until(charged.is_set, f"{cart} is charged")

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 
+import pytest
 from daemons import BIN, PATIENCE, SLOWER, SOURCE, environment
 from ports import free_address, free_port
 
@@ -32,6 +33,7 @@ def check_transcript(transcript, folder, **variables):
     assert output.splitlines() == [line for line in lines if not line.startswith("$ ")]
 
 
+@pytest.mark.full
 def test_the_commands_for_sqlite(tmp_path):
     address, gateway = free_address(), f"127.0.0.1:{free_port()}"
     check_transcript(ON_SQLITE.replace("127.0.0.1:8080", gateway), tmp_path,

@@ -68,7 +68,8 @@ def buy(page, card, *seats):
     page.find("#pay").click()
 
 
-@pytest.mark.parametrize("tokens", [True, pytest.param(False, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("tokens", [True, False])
 def test_the_page_sells_seats_and_follows_other_buyers(shop, tokens, tmp_path):
     shop.office.open_show(ODD, STARTS.replace(day=2), {"Z1": Decimal("120.00")}, 3600)
     with Browser() as page:

@@ -39,6 +39,7 @@ def test_a_run(database, url, users_data, flags, baseline):
     assert contents(database, url) == users_data
 
 
+@pytest.mark.full
 def test_a_database_that_drops_updates_fails_the_run(database):
     url = database.new_database()
     with Daemon("--store", url) as daemon:

@@ -69,6 +69,7 @@ def test_exit_codes_tell_whether_a_retry_can_help(tmp_path):
         assert start(f"sqlite:{tmp_path}/db") == 8
 
 
+@pytest.mark.full
 def test_built_in_types_keep_their_data_across_kills_and_changes_of_persistence(tmp_path):
     def ask(*words):
         return ctl_json("ask", *words, node=daemon.address)["reply"]

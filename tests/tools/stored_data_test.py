@@ -102,6 +102,7 @@ def test_binary_ids_and_control_characters(bus, read, node):
     assert "[2J" in text and text.replace("\n", "").isprintable()
 
 
+@pytest.mark.full
 def test_a_state_of_several_frames(bus, read):
     bus.entity("diary", "long").ask("fill", 40_000, timeout=PATIENCE)
     state = read("state", "diary", "long")

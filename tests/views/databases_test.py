@@ -6,6 +6,7 @@ import itertools
 import re
 import sqlite3
 
+import pytest
 from daemons import PATIENCE, SOURCE, ctl_json
 from documents import put, rows, serve
 from waiting import wait_until
@@ -65,6 +66,7 @@ def test_each_view_appears_once_during_and_after_a_move(cluster, server, monkeyp
         assert [one["id"] for one in listed["entities"]] == names
 
 
+@pytest.mark.full
 def test_stuck_queries_delay_no_commit_or_stop(cluster, server):
     url = server.new_database()
     cluster.flags += ["--store-connections", "2"]

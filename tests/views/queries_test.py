@@ -44,6 +44,7 @@ def test_every_store_sorts_and_compares_alike(cluster, url):
     assert ids(node, (quoted, "=", quoted), order_by=quoted) == ["q"]
 
 
+@pytest.mark.full
 def test_a_large_sorted_result_can_be_continued_elsewhere(cluster, server, tmp_path):
     url = server.new_database()
     a, _ = serve(cluster, url)

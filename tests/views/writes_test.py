@@ -45,6 +45,7 @@ def test_a_release_without_the_view_removes_it_and_reindex_restores_it(cluster, 
                "the entities that the reindex activated are passivated", PATIENCE)
 
 
+@pytest.mark.full
 def test_a_view_is_written_only_if_it_differs_from_the_committed_one(cluster, server):
     url = server.new_database()
     node, _ = serve(cluster, url)

@@ -72,7 +72,8 @@ async def run(cluster, server, watchers):
     return total
 
 
-@pytest.mark.parametrize("watchers", [6, pytest.param(10_000, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("watchers", [6, 10_000])
 def test_no_watcher_goes_back_and_all_end_on_the_latest(watchers):
     with Postgres() as server, Cluster(
             "--store", server.new_database(), "--builtin-persistence", "state",

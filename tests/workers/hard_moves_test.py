@@ -2,6 +2,7 @@
 
 import signal
 
+import pytest
 from deployment import cases, ids
 from waiting import wait_until
 
@@ -35,6 +36,7 @@ def test_a_stopping_worker_gets_the_reentrant_call_that_its_handler_awaits(deplo
     assert first.wait() == 0
 
 
+@pytest.mark.full
 @cases("one-memory", shape=["one-memory"])
 def test_a_state_that_the_canary_cannot_load_stays_until_a_better_one_comes(deploy):
     site = deploy()

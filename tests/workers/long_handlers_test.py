@@ -69,6 +69,7 @@ def test_across_the_stop_of_the_only_worker(deploy):
     assert "abandoned" not in worker.log()
 
 
+@pytest.mark.full
 @cases(("three-memory", 1.5), shape=SHAPES, seconds=(1.5, 60))
 def test_across_the_stop_of_its_node(deploy, seconds):
     site = deploy(*(SHORT if seconds < 60 else LEAVE))

@@ -68,6 +68,7 @@ def test_a_plot_keeps_its_words_apart_and_within_the_page(values):
             assert all(end <= begin for (_, end), (begin, _) in zip(row, row[1:]))
 
 
+@pytest.mark.full
 def test_a_run_writes_figures_and_plots(tmp_path, monkeypatch, capsys):
     run = load_run()
     monkeypatch.setitem(SWEEPS, "nodes", SWEEPS["nodes"]._replace(values=(1, 2)))
