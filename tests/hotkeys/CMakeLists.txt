@@ -4,5 +4,5 @@ shardbus_test(hotkeys remedies PROGRAM integration_library
               LIBS nlohmann_json::nlohmann_json)
 if(SHARDBUS_BUILD_TOOLS)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
-  shardbus_python_test(hotkeys commands REST *_test.py COST 20)
+  shardbus_python_test(hotkeys commands REST *_test.py COST 15)
 endif()
