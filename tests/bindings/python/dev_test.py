@@ -12,7 +12,6 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 import urllib.error
 import urllib.request
 
@@ -21,6 +20,7 @@ from daemons import BIN, SOURCE, environment
 from ports import free_port
 from shardbus.broker import Broker, BrokerError, find_program
 from shardbus.dev.site import choose_port
+from waiting import wait_until
 
 APP = '''
 import dataclasses, os, shardbus
@@ -47,15 +47,8 @@ class Counter(Base): pass
 @shardbus.host("memory", shards=2)
 class Memory(Base): pass
 '''
+PATIENCE = 90
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-
-def until(condition, describe=str):
-    deadline = time.monotonic() + 90
-    while not (result := condition()):
-        assert time.monotonic() < deadline, describe()
-        time.sleep(0.05)
-    return result
 
 
 def runs(pid):
@@ -77,8 +70,8 @@ class Dev:
                                 SHARDBUS_BIN_DIR=str(BIN), SHARDBUS_PROXY="true"))
 
     def expect(self, pattern):
-        found = until(lambda: re.compile(pattern).search(self.log.read_text(), self.seen),
-                      self.log.read_text)
+        found = wait_until(lambda: re.compile(pattern).search(self.log.read_text(), self.seen),
+                           f"it prints {pattern}", PATIENCE)
         self.seen = found.end()
         return found
 
@@ -105,8 +98,8 @@ class Dev:
         children = self.children()
         assert children
         self.process.send_signal(number)
-        code = self.process.wait(90)
-        until(lambda: not any(map(runs, children)))
+        code = self.process.wait(PATIENCE)
+        wait_until(lambda: not any(map(runs, children)), "its children end", PATIENCE)
         return code
 
 
@@ -273,7 +266,7 @@ def test_a_start_that_cannot_work_names_the_remedy(start, app):
             ([app.with_name("rates.py")], 1, "no entities; mark a class"),
             (["absent.py"], 2, "not a file")):
         dev = start(*arguments)
-        assert dev.process.wait(90) == code
+        assert dev.process.wait(PATIENCE) == code
         dev.expect(remedy)
     assert first.ask("counter", "add", 1) == 1
 
@@ -317,3 +310,16 @@ class Lot(Base):
         subprocess.run([BIN / "shardbusctl", *shlex.split(line)], check=True, env=environment())
     dev.ask("lot", "send", "lto")
     dev.expect(r"outbox.stalled .*to_type=lto")
+
+
+def test_it_shows_a_dropped_tell(app, start):
+    app.write_text(APP + '''
+@shardbus.host("sender", shards=1)
+class Sender:
+    def __init__(self, ctx): self.ctx = ctx
+    def send(self): self.ctx.entity("memroy", "b").tell("add", 1)
+''')
+    dev = start(app)
+    dev.expect("Serving")
+    dev.ask("sender", "send")
+    dev.expect(r"WARNING delivery.tell_dropped .*reason=no_such_type.*\n +It is lost")
