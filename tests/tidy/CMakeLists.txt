@@ -1,20 +1,25 @@
 # The project's rules as tests: each prints what breaks a rule and what to do about it.
 # Each can be run by hand too: /usr/bin/python3 tests/tidy/check_sizes.py
+# Those with an _all test look only at changes since linted_commit.txt, unless they get --all.
 
 if(SHARDBUS_SANITIZER)
   message(STATUS "shardbus: the linters run in the presets without a sanitizer")
   return()
 endif()
 
-foreach(rule IN ITEMS layers sizes format places errors peers python headers clang_tidy)
+# These are too short for BUSY, with which they would hold a slot while they wait for a core.
+foreach(rule IN ITEMS layers sizes format places errors peers)
+  shardbus_command_test(tidy ${rule} COMMAND ${SHARDBUS_PYTHON} check_${rule}.py)
+endforeach()
+foreach(rule IN ITEMS python headers clang_tidy)
   shardbus_command_test(tidy ${rule} BUSY COMMAND ${SHARDBUS_PYTHON} check_${rule}.py)
 endforeach()
-foreach(rule IN ITEMS headers clang_tidy)
+foreach(rule IN ITEMS sizes format places python headers clang_tidy)
   shardbus_command_test(tidy ${rule}_all FULL ALONE
                         COMMAND ${SHARDBUS_PYTHON} check_${rule}.py --all)
 endforeach()
 shardbus_python_test(tidy languages SCRIPT languages_test.py BUSY COST 100)
-shardbus_python_test(tidy checks BUSY SCRIPT count_cases_test.py docs_test.py linters_test.py
+shardbus_python_test(tidy checks SCRIPT count_cases_test.py docs_test.py linters_test.py
                      tidy_test.py version_test.py)
 # Whichever comes first installs the linters.
 set_tests_properties(tidy.python tidy.checks PROPERTIES RESOURCE_LOCK linters COST 20)

@@ -38,6 +38,12 @@ def resolve(header, folder):
 
 
 @functools.cache
+def included_by(path):
+    found = (resolve(header.decode(), path.parent) for header in INCLUDE.findall(read(path)))
+    return [target for target in found if target]
+
+
+@functools.cache
 def with_headers(path):
     """Gives the file and all project headers behind it, in a fixed order."""
     found, todo = set(), [path]
@@ -46,10 +52,7 @@ def with_headers(path):
         if current in found:
             continue
         found.add(current)
-        for header in INCLUDE.findall(read(current)):
-            target = resolve(header.decode(), current.parent)
-            if target:
-                todo.append(target)
+        todo += included_by(current)
     return tuple(sorted(found))
 
 

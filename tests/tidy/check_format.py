@@ -5,10 +5,12 @@ import subprocess
 import sys
 
 from common import CPP_SUFFIXES, ROOT, finish, name_of, project_files
+from scope import to_check
 
 
 def main():
-    files = [name_of(path) for path in project_files(*CPP_SUFFIXES)]
+    paths = to_check(project_files(*CPP_SUFFIXES), "*.clang-format", __file__)
+    files = [name_of(path) for path in paths]
     if not files:
         return
     if "--fix" in sys.argv:
@@ -24,7 +26,7 @@ def main():
                 for file, places in lines.items()]
     if run.returncode and not problems:
         problems = [run.stderr]
-    finish(problems, "Run: /usr/bin/python3 tests/tidy/check_format.py --fix")
+    finish(problems, "Run: /usr/bin/python3 tests/tidy/check_format.py --all --fix")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 """Compiles each public header alone: C++ headers as C++20, C headers as C11 and as C++20.
 
-Without --all: the umbrella header, and each header that has changed since the last linted commit or
-includes one that has.
+Without --all: each header that has changed since the last linted commit or includes one that has.
 """
 
 import argparse
@@ -15,7 +14,6 @@ from common import ROOT, finish, name_of, project_files
 
 FLAGS = ["-fsyntax-only", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-DMSGPACK_NO_BOOST",
          "-I", str(ROOT / "include")]
-UMBRELLA = ROOT / "include/shardbus/shardbus.hpp"
 
 
 def compile_alone(job):
@@ -33,7 +31,7 @@ def compile_alone(job):
 def headers(changed):
     """Gives the public headers to compile; all of them if `changed` is None."""
     return [path for path in project_files(".hpp", ".h") if name_of(path).startswith("include/")
-            and (changed is None or path == UMBRELLA or not changed.isdisjoint(with_headers(path)))]
+            and (changed is None or not changed.isdisjoint(with_headers(path)))]
 
 
 def jobs(paths):

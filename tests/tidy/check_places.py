@@ -6,6 +6,7 @@ The names are put together here from pieces, as this file is checked too.
 import re
 
 from common import finish, name_of, project_files
+from scope import to_check
 
 FOLDERS = re.compile(r"(?<![\w.}$\])-])/(?:" + "|".join(("work", "root", "home")) + r")/")
 REGISTRIES = re.compile("|".join(re.escape(".".join(host)) for host in (
@@ -29,7 +30,7 @@ def check(path):
 
 
 def main():
-    problems = [problem for path in project_files() for problem in check(path)]
+    problems = [problem for path in to_check(project_files(), __file__) for problem in check(path)]
     finish(problems, "What is true on one machine only does not belong into the repository.")
 
 

@@ -1,11 +1,17 @@
-"""Runs ruff on new Python files, and mypy on those of them that are not tests."""
+"""Runs ruff on new Python files, and mypy on those of them that are not tests.
+
+Without --all, a tool runs only if its files or rules have changed since the last linted commit.
+"""
 
 import hashlib
 import subprocess
 import sys
 
 from common import ROOT, finish, name_of, project_files
-from scope import CACHE, predates_checks
+from scope import CACHE, has_changed, predates_checks, to_check
+
+RULES = (__file__, "*ruff.toml", ".mypy.ini", "tests/tidy/requirements.txt",
+         "tests/tidy/predates_checks.txt")
 
 
 def tools():
@@ -31,20 +37,23 @@ def is_python(path):
 def check(names):
     """Yields the output of each tool that finds something."""
     sources = [name for name in names if not name.startswith("tests/")]
-    for command, files in (
-            ([tools() / "ruff", "check", "--no-cache"], names),
-            ([tools() / "mypy", "--scripts-are-modules", "--cache-dir", CACHE / "mypy"], sources)):
-        print(f"{command[0].name}: {len(files)} files")
+    for tool, options, files in (
+            ("ruff", ["check", "--no-cache"], names),
+            ("mypy", ["--scripts-are-modules", "--cache-dir", CACHE / "mypy"], sources)):
+        print(f"{tool}: {len(files)} files")
         if not files:
             continue
-        done = subprocess.run([*command, *files], cwd=ROOT, capture_output=True, text=True,
-                              check=False)
+        done = subprocess.run([tools() / tool, *options, *files], cwd=ROOT, capture_output=True,
+                              text=True, check=False)
         if done.returncode != 0:
             yield done.stdout + done.stderr
 
 
 def main():
     new = [path for path in project_files() if is_python(path) and not predates_checks(path)]
+    # A change to one module, even an old or deleted one, can break the types of any other.
+    if not has_changed("*.py", "*.pyi", ":!tests"):
+        new = to_check(new, *RULES)
     finish(list(check([name_of(path) for path in new])), "Rules: .ruff.toml and .mypy.ini.")
 
 

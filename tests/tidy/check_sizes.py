@@ -4,9 +4,11 @@ import ast
 
 from common import CPP_SUFFIXES, ROOT, finish, name_of, project_files
 from cpp_functions import functions
+from scope import to_check
 
 FUNCTION_LINES = 70
 LINE_COLUMNS = 100
+RULES = (__file__, "tests/tidy/common.py", "tests/tidy/cpp_functions.py", "tests/tidy/ratchet.txt")
 SOURCE_SUFFIXES = (".cpp", ".c", ".py", ".sh", ".cmake", ".js", ".mjs", ".ts", ".go", ".rs",
                    ".java", "")
 
@@ -40,8 +42,6 @@ def measure(path):
     """Yields (what, number, limit, place, advice) for all that is too long in one file."""
     name, text = name_of(path), path.read_text()
     lines = text.splitlines()
-    if len(lines) > file_limit(path):
-        print(f"note: {name} has {len(lines)} lines; check that it still has one job")
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_COLUMNS:
             yield (f"line:{line.strip()[:20]}", len(line), LINE_COLUMNS, f"{name}:{number}",
@@ -64,7 +64,12 @@ def read_ratchet():
 
 def main():
     ratchet, seen, problems = read_ratchet(), set(), []
-    for path in filter(is_source, project_files()):
+    sources = list(filter(is_source, project_files()))
+    for path in sources:
+        if (lines := path.read_bytes().count(b"\n")) > file_limit(path):
+            print(f"note: {name_of(path)} has {lines} lines; check that it still has one job")
+    excepted = {ROOT / name for name, _ in ratchet}.intersection(sources)
+    for path in sorted(excepted.union(to_check(sources, *RULES))):
         for what, number, limit, place, advice in measure(path):
             key = (name_of(path), what)
             if number > ratchet.get(key, limit):

@@ -7,6 +7,7 @@ import functools
 import os
 import pathlib
 import subprocess
+import sys
 
 from common import ROOT, name_of
 
@@ -42,6 +43,12 @@ def has_changed(*places):
     """Whether anything in these files and folders may have changed since the last linted commit."""
     changed = git("diff", "--name-only", entries(LINTED_COMMIT)[0], "--", *places)
     return changed != [] or git("ls-files", "-o", "--exclude-standard", "--", *places) != []
+
+
+def to_check(paths, *rules):
+    """The changed ones of `paths`; all of them with --all, or if one of `rules` has changed."""
+    changed = None if "--all" in sys.argv or has_changed(*rules) else changed_files()
+    return [path for path in paths if changed is None or path in changed]
 
 
 def record_linted_commit():
