@@ -62,8 +62,6 @@ install dpkg-dev            program:dpkg-shlibdeps
 install file                program:file
 install man-db              program:man
 install bash-completion     optional
-install zsh                 program:zsh
-install fish                program:fish
 install shellcheck          program:shellcheck
 install python3-yaml        python:yaml
 conformance python3-yaml    python:yaml
@@ -75,7 +73,6 @@ conformance golang-go       command:go
 conformance openjdk-17-jdk-headless command:javac
 conformance maven           command:mvn
 postgres postgresql         program:initdb
-bench   valgrind            program:valgrind
 chaos   iproute2            program:ip
 chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
@@ -90,6 +87,9 @@ full    nodejs              command:node
 full    npm                 command:npm
 full    openjdk-17-jdk-headless command:javac
 full    maven               command:mvn
+full    zsh                 program:zsh
+full    fish                program:fish
+full    valgrind            program:valgrind
 full    pgbouncer           program:pgbouncer
 full    doxygen             program:doxygen
 full    curl                program:curl

@@ -1,11 +1,15 @@
-foreach(way IN ITEMS cmake pkg_config)
-  shardbus_command_test(install ${way} BUSY
+foreach(way IN ITEMS cmake cmake_components pkg_config)
+  set(when FULL BUSY)
+  if(way STREQUAL "cmake")
+    set(when COST 15)
+  endif()
+  shardbus_command_test(install ${way} ${when}
                         NEEDS shardbus shardbus_static shardbus_http shardbusd shardbusctl
                         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_install.sh ${way}
                                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER}
                                 "${SHARDBUS_SANITIZER}")
 endforeach()
-shardbus_python_test(install setup SCRIPT embedding_test.py setup_test.py BUSY COST 20)
+shardbus_python_test(install setup SCRIPT embedding_test.py setup_test.py COST 20)
 
 if(NOT EXISTS /etc/debian_version OR SHARDBUS_SANITIZER)
   message(STATUS "shardbus: the packages are tested only on Debian and without sanitizers")
@@ -15,7 +19,7 @@ set(SHARDBUS_SCRIPT_NEEDS shardbus shardbus_static shardbus_http shardbusd shard
 shardbus_python_test(install packages SCRIPT packages_test.py manuals_test.py COST 20)
 shardbus_python_test(install clean_root SCRIPT clean_root_test.py FULL COST 200)
 shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100)
-shardbus_python_test(install archive SCRIPT archive_test.py)
+shardbus_python_test(install archive SCRIPT archive_test.py COST 20)
 shardbus_python_test(install first_ask SCRIPT first_ask_test.py ARGS -s FULL COST 400)
 set(SHARDBUS_SCRIPT_NEEDS "")
 shardbus_python_test(install current SCRIPT current_test.py FULL ALONE)

@@ -4,7 +4,7 @@ import re
 import urllib.request
 
 import pytest
-from daemons import SOURCE
+from daemons import SOURCE, environment
 from debs import BUILD, run
 from postgres import Postgres
 from shardbus.broker import Broker
@@ -13,7 +13,8 @@ from shardbus.broker import Broker
 @pytest.fixture(scope="module")
 def moved(tmp_path_factory):
     out = tmp_path_factory.mktemp("archive") / "a folder"
-    run(SOURCE / "bin/package", "--build", BUILD, "--only", "archive", "--out", out)
+    run(SOURCE / "bin/package", "--build", BUILD, "--only", "archive", "--out", out,
+        env=environment(GZIP="-1"))
     (archive,) = out.iterdir()
     run("tar", "-xf", archive, "-C", out, "--strip-components", "1")
     return out

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# check_install.sh <cmake|pkg_config> <build folder> <compiler> [sanitizer]
+# check_install.sh <cmake|cmake_components|pkg_config> <build folder> <compiler> [sanitizer]
 #
 # Installs the build to a temporary prefix, then builds and runs a tiny program that knows only
 # that prefix: what is missing from the installation fails here and not at a user's desk.
@@ -13,14 +13,17 @@ prefix=$work/prefix
 flags=()
 [[ -z $sanitizer ]] || flags=("-fsanitize=${sanitizer/address/address,undefined}")
 
-build_with_cmake() {
+run_cmake_targets() {
+  local target
   cmake -S "$here/consumer" -B "$work/build" -G Ninja -DCMAKE_PREFIX_PATH="$prefix" \
     -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_CXX_FLAGS="${flags[*]:-}" >/dev/null
-  cmake --build "$work/build"
-  "$work/build/consumer"
-  "$work/build/consumer_static"
-  "$work/build/consumer_http"
+  cmake --build "$work/build" --target "$@"
+  for target; do "$work/build/$target"; done
 }
+
+build_with_cmake() { run_cmake_targets consumer; }
+
+build_with_cmake_components() { run_cmake_targets consumer_static consumer_http; }
 
 build_with_pkg_config() {
   local config

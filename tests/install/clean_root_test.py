@@ -28,11 +28,11 @@ def blocks(document, language):
 
 
 @pytest.fixture(scope="module", name="root")
-def fixture_root(packages, tmp_path_factory):
+def fixture_root(installable, tmp_path_factory):
     folder = tmp_path_factory.mktemp("clean")
     upgrades = debs.build(folder / "upgrades", "CPACK_DEBIAN_PACKAGE_RELEASE=2")
     with clean_root(folder / "root") as root:
-        for name, files in (("first", packages), ("second", upgrades)):
+        for name, files in (("first", installable), ("second", upgrades)):
             (root / "srv" / name).mkdir()
             for package in files.values():
                 shutil.copyfile(package, root / "srv" / name / package.name)

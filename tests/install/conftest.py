@@ -11,6 +11,13 @@ import debs  # noqa: E402
 
 @pytest.fixture(scope="session", name="packages")
 def fixture_packages(tmp_path_factory):
+    """They lack their dependencies on the system's libraries, which take long to find."""
+    return debs.build(tmp_path_factory.mktemp("packages"), "CPACK_DEBIAN_COMPRESSION_TYPE=none",
+                      "CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF")
+
+
+@pytest.fixture(scope="session", name="installable")
+def fixture_installable(tmp_path_factory):
     return debs.build(tmp_path_factory.mktemp("packages"), "CPACK_DEBIAN_COMPRESSION_TYPE=none")
 
 
@@ -29,7 +36,7 @@ def fixture_url(tmp_path_factory):
     folder = tmp_path_factory.mktemp("git") / "shardbus"
     shutil.copytree(debs.SOURCE, folder, ignore=shutil.ignore_patterns(".git", "build"))
     debs.run("git", "init", "-b", "main", cwd=folder)
-    debs.run("git", "add", ".", cwd=folder)
+    debs.run("git", "-c", "core.compression=0", "add", ".", cwd=folder)
     debs.run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid",
              "-c", "commit.gpgsign=false", "commit", "-m", "Snapshot", cwd=folder)
     return folder.as_uri()

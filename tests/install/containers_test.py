@@ -43,13 +43,13 @@ def test_the_manifest_matches_the_kubernetes_schemas():
 
 
 @pytest.fixture(scope="module", name="image")
-def fixture_image(packages, tmp_path_factory):
+def fixture_image(installable, tmp_path_factory):
     assert [name for name, _ in STEP_LINES] == "FROM COPY RUN USER EXPOSE ENTRYPOINT".split()
     with clean_root(tmp_path_factory.mktemp("image") / "root") as root:
         # nspawn hides /tmp behind a folder of its own.
         destination = root / STEPS["COPY"].split()[1].replace("/tmp/", "srv/")
         destination.mkdir()
-        for package in packages.values():
+        for package in installable.values():
             shutil.copyfile(package, destination / package.name)
         run_online(root, f"cp -r /srv/* /tmp && {STEPS['RUN']}")
         yield root

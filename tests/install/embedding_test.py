@@ -29,15 +29,18 @@ def project(folder, method, url):
             *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in unneeded)]
 
 
-@pytest.mark.parametrize("method", [
-    pytest.param("FetchContent", marks=pytest.mark.full), "add_subdirectory"])
-def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
-    run(*project(tmp_path, method, url))
-    commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
+def check_only_the_library(commands):
     assert "-Werror" not in commands
     objects = re.findall(r"-o (\S+\.o) ", commands)
     assert len(objects) > 1
     assert [name for name in objects if "/lib/" not in name] == ["CMakeFiles/app.dir/main.cpp.o"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("method", ["FetchContent", "add_subdirectory"])
+def test_only_the_library_is_compiled_and_without_werror(method, url, tmp_path):
+    run(*project(tmp_path, method, url))
+    check_only_the_library(run("ninja", "-C", tmp_path / "build", "-t", "commands"))
 
 
 @pytest.mark.full
@@ -71,6 +74,7 @@ def test_the_database_libraries_are_optional(choice, url, tmp_path):
         assert f"building without {component}: {reason}" in done.stdout
     commands = run("ninja", "-C", tmp_path / "build", "-t", "commands")
     assert not re.search(r"libpq|libsqlite3|libz\.|SHARDBUS_WITH_(?!TOML)", commands)
+    check_only_the_library(commands)
 
 
 @pytest.mark.full

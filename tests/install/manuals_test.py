@@ -84,7 +84,7 @@ def fixture_shell_options(unpacked, tmp_path):
                     "XDG_DATA_DIRS": str(unpacked / "usr/share")}}
 
 
-@pytest.mark.parametrize("shell", STARTUP)
+@pytest.mark.parametrize("shell", ["bash", pytest.param("zsh", marks=pytest.mark.full)])
 def test_the_tab_key_completes(shell, shell_options, tmp_path):
     keyboard, terminal = pty.openpty()
     reading, writing = os.pipe()
@@ -107,6 +107,7 @@ def test_the_tab_key_completes(shell, shell_options, tmp_path):
     assert completed == [typed + added for typed, added in COMPLETIONS]
 
 
+@pytest.mark.full
 def test_fish_completes(shell_options):
     script = "for line in $argv; complete -C $line; echo END; end"
     output = run("fish", "-c", script, *(typed for typed, _ in COMPLETIONS), **shell_options)

@@ -58,12 +58,15 @@ def test_modes_and_owners(packages):
     (HTTP, [LIBRARY], {"libc6"}),
     (DEVELOPMENT, [LIBRARY, HTTP], {"libmsgpack-cxx-dev", "libzmq3-dev", "libpq-dev"}),
     (PROGRAMS, [LIBRARY, HTTP], {"libc6", "adduser"})])
-def test_dependencies(packages, name, own, others):
+@pytest.mark.parametrize("kind", ["packages", pytest.param("installable", marks=pytest.mark.full)])
+def test_dependencies(request, kind, name, own, others):
+    packages = request.getfixturevalue(kind)
     depends = field(packages[name], "Depends").split(", ")
     version = field(packages[name], "Version")
     assert {entry for entry in depends if "shardbus" in entry and "(= " in entry} == {
         f"{package} (= {version})" for package in own}
-    assert {entry.split()[0] for entry in depends} >= others
+    if kind == "installable":
+        assert {entry.split()[0] for entry in depends} >= others
     assert name == DEVELOPMENT or not any("-dev" in entry for entry in depends)
 
 

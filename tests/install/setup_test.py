@@ -22,7 +22,7 @@ def run(command, folder, without=(), fakes=None):
                           capture_output=True, text=True, check=False, timeout=100)
 
 
-COMMANDS = [["bin/quickstart"], ["tests/run", "unit"]]
+COMMANDS = [["bin/quickstart"], pytest.param(["tests/run", "unit"], marks=pytest.mark.full)]
 
 
 @pytest.mark.parametrize("command", COMMANDS)
