@@ -19,7 +19,7 @@ shardbus_python_test(compat v0_1 SCRIPT frozen_test.py help_defaults_test.py v0_
 shardbus_python_test(compat v0_2 SCRIPT names_test.py native_test.py v0_2/ctl_test.py
                      v0_2/daemon_test.py v0_2/http_test.py v0_2/python_test.py
                      NEEDS compat_api_0_2 compat_c_0_2 COST 15)
-shardbus_python_test(compat languages SCRIPT languages_test.py)
+shardbus_python_test(compat languages SCRIPT languages_test.py COST 25)
 
 shardbus_python_test(compat bench FULL SCRIPT v0_1/bench_test.py v0_2/bench_test.py
                      NEEDS shardbus-floor)

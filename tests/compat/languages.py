@@ -44,8 +44,8 @@ def typescript_names(folder):
 def typescript(frozen, folder):
     _install_typescript(folder)
     shutil.copy(frozen / "program.ts", folder)
-    run("node", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck", "--module",
-        "nodenext", "--types", "node", "program.ts", cwd=folder)
+    run("node", "--no-opt", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck",
+        "--module", "nodenext", "--lib", "esnext", "--types", "node", "program.ts", cwd=folder)
     return ["node", folder / "program.js"]
 
 
@@ -54,7 +54,8 @@ def go(frozen, folder):
     for path in (*frozen.glob("*.go"), *(SOURCE / "tests/conformance/go").glob("go.*")):
         shutil.copy(path, folder)
     run("go", "mod", "edit", "-replace", f"shardbus={SOURCE}/bindings/go", cwd=folder)
-    run("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "program", cwd=folder)
+    run("go", "build", "-buildvcs=false", "-o", "program", cwd=folder,
+        env=getattr(language("go"), "QUICK", None))  # the tree of 0.2.0 has none
     return [folder / "program"]
 
 

@@ -21,9 +21,7 @@ def test_names(language, tmp_path):
     assert not breaches, "\n".join(breaches)
 
 
-@pytest.mark.parametrize("language", [
-    "go", pytest.param("typescript", marks=pytest.mark.full),
-    pytest.param("java", marks=pytest.mark.full)])
+@pytest.mark.parametrize("language", ["go", "typescript", "java"])
 def test_program(language, tmp_path, node):
     command = getattr(languages, language)(HERE, tmp_path)
     run(*command, node.address, *node.keys().values(), HERE / "errors.txt")

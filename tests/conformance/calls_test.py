@@ -7,7 +7,7 @@ import daemons
 import pytest
 from proxy import Proxy
 from runners import LANGUAGES, PATIENCE, embeds_node
-from scripts import Entity, Runners, Stage, step, unique, unpacked
+from scripts import Entity, Stage, step, unique, unpacked
 from toolchain import ROOT
 from waiting import wait_until
 
@@ -30,12 +30,6 @@ def rejection(result):
     assert (result.get("error"), result.get("code")) == ("rejected", 44), result
     assert not result["may_have_happened"]
     return result["reason"], unpacked(result["details"])
-
-
-@pytest.fixture(scope="module", name="runners")
-def fixture_runners(tmp_path_factory):
-    with Runners(tmp_path_factory.mktemp("logs")) as runners:
-        yield runners
 
 
 @pytest.fixture(scope="module", name="stage")
@@ -114,13 +108,14 @@ def test_a_refusal_keeps_its_code_and_is_no_failure(quiet, host, kind, total):
     assert entity.ask(GET) == total
 
 
-@variants("kind, retry", ("none", True), ("none", False), ("state", True), ("events", False))
-def test_no_cancelled_ask_starts(quiet, host, kind, retry):
+@variants("kind, retry, count", ("none", True, 100), ("none", True, 1000), ("none", False, 1000),
+          ("state", True, 1000), ("events", False, 1000))
+def test_no_cancelled_ask_starts(quiet, host, kind, retry, count):
     entity = quiet.entity(host, kind)
     with entity.busy():
-        with quiet.counting("delivered", 1000):
-            cancel = entity.begin(step("say", entity.id), count=1000, retry=retry)
-        with quiet.counting("cancellations", 1000):
+        with quiet.counting("delivered", count):
+            cancel = entity.begin(step("say", entity.id), count=count, retry=retry)
+        with quiet.counting("cancellations", count):
             cancel()
         quiet.entity(host).ask(GET)  # the worker has read what the node sent before
     entity.ask(GET)

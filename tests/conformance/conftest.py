@@ -8,11 +8,19 @@ pytest.register_assert_rewrite("player")
 
 from processes import Processes  # noqa: E402  (needs the folder above)
 from runners import LANGUAGES, exclusion  # noqa: E402
+from scripts import Runners  # noqa: E402
 
 
 @pytest.fixture(scope="session")
 def processes(tmp_path_factory):
     with Processes(tmp_path_factory) as shared:
+        yield shared
+
+
+@pytest.fixture(scope="session", name="runners")
+def fixture_runners(tmp_path_factory):
+    """Files share the runners, so a test must stop the workers and clients that it starts."""
+    with Runners(tmp_path_factory.mktemp("logs")) as shared:
         yield shared
 
 

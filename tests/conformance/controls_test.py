@@ -5,17 +5,11 @@ import time
 import pytest
 from raw_peer import ask_or_raise
 from runners import LANGUAGES, embeds_node
-from scripts import Runners, Stage, step
+from scripts import Stage, step
 
 DAY_MS = 86_400_000
 NOW, GET = step("now"), step("get")
 pytestmark = pytest.mark.parametrize("language", [one for one in LANGUAGES if not embeds_node(one)])
-
-
-@pytest.fixture(scope="module")
-def runners(tmp_path_factory):
-    with Runners(tmp_path_factory.mktemp("logs")) as started:
-        yield started
 
 
 def control(stage, method, payload=None):

@@ -3,14 +3,17 @@
 import pathlib
 
 import pytest
+from runners import language
 from toolchain import ROOT, run
 
 
 @pytest.mark.parametrize(("module", "prefix"), [
-    (ROOT / "bindings/go", "Test"), (pathlib.Path(__file__).parent / "go", "TestValues")],
+    # tests/tidy also runs these whenever the package has changed.
+    pytest.param(ROOT / "bindings/go", "Test", marks=pytest.mark.full),
+    (pathlib.Path(__file__).parent / "go", "TestValues")],
     ids=["units", "applications"])
 def test_go_values_come_back_or_are_refused(module: pathlib.Path, prefix: str) -> None:
-    # Optimising the tests would take longer than running them.
-    output = run("go", "test", "-gcflags=-N -l -dwarf=false", "-vet=off", "-count=1", "-v",
-                 f"-run=^{prefix}", ".", cwd=module)
+    language("go").build()  # fills Go's cache, so that two tests never compile the package at once
+    output = run("go", "test", "-vet=off", "-count=1", "-v", f"-run=^{prefix}", ".", cwd=module,
+                 env=language("go").QUICK)
     assert f"--- PASS: {prefix}" in output

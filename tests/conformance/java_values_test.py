@@ -21,7 +21,7 @@ def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     command = java.build()[:-1]
     with Site(tmp_path_factory.mktemp("node")) as site:
         return json.loads(run(
-            *command, *java.SHORT_LIVED, "-Dfile.encoding=US-ASCII",
+            *command, "-Dfile.encoding=US-ASCII",
             f"-Dshardbus.address={site.addresses['a']}",
             f"-Dshardbus.fixtures={java.PACKAGE / 'src/test/fixtures'}",
             "io.shardbus.Cases", *(source.stem for source in SOURCES)))

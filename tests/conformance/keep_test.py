@@ -5,7 +5,7 @@ import time
 
 import pytest
 from runners import LANGUAGES, PATIENCE, embeds_node
-from scripts import Entity, Runners, Stage, step, unique, unpacked
+from scripts import Entity, Stage, step, unique, unpacked
 from tap import Tap
 from waiting import wait_until
 
@@ -14,14 +14,15 @@ ADD, GET = step("add", amount=5), step("get")
 
 
 @pytest.fixture(scope="module", params=[name for name in LANGUAGES if not embeds_node(name)])
-def tapped(request, tmp_path_factory):
+def tapped(request, runners):
     """Gives a function that makes entities, the client's tap and the worker's tap."""
-    with Runners(tmp_path_factory.mktemp("logs")) as runners, Stage(runners) as stage, \
-            Tap(stage.node) as client, Tap(stage.node) as worker:
+    with Stage(runners) as stage, Tap(stage.node) as client, Tap(stage.node) as worker:
         runner = runners[request.param]
         runner.call("host", worker="w", scripted="t", **worker.place)
         runner.call("connect", client="c", **client.place)
         yield lambda kind: Entity(runner, "c", f"t_{kind}", unique()), client, worker
+        runner.call("close", client="c")
+        runner.call("stop", worker="w", deadline_ms=60_000)
 
 
 def test_every_attempt_names_the_whole_timeout(tapped):

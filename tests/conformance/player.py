@@ -25,7 +25,7 @@ def pattern(size):
     return (bytes(range(251)) * (size // 251 + 1))[:size]
 
 
-class Loader(yaml.SafeLoader):
+class Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
     pass
 
 
@@ -36,13 +36,17 @@ for tag, make in {"!hex": bytes.fromhex, "!zeros": lambda size: bytes(int(size))
 
 
 def scenarios(full):
-    """Returns a pytest parameter for each scenario and type; those that share a node first."""
+    """Returns a pytest parameter for each scenario and type; those that share a node first.
+
+    Those that kill a runner come last, so that it need not start again.
+    """
     found = [{**scenario, "name": f"{name}.{kind}", "type": kind}
              for path in sorted((HERE / "scenarios").glob("*.yaml"))
              for name, scenario in yaml.load(path.read_text("utf-8"), Loader).items()
              for kind in scenario.get("types", ["probe"]) if scenario.get("full", False) == full]
     return [pytest.param(scenario, id=scenario["name"])
-            for scenario in sorted(found, key=lambda scenario: "node" in scenario)]
+            for scenario in sorted(found, key=lambda scenario: (
+                "node" in scenario, any("kill" in step for step in scenario["steps"])))]
 
 
 def play(processes, caller, host, scenario):

@@ -12,6 +12,7 @@ import zmq
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
 
+import toolchain  # noqa: E402
 from daemons import Daemon  # noqa: E402  (needs the folder above)
 from runners import LANGUAGES, Runner, exclusion  # noqa: E402
 
@@ -48,6 +49,7 @@ def main():
     parser.add_argument("--count", type=int, default=100_000, help="asks in one round")
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
+    toolchain.optimise = True
     echo = start_echo_server()
     print("| Language | Package, asks/s | Bare, round trips/s | Ratio |\n|---|---|---|---|")
     with Daemon("--unix-sockets", "false") as node:  # the baseline has only TCP

@@ -9,7 +9,7 @@ from keyed import Keys, reload
 from processes import Site
 from raw_peer import ASK, ERROR, HELLO, REPLY, FakeNode
 from runners import PATIENCE
-from scripts import Runners, Stage, unique
+from scripts import Stage, unique
 from tap import HEADERS, Tap
 from waiting import wait_until
 
@@ -83,9 +83,8 @@ def waiting(watch, tap, count=1):
 
 
 @pytest.fixture(scope="module")
-def stage(tmp_path_factory):
-    with Runners(tmp_path_factory.mktemp("logs")) as runners, \
-            Stage(runners, "--client-credit", "64") as shared:
+def stage(runners):
+    with Stage(runners, "--client-credit", "64") as shared:
         yield shared
 
 

@@ -12,6 +12,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or "~/.cache").expanduser() / "shardbus"
 UNUSED_SECONDS = 24 * 3600
+# Optimising a runner takes longer than the tests that use it, so only a benchmark sets this.
+optimise = False
 
 
 def run(*command, timeout=900, **options):

@@ -2,6 +2,7 @@
 
 import pathlib
 
+import pytest
 from daemons import environment
 from processes import Site
 from runners import language
@@ -17,9 +18,13 @@ def test_values_and_changed_types(tmp_path):
             env=environment(NODE_ADDRESS=site.addresses["a"], FIXTURE=str(FIXTURE)))
 
 
-def test_a_map_loses_no_change():
-    run("node", language("typescript").compiled() / "dist/conformance/map.test.js")
+@pytest.mark.parametrize("seeds", [5, pytest.param(20, marks=pytest.mark.full)])
+def test_a_map_loses_no_change(seeds):
+    run("node", language("typescript").compiled() / "dist/conformance/map.test.js",
+        env=environment(SEEDS=str(seeds)))
 
 
-def test_random_values_come_back_or_are_refused():
-    run("node", language("typescript").compiled() / "dist/conformance/property.test.js")
+@pytest.mark.parametrize("seeds", [150, pytest.param(1200, marks=pytest.mark.full)])
+def test_random_values_come_back_or_are_refused(seeds):
+    run("node", language("typescript").compiled() / "dist/conformance/property.test.js",
+        env=environment(SEEDS=str(seeds)))

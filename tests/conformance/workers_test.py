@@ -43,12 +43,6 @@ def fixture_package(request: Any) -> Any:
     return request.param
 
 
-@pytest.fixture(scope="module", name="runners")
-def fixture_runners(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Runners]:
-    with Runners(tmp_path_factory.mktemp("logs")) as runners:
-        yield runners
-
-
 @pytest.fixture(name="fleet")
 def fixture_fleet(runners: Runners, package: str) -> Iterator[Fleet]:
     with deployed(runners, package, "--handoff-timeout", "30s", "--roles", "eu,gpu,ssd") as fleet:

@@ -14,7 +14,7 @@ JDBC = "org.postgresql:postgresql:42.7.15"
 
 def _typescript_folder() -> pathlib.Path:
     tools, source = language("typescript"), HERE / "typescript"
-    package = tools.compiled()
+    package = tools.checked()
 
     def install(folder: pathlib.Path) -> None:
         shutil.copy(source / "package.json", folder)

@@ -232,6 +232,7 @@ def test_past_fractional_and_distant_times(world, name, quiet, how, days):
 
 
 @pytest.mark.parametrize("caller", ["client", "worker"])
+@pytest.mark.full  # tests/conformance has the default case
 def test_long_asks_do_not_hold_up_another(world, name, caller):
     desk, watched = world.bus.entity("plain", name), world.far.entity("plain", name)
     for count in (2500, 5000):  # the client's send queue holds 4,096

@@ -151,7 +151,8 @@ class Unloadable(Items):
         raise OSError("no licence")
 
 
-def test_upgrades_and_failed_recoveries(lists, persistence):
+@pytest.mark.parametrize("rolls_back", [False, pytest.param(True, marks=pytest.mark.full)])
+def test_upgrades_and_failed_recoveries(lists, persistence, rolls_back):
     def refused(cls, text, timeout=30):
         before, lists.classes = lists.ctl("state", "list", "a"), [cls]
         lists.restart()
@@ -168,7 +169,8 @@ def test_upgrades_and_failed_recoveries(lists, persistence):
     lists.classes = [variant(persistence, Upgraded, version=2)]
     assert lists.restart()("add", "new") == 10
     assert lists.restart()("get") == [*(f"{number} of 1" for number in range(9)), "new"]
-    refused(variant(persistence), "has version 2.*run the newer", timeout=8)  # it waits for one
+    if rolls_back:  # the asks wait for a newer worker until their timeout
+        refused(variant(persistence), "has version 2.*run the newer", timeout=8)
 
 
 def test_a_type_can_change_its_persistence(tmp_path):

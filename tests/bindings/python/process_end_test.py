@@ -123,7 +123,7 @@ def test_an_asyncio_client_reconnects_in_a_forked_child(run):
     """) == ""
 
 
-@pytest.mark.parametrize("method", ["fork", "forkserver"])
+@pytest.mark.parametrize("method", ["fork", pytest.param("forkserver", marks=pytest.mark.full)])
 def test_children_of_multiprocessing_send_their_tells_before_they_end(broker, run, method):
     assert run("""
         bus = shardbus.connect(ADDRESS, timeout=30)

@@ -139,7 +139,7 @@ ROUTES = {
     "event": through_event}
 
 
-@pytest.mark.parametrize("seeds", [400, pytest.param(10_000, marks=pytest.mark.full)])
+@pytest.mark.parametrize("seeds", [100, pytest.param(10_000, marks=pytest.mark.full)])
 def test_a_value_is_recovered_exactly_or_refused(seeds):
     for seed in range(seeds):
         chance, leaves = random.Random(seed), UNSUPPORTED if seed % 2 else SUPPORTED

@@ -3,22 +3,26 @@
 import fcntl
 import os
 import pathlib
+import re
 import shlex
 import shutil
 
+import toolchain
 from daemons import BIN
 from toolchain import CACHE, ROOT, cached, readme_blocks, run
 
 HERE = pathlib.Path(__file__).parent
 PACKAGE = ROOT / "bindings/java"
-SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmn64m",
+               "-XX:CompileThresholdScaling=4")
 
 
 def maven(project, output, *arguments):
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(CACHE / "maven.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Maven 3.8 does not lock its repository
-        run("mvn", "--batch-mode", "--no-transfer-progress", "--file", project / "pom.xml",
+        return run(
+            "mvn", "--batch-mode", "--no-transfer-progress", "--file", project / "pom.xml",
             f"-Dmaven.repo.local={CACHE / 'maven'}", f"-Dshardbus.output={output}", *arguments,
             cwd=output.parent, env={**os.environ, "MAVEN_OPTS": " ".join(SHORT_LIVED)})
 
@@ -26,22 +30,26 @@ def maven(project, output, *arguments):
 def libraries():
     """Returns the class path of the package's dependencies."""
     def resolve(folder):
-        maven(PACKAGE, folder / "target", "dependency:build-classpath", "-DincludeScope=runtime",
-              f"-Dmdep.outputFile={folder / 'classpath'}")
+        # dependency:build-classpath would download three times as many files.
+        log = maven(PACKAGE, folder / "target", "-X", "compiler:compile", "-Dmaven.main.skip")
+        found = re.search(r"compilePath = \[.*?, (.*)\]", log)
+        assert found, f"the compiler plugin did not log its compilePath:\n{log}"
+        (folder / "classpath").write_text(found[1].replace(", ", ":"))
 
     return (cached("java-libraries", [PACKAGE / "pom.xml"], resolve) / "classpath").read_text()
 
 
 def javac(class_path, output, *folders):
     run("javac", *(f"-J{flag}" for flag in SHORT_LIVED), "--release", "17", "-encoding", "UTF-8",
-        "-Xlint:all", "-Werror", "-cp", class_path, "-d", output,
+        "-Xlint:all", "-Werror", "-proc:none", "-cp", class_path, "-d", output,
         *(path for folder in folders for path in folder.rglob("*.java")))
 
 
 def build():
     path, sources = libraries(), [PACKAGE / "src/main", HERE]
     classes = cached("java", sources, lambda folder: javac(path, folder, *sources))
-    return ["java", "-XX:+UseSerialGC", "-cp", f"{classes}:{path}", "Runner"]
+    flags = ["-XX:+UseSerialGC"] if toolchain.optimise else SHORT_LIVED
+    return ["java", *flags, "-cp", f"{classes}:{path}", "Runner"]
 
 
 def lint():

@@ -1,5 +1,7 @@
 """The TypeScript package. It is built in a copy, so that the checkout gets no node_modules."""
 
+import functools
+import json
 import pathlib
 import shutil
 
@@ -19,27 +21,43 @@ def _copy(folder):
                                                                         folder / part)
 
 
-def _dependencies():
+def _dependencies(with_linter=False):
     node_js.put_on_path()
 
     def install(folder):
-        shutil.copy(PACKAGE / "package.json", folder)
+        package = json.loads((PACKAGE / "package.json").read_text())
+        package["devDependencies"] = {
+            name: version for name, version in package["devDependencies"].items()
+            if with_linter or "eslint" not in name}
+        (folder / "package.json").write_text(json.dumps(package))
         run(*INSTALL, cwd=folder)
 
-    return cached("typescript-modules", [PACKAGE / "package.json"], install) / "node_modules"
+    name = "typescript-modules" if with_linter else "typescript-compiler"
+    return cached(name, [PACKAGE / "package.json"], install) / "node_modules"
 
 
-def compiled():
-    modules = _dependencies()
-
+def _compile(name, modules, projects):
     def compile_all(folder):
         _copy(folder)
         shutil.copytree(HERE, folder / "conformance")
         (folder / "node_modules").symlink_to(modules)
-        for project in (".", "conformance"):
-            run(modules / ".bin/tsc", "--project", project, cwd=folder)
+        for project in projects:
+            run("node", "--no-opt", "--min-semi-space-size=32", modules / ".bin/tsc", "--project",
+                *project.split(), cwd=folder)
 
-    return cached("typescript", [*(PACKAGE / part for part in PARTS), HERE], compile_all)
+    return cached(name, [*(PACKAGE / part for part in PARTS), HERE], compile_all)
+
+
+@functools.cache
+def compiled():
+    """Returns the folder of the built package and runner. Checking types is left to `lint`."""
+    return _compile("typescript", _dependencies(), [
+        ". --noCheck", "conformance --noCheck --noResolve --lib es5"])
+
+
+def checked():
+    """Like `compiled`, with the types checked and ESLint installed."""
+    return _compile("typescript-checked", _dependencies(with_linter=True), [".", "conformance"])
 
 
 def build():
@@ -48,7 +66,7 @@ def build():
 
 def lint():
     """Building has run the type checker on all but the example."""
-    folder = compiled()
+    folder = checked()
     run(folder / "node_modules/.bin/tsc", "--project", "examples", cwd=folder)
     run(folder / "node_modules/.bin/eslint", ".", cwd=folder)
 

@@ -98,7 +98,7 @@ function check(state: unknown, options: Options, mayRefuse: boolean): void {
 }
 
 await test("a state comes back equal or is refused, and a declared one is not refused", () => {
-  for (let seed = 1; seed <= 1200; seed++) {
+  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 1200); seed++) {
     random = Math.imul(seed, 0x9e37_79b1);
     spoils = seed % 2 === 0;
     const { declared, make } = randomType(pick([0, 0, 1, 1, 2, 3]));
