@@ -1,6 +1,5 @@
 """Collects the licences of bundled code from the Debian packages that it came from."""
 
-import contextlib
 import re
 import shutil
 from collections.abc import Mapping
@@ -20,18 +19,25 @@ FILE\tLICENCE\tSOURCE
 """
 
 
-def _owner(library: Path) -> str:
+def _owners() -> dict[str, str]:
+    """The package of each shared library. One search is as quick as a search for one file."""
+    lines = (line.partition(": ") for line in run("dpkg-query", "--search", "*.so*").splitlines())
+    return {path: package for package, _, path in lines if not package.startswith("diversion ")}
+
+
+def _owner(library: Path, owners: Mapping[str, str]) -> str:
     real = str(library.resolve())
     for path in (real, real.removeprefix("/usr")):  # dpkg may know it by the link /lib
-        with contextlib.suppress(PackagingError):
-            return run("dpkg-query", "--search", path).splitlines()[-1].partition(": ")[0]
+        if path in owners:
+            return owners[path]
     raise PackagingError(f"{library} belongs to no Debian package, so its licence is unknown; "
                          "build with the system's libraries")
 
 
 def write_notices(folder: Path, libraries: Mapping[str, Path]) -> None:
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
-    parts = [(f"lib/{name}", _owner(path)) for name, path in sorted(libraries.items())]
+    owners = _owners()
+    parts = [(f"lib/{name}", _owner(path, owners)) for name, path in sorted(libraries.items())]
     system = re.findall(r'PRETTY_NAME="(.*)"', Path("/etc/os-release").read_text())[0]
     index = INTRODUCTION.format(system=system)
     for file, package in parts + [("(compiled in)", package) for package in HEADER_ONLY]:
