@@ -32,6 +32,7 @@ tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
 tests   libsodium-dev       header:sodium.h
 tests   python3-pytest      python:pytest
+tests   python3-pip         python:pip
 observe python3-prometheus-client python:prometheus_client
 observe python3-venv        python:ensurepip
 observe ca-certificates     optional

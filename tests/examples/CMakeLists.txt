@@ -1,9 +1,11 @@
 # Every example is built, and does what its first comment says.
 
 if(SHARDBUS_BUILD_EXAMPLES)
-  shardbus_python_test(examples all SCRIPT examples_test.py
-                       NEEDS shardbusd shardbusctl example_counter example_chat_room example_host
-                             example_shop example_bank)
+  set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+  shardbus_python_test(examples all SCRIPT examples_test.py ARGS -m "not full"
+                       NEEDS example_counter example_host)
+  shardbus_python_test(examples larger SCRIPT examples_test.py ARGS -m full FULL
+                       NEEDS example_chat_room example_shop example_bank)
   # The program of the README listens on the default port.
   set_tests_properties(examples.all PROPERTIES RESOURCE_LOCK default_port)
 endif()

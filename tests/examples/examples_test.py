@@ -17,6 +17,7 @@ def test_counter():
     assert (done.returncode, done.stdout) == (0, "3\n"), done.stderr
 
 
+@pytest.mark.full
 def test_chat_room_answers_the_asker_from_the_other_node():
     done = run("chat_room")
     assert done.returncode == 0, done.stderr
@@ -24,6 +25,7 @@ def test_chat_room_answers_the_asker_from_the_other_node():
                                         "nobody here is called bob"]
 
 
+@pytest.mark.full
 def test_shop_charges_a_repeated_checkout_once():
     done = run("shop")
     assert done.returncode == 0, done.stderr
@@ -64,6 +66,7 @@ def test_python_worker_hosts_carts(cluster):
     assert worker.wait() == 0
 
 
+@pytest.mark.full
 def test_bank_continues_from_its_stored_events(tmp_path):
     for expected in ("ann 70, bob 30\n", "ann 140, bob 60\n"):
         done = run("bank", f"sqlite:{tmp_path}/bank.db")

@@ -25,11 +25,8 @@ def install(*requirements):
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in parallel
         if not (folder / "installed").exists():
             shutil.rmtree(folder, ignore_errors=True)  # what an interrupted run left
-            # Debian's python3 may lack pip, but a virtual environment has it.
-            subprocess.run([sys.executable, "-m", "venv", folder / "venv"], check=True)
-            subprocess.run([folder / "venv/bin/pip", "install", "-q", "--target",
-                            folder / "packages", *requirements], check=True)
-            shutil.rmtree(folder / "venv")
+            subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--no-compile",
+                            "--target", folder / "packages", *requirements], check=True)
             (folder / "installed").touch()
     return str(folder / "packages")
 
