@@ -54,8 +54,7 @@ endforeach()
 set_target_properties(shardbus PROPERTIES VERSION ${SHARDBUS_SOVERSION}.${PROJECT_VERSION}
                       SOVERSION ${SHARDBUS_SOVERSION})
 
-# Tests link this to reach internals. It goes through the archive, not the raw objects, so that a
-# test links only what it touches.
+# Tests link this to reach internals.
 add_library(shardbus_all_objects INTERFACE)
 target_include_directories(shardbus_all_objects INTERFACE ${PROJECT_SOURCE_DIR}/lib)
 target_link_libraries(shardbus_all_objects INTERFACE shardbus_static ${module_deps}

@@ -29,8 +29,7 @@ def add_to_all(address):
         return values
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("restarts", [1, RESTARTS])
+@pytest.mark.parametrize("restarts", [1, pytest.param(RESTARTS, marks=pytest.mark.full)])
 def test_counters_keep_their_count_through_rolling_restarts(restarts):
     flags = (*PATIENT, "--min-members", "3", "--handoff-timeout", "60s", "--leave-timeout", "60s")
     with ThreadPoolExecutor(1) as pool, Cluster(*flags, fixed=True) as cluster:

@@ -54,8 +54,9 @@ def go(frozen, folder):
     for path in (*frozen.glob("*.go"), *(SOURCE / "tests/conformance/go").glob("go.*")):
         shutil.copy(path, folder)
     run("go", "mod", "edit", "-replace", f"shardbus={SOURCE}/bindings/go", cwd=folder)
-    run("go", "build", "-buildvcs=false", "-o", "program", cwd=folder,
-        env=getattr(language("go"), "QUICK", None))  # the tree of 0.2.0 has none
+    go = language("go")  # in the tree of 0.2.0 it has no quick settings
+    run("go", "build", *getattr(go, "QUICK_FLAGS", ()), "-buildvcs=false", "-o", "program",
+        cwd=folder, env=getattr(go, "QUICK", None))
     return [folder / "program"]
 
 

@@ -13,7 +13,8 @@ from toolchain import ROOT, run
     (pathlib.Path(__file__).parent / "go", "TestValues")],
     ids=["units", "applications"])
 def test_go_values_come_back_or_are_refused(module: pathlib.Path, prefix: str) -> None:
-    language("go").build()  # fills Go's cache, so that two tests never compile the package at once
-    output = run("go", "test", "-vet=off", "-count=1", "-v", f"-run=^{prefix}", ".", cwd=module,
-                 env=language("go").QUICK)
+    go = language("go")
+    go.build()  # fills Go's cache, so that two tests never compile the package at once
+    output = run("go", "test", *go.QUICK_FLAGS, "-vet=off", "-count=1", "-v", f"-run=^{prefix}",
+                 ".", cwd=module, env=go.QUICK)
     assert f"--- PASS: {prefix}" in output

@@ -51,7 +51,6 @@ def stalled_copy(database):
         yield
 
 
-@pytest.mark.full
 def test_advice_has_figures_respects_tags_and_moves_nothing(start, several):
     cluster, _ = piloted(start, 1, "advise", 1200)
     several.add()

@@ -16,10 +16,9 @@ YEAR_9999_MS = 253_370_764_800_000
 SAMPLE_SECONDS = 15  # the server logs its running transactions once in this time
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("damage", [
     "DELETE FROM shardbus.leases",
-    "UPDATE shardbus.leases SET epoch = 0, expires_ms = 0"],
+    pytest.param("UPDATE shardbus.leases SET epoch = 0, expires_ms = 0", marks=pytest.mark.full)],
     ids=["deleted", "set_back"])
 def test_epochs_rise_whatever_happens_to_the_lease_rows(start, database, damage):
     node = start(1, *LONG_LEASE)[1]

@@ -65,8 +65,9 @@ def test_dependencies(request, kind, name, own, others):
     version = field(packages[name], "Version")
     assert {entry for entry in depends if "shardbus" in entry and "(= " in entry} == {
         f"{package} (= {version})" for package in own}
-    if kind == "installable":
-        assert {entry.split()[0] for entry in depends} >= others
+    if kind == "packages":  # they name only what is not found by looking at the binaries
+        others = {other for other in others if other == "adduser" or other.endswith("-dev")}
+    assert {entry.split()[0] for entry in depends} >= others
     assert name == DEVELOPMENT or not any("-dev" in entry for entry in depends)
 
 

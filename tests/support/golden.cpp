@@ -3,11 +3,12 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <vector>
+
+#include "support/rewrite.hpp"
 
 namespace shardbus::golden {
 namespace {
@@ -41,7 +42,7 @@ class GoldenTest : public testing::Test {
     const std::string expected = read(path_);
     const auto player = make_();
     const std::string actual = perform(expected, *player);
-    if (std::getenv("SHARDBUS_REWRITE") != nullptr) {
+    if (test::rewrites_files()) {
       std::ofstream(path_) << actual;
     } else {
       EXPECT_EQ(actual, expected) << path_ << "\nIf the change is wanted: set SHARDBUS_REWRITE=1";

@@ -69,7 +69,8 @@ def _verifier(password: str) -> str:
 
 def _template() -> Path | None:
     """Where the result of this initdb is kept for this user."""
-    if not (build := os.environ.get("SHARDBUS_BUILD_DIR")):
+    build = os.environ.get("SHARDBUS_BUILD_DIR")
+    if not build or os.environ.get("SHARDBUS_TEST_POSTGRES_BIN"):  # which may be a temporary folder
         return None
     initdb = Path(program("initdb"))
     key = f"{initdb} {initdb.stat().st_mtime_ns} {INITDB_OPTIONS} {os.geteuid()}"

@@ -1,8 +1,7 @@
 // The vectors in files are what the samples say, and the codec agrees with each of them.
-// With SHARDBUS_REWRITE set, it writes the files first. Read the diff: the bytes are the protocol.
+// With SHARDBUS_REWRITE=1, it writes the files first. Read the diff: the bytes are the protocol.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -10,6 +9,7 @@
 #include <sstream>
 
 #include "base/model/changes.hpp"
+#include "support/rewrite.hpp"
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
 #include "vectors/samples.hpp"
@@ -106,7 +106,7 @@ void rewrite() {
 }
 
 TEST(Vectors, FilesAreWhatTheSamplesSay) {
-  if (std::getenv("SHARDBUS_REWRITE") != nullptr) rewrite();
+  if (rewrites_files()) rewrite();
   std::set<std::string> expected{"copy_ids.json"};  // checked by the key splitting tests
   for (const auto& [name, content] : all_files()) {
     std::ifstream file(folder() / name);

@@ -12,15 +12,17 @@ PACKAGE = ROOT / "bindings/go"
 # A release of staticcheck reads only the Go versions of its time. Keyed by the oldest minor.
 STATICCHECK = {26: "v0.8.2", 25: "v0.7.0", 23: "v0.6.1", 22: "v0.5.1", 19: "v0.4.7"}
 # Tests share these, because Go compiles its standard library again for each set of flags.
-QUICK = {**os.environ, "CGO_CFLAGS": "-O0", "GOGC": "400", "GOFLAGS": (
-    f"{os.environ.get('GOFLAGS', '')} '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w'")}
+QUICK = {**os.environ, "CGO_CFLAGS": "-O0", "GOGC": "400"}
+QUICK_FLAGS = ("-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
 
 
 def build():
-    name, variables = ("go-optimised", None) if toolchain.optimise else ("go", QUICK)
+    name, flags, variables = (("go-optimised", (), None) if toolchain.optimise
+                              else ("go", QUICK_FLAGS, QUICK))
 
     def compile_runner(folder):
-        run("go", "build", "-buildvcs=false", "-o", folder / "runner", ".", cwd=HERE, env=variables)
+        run("go", "build", *flags, "-buildvcs=false", "-o", folder / "runner", ".", cwd=HERE,
+            env=variables)
 
     sources = [PACKAGE, *sorted(HERE.glob("*.go")), HERE / "go.mod"]
     return [cached(name, sources, compile_runner) / "runner"]
@@ -46,7 +48,7 @@ def lint_module(module):
 def lint():
     lint_module(PACKAGE)
     lint_module(HERE)
-    run("go", "test", ".", cwd=PACKAGE, env=QUICK)  # needs no node
+    run("go", "test", *QUICK_FLAGS, ".", cwd=PACKAGE, env=QUICK)  # needs no node
 
 
 def run_example(folder, address):
