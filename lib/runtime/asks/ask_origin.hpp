@@ -36,6 +36,8 @@ struct AskOrigin {
     session = ask.session;
     opaque = ask.correlation;
     reply_class = ask.reply_class;
+    call = nullptr;
+    watches = false;
   }
   void become(ReplyCallback&& done) {
     callback = std::move(done);

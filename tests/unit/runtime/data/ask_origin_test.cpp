@@ -1,0 +1,22 @@
+// A slot of an ask is filled where it stands, so it must not keep anything of the ask before.
+#include "runtime/asks/ask_origin.hpp"
+
+#include <gtest/gtest.h>
+
+#include "runtime/calls/call.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+TEST(AskOriginTest, AClientsAskInheritsNeitherCallNorWatch) {
+  Call earlier;
+  AskOrigin origin;
+  origin.call = &earlier;
+  origin.watches = true;
+  origin.become(ClientAsk{1, "a", 0});
+  EXPECT_EQ(origin.call, nullptr);
+  EXPECT_FALSE(origin.watches);
+}
+
+}  // namespace
+}  // namespace shardbus::runtime
