@@ -1,7 +1,7 @@
 # Real ZeroMQ on loopback, and real processes.
 
 file(GLOB_RECURSE cases CONFIGURE_DEPENDS *_test.cpp)
-shardbus_test(integration library SOURCES ${cases} COST 70 LONG Cluster.NodesThatLeaveAtOnce*)
+shardbus_test(integration library SOURCES ${cases} COST 70)
 
 add_executable(custom_node control/custom_node.cpp)
 target_link_libraries(custom_node PRIVATE shardbus_flags shardbus::shardbus)

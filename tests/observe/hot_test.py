@@ -52,10 +52,13 @@ def test_the_top_five_of_zipf_are_named_within_a_point(nodes):
 def test_each_kind_of_key_gets_its_remedy(nodes):
     with worker(nodes[0], "slow"), shardbus.connect(nodes[0].address) as bus:
         bus.entity("slow", "rebuilt").ask("get_slowly")
-        slow = [bus.entity("slow", "rebuilt").ask_future("get_slowly", timeout=PATIENCE)
-                for _ in range(100)]
+        slow = []
         calls = [("read", "get")] * 8 + [("mixed", "get")] * 6 + [("mixed", "set")] * 2
         for _ in range(120):
+            # However long the load takes, this key stays busy.
+            slow = [future for future in slow if not future.done()]
+            slow += [bus.entity("slow", "rebuilt").ask_future("get_slowly", timeout=PATIENCE)
+                     for _ in range(100 - len(slow))]
             futures = [bus.entity("kv", key).ask_future(method, 1) for key, method in calls]
             futures += [bus.entity("counter", "written").ask_future("add") for _ in range(8)]
             for future in futures:
@@ -106,14 +109,19 @@ def test_a_key_that_moved_is_listed_once_and_is_forgotten_when_idle(nodes):
 
 def test_ids_stay_text_in_the_terminal():
     with cluster(1) as (node,), shardbus.connect(node.address) as bus:
-        for key in ("\x1b[2J\nx", b"\xff\x9b", "\u009b", "a\u202eb"):
-            bus.entity("echo", key).ask("get")
-        for command in (["hot"], ["top", "--count", "1"]):
+        def shows(wanted, *command):
+            """Asks again each time, because a key is soon forgotten."""
+            for key in ("\x1b[2J\nx", b"\xff\x9b", "\u009b", "a\u202eb"):
+                bus.entity("echo", key).ask("get")
             text = ctl(*command, node=node.address).stdout
-            assert "\\x1b" in text
+            if "--json" in command:
+                return wanted in [key["id"] for key in json.loads(text)["keys"]]
             assert text.replace("\n", "").isprintable()
-        ids = [key["id"] for key in ctl_json("hot", node=node.address)["keys"]]
-        assert {"$bin": "ff9b"} in ids
+            return wanted in text
+
+        wait_until(lambda: shows("\\x1b", "hot"))
+        wait_until(lambda: shows("\\x1b", "top", "--count", "1"))
+        wait_until(lambda: shows({"$bin": "ff9b"}, "--json", "hot"))
 
 
 @pytest.mark.full

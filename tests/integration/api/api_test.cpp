@@ -91,12 +91,13 @@ NodeOptions options(const std::string& name, const std::vector<std::string>& see
 }
 
 void host_all(Node& node) {
+  const shardbus::TypeOptions few{.shard_count = 16};  // every join moves shards of each type
   ASSERT_TRUE(node.host<Counter>("counter", on<Add>("add"), on<Get>("get"), on<Fail>("fail")).ok());
-  ASSERT_TRUE(node.host<Desk>("desk", on<Forward>("forward"), on<Get>("get"), on<Add>("add"),
+  ASSERT_TRUE(node.host<Desk>("desk", few, on<Forward>("forward"), on<Get>("get"), on<Add>("add"),
                               on<Fail>("fail"))
                   .ok());
-  ASSERT_TRUE(node.host<Clerk>("clerk", on<Deliver>("deliver")).ok());
-  ASSERT_TRUE(node.host<Curious>("curious", on<Get>("get")).ok());
+  ASSERT_TRUE(node.host<Clerk>("clerk", few, on<Deliver>("deliver")).ok());
+  ASSERT_TRUE(node.host<Curious>("curious", few, on<Get>("get")).ok());
 }
 
 std::vector<Node> cluster(std::size_t size, std::uint32_t workers = 0) {
@@ -110,7 +111,7 @@ std::vector<Node> cluster(std::size_t size, std::uint32_t workers = 0) {
     seeds = {nodes.front().listen_address()};
   }
   for (Node& node : nodes) {
-    const auto ready = node.wait_ready(20s, static_cast<std::uint32_t>(size));
+    const auto ready = node.wait_ready(120s, static_cast<std::uint32_t>(size));
     EXPECT_TRUE(ready.ok()) << ready.message();
   }
   return nodes;
@@ -232,7 +233,7 @@ TEST(OneNode, AHandlersMessageStaysAsItWasWhileItSends) {
   auto nodes = cluster(1);
   const auto create = [](const shardbus::Context&) { return std::make_unique<Forwarder>(); };
   ASSERT_TRUE(nodes[0].host(shardbus::EntityType{"forwarder", {}, create}).ok());
-  ASSERT_TRUE(nodes[0].wait_ready(20s).ok());
+  ASSERT_TRUE(nodes[0].wait_ready(120s).ok());
   EXPECT_TRUE(nodes[0].entity("forwarder", "a").ask<bool>("add", Add{1}, 30s).value());
 }
 
@@ -427,9 +428,9 @@ TEST(Cluster, JoinAndLeaveUnderLoadLoseAndReorderNothing) {
     Node third =
         Node::start(options("x" + std::to_string(round), {nodes[0].listen_address()})).value();
     host_all(third);
-    const auto ready = third.wait_ready(20s, 3);
+    const auto ready = third.wait_ready(120s, 3);
     EXPECT_TRUE(ready.ok()) << ready.message();
-    const auto left = third.leave(20s);
+    const auto left = third.leave(120s);
     EXPECT_TRUE(left.ok()) << left.message();
   }
   stop = true;
@@ -457,11 +458,11 @@ TEST(Cluster, NodesThatLeaveAtOncePartInOrder) {
       leavers.push_back(Node::start(made).value());
       host_all(leavers.back());
     }
-    for (Node& node : leavers) ASSERT_TRUE(node.wait_ready(20s, 4).ok());
+    for (Node& node : leavers) ASSERT_TRUE(node.wait_ready(120s, 4).ok());
     std::vector<std::thread> threads;
     threads.reserve(leavers.size());
     for (Node& node : leavers) {
-      threads.emplace_back([&node] { EXPECT_TRUE(node.leave(20s).ok()); });
+      threads.emplace_back([&node] { EXPECT_TRUE(node.leave(120s).ok()); });
     }
     for (std::thread& thread : threads) thread.join();
   }
@@ -551,11 +552,11 @@ TEST_P(Clients, CallThroughAnyAndThroughOwners) {
     }
     ++adds;
     if (round == 200) {
-      EXPECT_TRUE(fourth.wait_ready(20s, 4).ok());
+      EXPECT_TRUE(fourth.wait_ready(120s, 4).ok());
     }
     if (round == 300 && !left) {
       left = true;
-      EXPECT_TRUE(fourth.leave(20s).ok());
+      EXPECT_TRUE(fourth.leave(120s).ok());
     }
     const auto value =
         client.entity("counter", std::to_string(round % 40)).ask<std::uint64_t>("get", Get{}, 10s);

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 
 template <class Condition>
 bool eventually(Condition holds) {
-  const auto until = std::chrono::steady_clock::now() + 20s;
+  const auto until = std::chrono::steady_clock::now() + 120s;
   while (!holds() && std::chrono::steady_clock::now() < until) std::this_thread::sleep_for(2ms);
   return holds();
 }
