@@ -1,6 +1,7 @@
 """`shardbusctl spread` on real nodes."""
 
 import pytest
+from daemons import SLOWER
 
 
 def join(cluster, name, *flags):
@@ -30,7 +31,7 @@ def test_only_eligible_nodes_get_copies(cluster):
     assert spread(cluster, 4) == two
     three = spread(cluster, 4, "--repin")
     assert set(three) == set("abc") and sum(x != y for x, y in zip(two, three)) == 1
-    cluster.ctl_json("drain", "a")
+    cluster.ctl_json("--timeout", f"{55 * SLOWER}s", "drain", "a")  # 768 moves, one by one
     assert sorted(spread(cluster, 4)) == list("bbcc")
     assert cluster.ctl_json("ask", "kv", "hot", "get") == {"reply": 7}
     cluster.ctl_json("spread", "kv", "hot", "--copies", "4", "--undo")

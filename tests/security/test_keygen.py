@@ -7,7 +7,7 @@ import stat
 import pytest
 import zmq
 import zmq.auth
-from daemons import Daemon, ctl, ctl_json, environment
+from daemons import PATIENCE, SLOWER, Daemon, ctl, ctl_json, environment
 from keyed import Keys
 
 
@@ -48,7 +48,8 @@ def test_the_printed_flags_secure_a_cluster(tmp_path):
     assert stat.S_IMODE((tmp_path / "keys/http.token").stat().st_mode) == 0o600
     with Daemon(*for_nodes, "--name=a", "--http-listen=127.0.0.1:0") as a, \
             Daemon(*for_nodes, "--name=b", "--seeds", a.ready().address) as b:
-        assert ctl(*for_ctl, "--timeout=30s", "wait", "--members=2", node=a.address).returncode == 0
+        assert ctl(*for_ctl, f"--timeout={PATIENCE * SLOWER}s", "wait", "--members=2",
+                   node=a.address).returncode == 0
         env = environment(SHARDBUS_CLIENT_KEY=for_ctl[1], SHARDBUS_SERVER_KEY=for_ctl[3])
         assert ctl("ask", "echo", "e", "x", "1", node=b.ready().address, env=env).stdout == "1\n"
         assert ctl("cordon", "b", node=a.address, env=env).returncode == 0
