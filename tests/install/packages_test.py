@@ -67,7 +67,7 @@ def test_dependencies(request, kind, name, own, others):
         f"{package} (= {version})" for package in own}
     if kind == "packages":  # they name only what is not found by looking at the binaries
         others = {other for other in others if other == "adduser" or other.endswith("-dev")}
-    assert {entry.split()[0] for entry in depends} >= others
+    assert {entry.partition(" ")[0] for entry in depends} >= others
     assert name == DEVELOPMENT or not any("-dev" in entry for entry in depends)
 
 
