@@ -415,7 +415,7 @@ def stuck_pair(cluster, leave_timeout):
 
 
 def test_leaving_hands_the_entities_over_with_their_state(cluster):
-    first, second = start(cluster, 2)
+    first, second = start(cluster, 2, "--leave-timeout", "1h")
     for i in range(40):
         first.ask("counter", f"c{i}", "add", {"amount": i})
     assert first.stop() == 0
