@@ -16,6 +16,12 @@ namespace {
 
 constexpr int kIncrements = 100'000;
 constexpr int kCounters = 100;
+// These must be answered within one attempt's timeout, or the repeats crowd out all other work.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr int kInFlight = 200;
+#else
+constexpr int kInFlight = 2000;
+#endif
 
 struct Listeners {
   std::string listen, peer;
@@ -97,7 +103,7 @@ TEST_F(RetryFaults, EachIncrementIsAppliedOnce) {
   int resets = 0;
   Repeats::count = 0;
   for (int i = 1; i <= kIncrements; ++i) {
-    while (i - answered > 2000) std::this_thread::sleep_for(1ms);
+    while (i - answered > kInFlight) std::this_thread::sleep_for(1ms);
     increment(callers[i % 3], i % kCounters);
     if (i % 3000 == 0) resets += reset_connections(listeners[random() % listeners.size()]);
     if (i % 400 == 0)
