@@ -457,8 +457,11 @@ void FrontDoor::tick() {
     const Duration patience = session->implicit
                                   ? kImplicitIdle
                                   : std::max(4 * context_.config.ping_interval, session->max_pause);
-    const bool silent = context_.now - std::max(session->heard, session->drained) > patience &&
-                        session->in_flight == 0 && session->deferred.empty();
+    // Silence counts from the last reply, which a cut would take out of the socket.
+    const bool waits = session->in_flight > 0 || !session->deferred.empty();
+    if (waits && session->unsent.empty()) session->drained = context_.now;
+    const bool silent =
+        !waits && context_.now - std::max(session->heard, session->drained) > patience;
     if (!session->dirty && context_.now - session->heard > kSessionSweep) {
       session->batch.shrink_to_fit();  // it is empty, and there may be many idle ones
     }

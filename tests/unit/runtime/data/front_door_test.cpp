@@ -416,5 +416,32 @@ TEST_F(FrontDoorTest, SilentClientsAreClosed) {
   EXPECT_EQ(node_.wire.kicked.size(), 1U);
 }
 
+// Cutting the connection right after the reply would lose what is still in the socket.
+TEST_F(FrontDoorTest, SilenceCountsFromTheLastReply) {
+  pass(node_, [&] { node_.host("late"); });
+  (void)greet();
+  wire::Message message;
+  message.kind = wire::Kind::ask;
+  message.correlation.opaque = "\x01";
+  message.type = "late";
+  message.id = "id";
+  message.method = "say";
+  message.time_left_ms = 60'000;
+  std::string bytes;
+  wire::encode(bytes, message);
+  frame(bytes);
+  later(9s);
+  pass(node_);
+  pass(node_, [&] { node_.own("late"); });
+  ASSERT_EQ(received().of(wire::Kind::reply).size(), 1U);
+
+  later(7s);
+  pass(node_);
+  EXPECT_EQ(node_.wire.kicked.size(), 0U);
+  later(2s);
+  pass(node_);
+  EXPECT_EQ(node_.wire.kicked.size(), 1U);
+}
+
 }  // namespace
 }  // namespace shardbus::runtime::front_door_test
