@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import inspect
 import sys
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
@@ -17,6 +16,7 @@ from .client.client import Client, Entity, EntityId, Hosted, TypedEntity, connec
 from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .stored_messages import DeadLetter, decode_letter
+from .values import hints
 from .worker.event_loop import HandlerLoop
 from .worker.worker import Worker
 
@@ -53,7 +53,7 @@ class Cluster:
             if cls not in self._classes:
                 raise InvalidArgument(f"arguments has {cls!r}; use one of the cluster's classes")
             try:
-                inspect.signature(cls).bind(None, **named)
+                hints.signature(cls).bind(None, **named)
             except TypeError as error:
                 raise InvalidArgument(f"cannot call {cls.__name__}(ctx, **{named!r}): {error}; "
                                       "name parameters that follow the context") from None

@@ -30,7 +30,7 @@ def _takes_context(cls: Any) -> bool:
     """False if the constructor has no parameter but `self`."""
     try:
         return cls.__init__ is not object.__init__ and bool(
-            inspect.signature(types.MethodType(cls.__init__, cls), follow_wrapped=False).parameters)
+            hints.signature(types.MethodType(cls.__init__, cls), follow_wrapped=False).parameters)
     except (TypeError, ValueError):  # it has no signature
         return True
 
