@@ -60,8 +60,9 @@ shardbus_seeds(merge_with_unused_shard --splits --seed 612277975 --seeds 1)
 shardbus_seeds(merge_without_host --splits --seed 612273907 --seeds 1)
 shardbus_seeds(merge_from_no_host --splits --seed 712270145 --seeds 1)
 
-# In this one an ask is queued for longer than the node that it came through waits when it leaves.
+# In these an ask is queued for longer than the node that it came through waits when it leaves.
 shardbus_seeds(slow_ask_through_leaver --autopilot --splits --watches --seed 1228060089 --seeds 1)
+shardbus_seeds(nested_ask_through_leaver --seed 261 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

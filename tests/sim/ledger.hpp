@@ -82,10 +82,13 @@ class Ledger {
   void ended(Time now, const Ticket& ticket, const ReplyView& reply);
   // The client session that carried it is over: later messages may overtake it.
   void session_ended(const Ticket& ticket) { find(ticket)->unordered = true; }
-  // Its process ended: nothing of it comes to an end any more.
   // A node that has left could not wait for all answers. Their messages must still be handled.
   void gave_up_answers(Time now) { excused_until_ = now + std::chrono::milliseconds(100); }
   [[nodiscard]] bool excuses_answers(Time now) const { return now < excused_until_; }
+  // A node that has left has waited as long as it must. Asks that no handler has begun by now may
+  // lose their answers, but must still be handled.
+  void excuse_queued_asks();
+  // Its process ended: nothing of it comes to an end any more.
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
   void clock_went_back() { config_.lossless = false; }
@@ -140,6 +143,7 @@ class Ledger {
     bool handled = false;
     bool over = false;  // ended, or refused
     bool unordered = false;
+    bool excused = false;   // by excuse_queued_asks()
     bool cut_off = false;   // its worker was
     Generation generation;  // under which it was sent to a worker
     Errc code = Errc::ok;

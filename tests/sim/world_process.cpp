@@ -17,6 +17,8 @@ constexpr Duration kRestartAfterLeave = 2s;
 constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
 // Peers close their links to a node that has left, so no answer reaches it later.
 constexpr Duration kPeersClose = 3s;
+// For how long a node that has left passes answers on, according to the protocol.
+constexpr Duration kAnswersPromised = std::chrono::seconds(2);
 constexpr int kDurablePasses = 100;
 constexpr int kFullPasses = 100;
 // A pass that takes longer is a pause to the others.
@@ -345,7 +347,10 @@ void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
     node.process->pass(here(node), [&] { advanced = shutdown.step(here(node), node.data()); });
     if (shutdown.closed()) node.process->messenger->calling = false;
   }
-  if (config_.long_queues && now() - node.left_at >= kPeersClose) ledger_.gave_up_answers(now());
+  const Duration waited = now() - node.left_at;
+  if (waited >= kAnswersPromised && waited <= kAnswersPromised + runtime::Shutdown::kStepInterval)
+    ledger_.excuse_queued_asks();
+  if (config_.long_queues && waited >= kPeersClose) ledger_.gave_up_answers(now());
   if (!shutdown.done()) return;
   const NodeKey key = node.info.key;
   node.process->messenger->plane = nullptr;
