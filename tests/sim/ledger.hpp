@@ -86,8 +86,8 @@ class Ledger {
   void gave_up_answers(Time now) { excused_until_ = now + std::chrono::milliseconds(100); }
   [[nodiscard]] bool excuses_answers(Time now) const { return now < excused_until_; }
   // A node that has left has waited as long as it must. Asks that no handler has begun by now may
-  // lose their answers, but must still be handled.
-  void excuse_queued_asks();
+  // lose their answers before `until`, but must still be handled.
+  void excuse_queued_asks(Time until);
   // Its process ended: nothing of it comes to an end any more.
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
@@ -143,11 +143,11 @@ class Ledger {
     bool handled = false;
     bool over = false;  // ended, or refused
     bool unordered = false;
-    bool excused = false;   // by excuse_queued_asks()
     bool cut_off = false;   // its worker was
     Generation generation;  // under which it was sent to a worker
     Errc code = Errc::ok;
     Time deadline = kNever;
+    Time excused_until{};  // set by excuse_queued_asks()
   };
   struct Flow {  // of one caller to one entity
     std::vector<Fate> fates;

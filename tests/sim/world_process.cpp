@@ -349,7 +349,7 @@ void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
   }
   const Duration waited = now() - node.left_at;
   if (waited >= kAnswersPromised && waited <= kAnswersPromised + runtime::Shutdown::kStepInterval)
-    ledger_.excuse_queued_asks();
+    ledger_.excuse_queued_asks(node.left_at + runtime::Shutdown::kLimit + 100ms);
   if (config_.long_queues && waited >= kPeersClose) ledger_.gave_up_answers(now());
   if (!shutdown.done()) return;
   const NodeKey key = node.info.key;
