@@ -14,7 +14,7 @@ import time
 import pytest
 
 from cluster import PATIENT
-from daemons import BIN, Daemon, ctl, ctl_json, environment, free_port, run_daemon
+from daemons import BIN, SLOWER, Daemon, ctl, ctl_json, environment, free_port, run_daemon
 from raw_peer import GREETED, HERE, REPLY, WHO, RawPeer, ask, pack, wait_until
 
 # For tests of seeds: rebalancing the built-in types is most of what a join costs.
@@ -415,7 +415,7 @@ def stuck_pair(cluster, leave_timeout):
 
 
 def test_leaving_hands_the_entities_over_with_their_state(cluster):
-    first, second = start(cluster, 2, "--leave-timeout", "1h")
+    first, second = start(cluster, 2, "--leave-timeout", f"{10 * SLOWER**2}s")
     for i in range(40):
         first.ask("counter", f"c{i}", "add", {"amount": i})
     assert first.stop() == 0
