@@ -1,7 +1,9 @@
 #include "transport/router.hpp"
 
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
@@ -221,6 +223,17 @@ void Router::kick(std::uint32_t connection) {
 bool Router::is_gone(std::uint32_t connection) const {
   const auto found = sources_.find(connection);
   return found == sources_.end() || found->second.accepted.ended();
+}
+
+bool Router::is_sending() const {
+  return std::ranges::any_of(sources_, [](const auto& entry) {
+    const auto& source = entry.second;
+    if (source.queued == nullptr || source.accepted.ended()) return false;
+    // The kernel discards its part, too, if the peer sends anything after the close.
+    int in_kernel = 0;
+    return *source.queued > 0 ||
+           (ioctl(source.accepted.descriptor, TIOCOUTQ, &in_kernel) == 0 && in_kernel > 0);
+  });
 }
 
 }  // namespace shardbus::transport

@@ -54,7 +54,9 @@ class Router {
   void kick(std::uint32_t connection);
   // Whether the connection of a peer that has sent something is at its end.
   [[nodiscard]] bool is_gone(std::uint32_t connection) const;
-  // The public key that such a peer has proved; empty without keys.
+  // Whether a connected peer that was sent large frames has yet to receive some bytes.
+  [[nodiscard]] bool is_sending() const;
+  // The public key that a peer has proved; empty without keys.
   [[nodiscard]] std::string key_of(std::uint32_t connection) const;
   // The connections whose key the guard no longer admits.
   [[nodiscard]] std::vector<std::uint32_t> revoked() const;

@@ -1,5 +1,7 @@
 """Large replies wait for their client, at a bounded cost."""
 
+import time
+
 import msgpack
 import pytest
 from daemons import SLOWER
@@ -57,3 +59,17 @@ def test_a_client_that_reads_late_gets_every_reply(backend, forwarded):
                 kind, _, correlation, payload, *_ = reader.receive(REPLY, ERROR)
                 assert (kind, correlation, len(payload)) == (REPLY, number, SIZE + 5)
         assert cluster.counted("kicked") == 0
+
+
+def test_a_leaving_node_waits_for_replies_that_are_in_its_socket():
+    count = 8  # as many as the socket takes
+    with Sinks("inline") as cluster:
+        before = cluster.counted("delivered")
+        with RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=1 << 16) as reader:
+            reader.greet()
+            ask_many(reader, count, GREETED)
+            wait_until(lambda: cluster.counted("delivered") == before + count, "all are answered")
+            cluster.owner.daemon.terminate()
+            time.sleep(0.5)  # the reader is slower than the rest of the leave
+            assert [reader.receive(REPLY, ERROR)[:3] for _ in range(count)] == [
+                [REPLY, 0, number] for number in range(count)]

@@ -457,7 +457,7 @@ void FrontDoor::tick() {
     const Duration patience = session->implicit
                                   ? kImplicitIdle
                                   : std::max(4 * context_.config.ping_interval, session->max_pause);
-    // Silence counts from the last reply, which a cut would take out of the socket.
+    // Closing right after the last reply would discard it from the socket.
     const bool waits = session->in_flight > 0 || !session->deferred.empty();
     if (waits && session->unsent.empty()) session->drained = context_.now;
     const bool silent =

@@ -72,9 +72,22 @@ void GracefulStop::part() {
     if (shutdown.closed()) admit(Senders::none);
     if (!advanced) std::this_thread::sleep_for(Shutdown::kStepInterval);
   }
+  if (shutdown.problem().empty()) wait_for_slow_readers();
   // Nobody relied on a node that never was a member.
   if (shutdown.problem().empty() || !node_.control.was_member()) return;
   node_.log.write(LogLevel::warn, "membership.left_unheard", std::string(shutdown.problem()));
+}
+
+// Closing the socket discards the replies that it has taken but not delivered.
+void GracefulStop::wait_for_slow_readers() {
+  const Time until = std::min(deadline_, transport::now() + Shutdown::kLimit);
+  while (transport::now() < until && !node_.stopped) {
+    bool sending = false;
+    node_.link.run_and_wait(
+        [&](DataPlane&) { sending = !node_.stopped && node_.link.front_is_sending(); });
+    if (!sending) return;
+    std::this_thread::sleep_for(Shutdown::kStepInterval);
+  }
 }
 
 void GracefulStop::admit(Senders senders) const {
