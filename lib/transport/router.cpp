@@ -228,11 +228,13 @@ bool Router::is_gone(std::uint32_t connection) const {
 bool Router::is_sending() const {
   return std::ranges::any_of(sources_, [](const auto& entry) {
     const auto& source = entry.second;
-    if (source.queued == nullptr || source.accepted.ended()) return false;
-    // The kernel discards its part, too, if the peer sends anything after the close.
+    if (source.accepted.ended()) return false;
+    if (source.queued != nullptr && *source.queued > 0) return true;
+    // The kernel discards its part, too, if the peer sends anything after the close. A few bytes
+    // do not count: among many peers, some ping is always waiting for its acknowledgement.
     int in_kernel = 0;
-    return *source.queued > 0 ||
-           (ioctl(source.accepted.descriptor, TIOCOUTQ, &in_kernel) == 0 && in_kernel > 0);
+    return ioctl(source.accepted.descriptor, TIOCOUTQ, &in_kernel) == 0 &&
+           std::cmp_greater_equal(in_kernel, kLargeFrameBytes);
   });
 }
 

@@ -5,7 +5,7 @@ import time
 import msgpack
 import pytest
 from daemons import SLOWER
-from raw_peer import ASK, ERROR, GREETED, REPLY, RawPeer, pack
+from raw_peer import ASK, ERROR, GREETED, PING, REPLY, RawPeer, pack
 from sinks import MIB, Sinks
 from waiting import wait_until
 
@@ -13,10 +13,10 @@ SIZE = 1_000_000
 TIMEOUT_MS = 120_000 * SLOWER
 
 
-def ask_many(peer, count, flags):
-    payload = msgpack.packb({"size": SIZE})
+def ask_many(peer, count, flags, size=SIZE, first=0):
+    payload = msgpack.packb({"size": size})
     peer.send(b"".join(pack(ASK, flags, number, "sink", b"big", "large", None, None, TIMEOUT_MS, 0,
-                            None, payload) for number in range(count)))
+                            None, payload) for number in range(first, first + count)))
 
 
 def wait_until_stalled(cluster):
@@ -61,15 +61,36 @@ def test_a_client_that_reads_late_gets_every_reply(backend, forwarded):
         assert cluster.counted("kicked") == 0
 
 
-def test_a_leaving_node_waits_for_replies_that_are_in_its_socket():
-    count = 8  # as many as the socket takes
-    with Sinks("inline") as cluster:
-        before = cluster.counted("delivered")
-        with RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=1 << 16) as reader:
-            reader.greet()
-            ask_many(reader, count, GREETED)
-            wait_until(lambda: cluster.counted("delivered") == before + count, "all are answered")
-            cluster.owner.daemon.terminate()
-            time.sleep(0.5)  # the reader is slower than the rest of the leave
-            assert [reader.receive(REPLY, ERROR)[:3] for _ in range(count)] == [
-                [REPLY, 0, number] for number in range(count)]
+def fill_socket(cluster, reader, count, size):
+    """Asks one at a time, so that each reply is a frame of its own."""
+    before = cluster.counted("delivered")
+    reader.greet()
+    for number in range(count):
+        ask_many(reader, 1, GREETED, size, number)
+        wait_until(lambda n=number: cluster.counted("delivered") > before + n, "it is answered")
+
+
+@pytest.mark.parametrize("count, size, more", [
+    (8, SIZE, 0), (40, 3000, 0), pytest.param(8, SIZE, 72, marks=pytest.mark.full)])
+def test_a_leaving_node_waits_for_replies_that_are_in_its_socket(count, size, more):
+    with (Sinks("inline") as cluster,
+          RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=min(size, 1 << 16)) as reader):
+        fill_socket(cluster, reader, count, size)
+        if more:
+            ask_many(reader, more, GREETED, size, count)
+        cluster.owner.daemon.terminate()
+        time.sleep(0.5)  # the reader is slower than the rest of the leave
+        reader.send(pack(PING, 0, None))  # a closed socket would now drop the kernel's queue
+        assert [reader.receive(REPLY, ERROR)[:3] for _ in range(count + more)] == [
+            [REPLY, 0, number] for number in range(count + more)]
+        assert cluster.owner.daemon.wait() == 0
+        assert "left_unheard" not in cluster.owner.daemon.log()
+
+
+def test_a_leaving_node_reports_replies_that_nobody_read():
+    with (Sinks("inline") as cluster,
+          RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=1 << 16) as deaf):
+        fill_socket(cluster, deaf, 6, SIZE)
+        cluster.owner.daemon.terminate()
+        assert cluster.owner.daemon.wait() == 0
+        cluster.owner.daemon.wait_for_log("did not read its replies")

@@ -42,7 +42,7 @@ class GracefulStop {
  private:
   bool hand_over();
   void part();
-  void wait_for_slow_readers();
+  bool wait_for_slow_readers();
   void admit(Senders senders) const;
 
   Parts node_;
