@@ -13,6 +13,7 @@ import pytest
 import shardbus
 from fake_broker import FakeBroker
 from msgpack import Timestamp
+from shardbus.testing import Cluster
 from shardbus.values.convert import reply_converter
 from stored_entity import record, recovered
 
@@ -118,6 +119,8 @@ def test_an_annotation_may_name_what_only_type_checkers_import():
     with FakeBroker() as broker, shardbus.Worker(broker.address, [lazy]) as worker:
         assert worker.entity("lazy", "l").ask("add", {"other": [1], "price": "2"}) == [[1], "3"]
     assert names["reasons"]
+    with pytest.raises(shardbus.InvalidArgument, match="cannot call Lazy"):
+        Cluster([lazy], arguments={lazy: {"unknown": 1}})
 
 
 def test_a_time_in_an_unknown_zone_arrives_with_its_offset():
