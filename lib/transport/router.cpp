@@ -3,7 +3,6 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
@@ -225,17 +224,15 @@ bool Router::is_gone(std::uint32_t connection) const {
   return found == sources_.end() || found->second.accepted.ended();
 }
 
-bool Router::is_sending() const {
-  return std::ranges::any_of(sources_, [](const auto& entry) {
-    const auto& source = entry.second;
-    if (source.accepted.ended()) return false;
-    if (source.queued != nullptr && *source.queued > 0) return true;
-    // The kernel discards its part, too, if the peer sends anything after the close. A few bytes
-    // do not count: among many peers, some ping is always waiting for its acknowledgement.
-    int in_kernel = 0;
-    return ioctl(source.accepted.descriptor, TIOCOUTQ, &in_kernel) == 0 &&
-           std::cmp_greater_equal(in_kernel, kLargeFrameBytes);
-  });
+bool Router::is_behind(std::uint32_t connection) const {
+  if (is_gone(connection)) return false;
+  const auto& source = sources_.at(connection);
+  if (source.queued != nullptr && *source.queued > 0) return true;
+  // The kernel discards its part, too, if the peer sends anything after the close. A few bytes
+  // do not count: among many peers, some ping is always waiting for its acknowledgement.
+  int in_kernel = 0;
+  return ioctl(source.accepted.descriptor, TIOCOUTQ, &in_kernel) == 0 &&
+         std::cmp_greater_equal(in_kernel, kLargeFrameBytes);
 }
 
 }  // namespace shardbus::transport

@@ -54,8 +54,8 @@ class Router {
   void kick(std::uint32_t connection);
   // Whether the connection of a peer that has sent something is at its end.
   [[nodiscard]] bool is_gone(std::uint32_t connection) const;
-  // Whether a connected peer has yet to receive 4 KiB or more of what it was sent.
-  [[nodiscard]] bool is_sending() const;
+  // Whether ZeroMQ or the kernel uses 4 KiB or more for what a connected peer has yet to receive.
+  [[nodiscard]] bool is_behind(std::uint32_t connection) const;
   // The public key that a peer has proved; empty without keys.
   [[nodiscard]] std::string key_of(std::uint32_t connection) const;
   // The connections whose key the guard no longer admits.

@@ -457,8 +457,11 @@ void FrontDoor::tick() {
     const Duration patience = session->implicit
                                   ? kImplicitIdle
                                   : std::max(4 * context_.config.ping_interval, session->max_pause);
+    // A backlog counts as traffic, because the socket can look empty for a moment while it drains.
+    const bool behind = leaving_ && context_.wire->front_is_behind(session->connection);
+    if (behind) last_message_ = context_.now;
     // Closing right after the last reply would discard it from the socket.
-    const bool waits = session->in_flight > 0 || !session->deferred.empty();
+    const bool waits = session->in_flight > 0 || !session->deferred.empty() || behind;
     if (waits && session->unsent.empty()) session->drained = context_.now;
     const bool silent =
         !waits && context_.now - std::max(session->heard, session->drained) > patience;
@@ -567,7 +570,8 @@ bool FrontDoor::parted() const {
     const FrontSession& session = *entry.second;
     if (context_.now - session.renewed < kQuiet) return false;  // it may be using new credit
     if (!session.deferred.empty()) return false;
-    const bool idle = session.in_flight == 0 && session.unsent.empty();
+    const bool idle = session.in_flight == 0 && session.unsent.empty() &&
+                      !context_.wire->front_is_behind(session.connection);
     return idle || context_.wire->front_is_gone(session.connection);
   });
 }

@@ -82,7 +82,7 @@ struct FrontSession {
   };
   std::list<Unsent> unsent;      // what the socket did not take
   std::size_t unsent_bytes = 0;  // without states: their shards bound those
-  Time drained{};                // when that last began or shrank, or was empty with asks open
+  Time drained{};                // when the client was last seen to keep up with its replies
   struct Deferred {
     std::string envelope;
     Time arrived{};

@@ -14,8 +14,6 @@ namespace {
 constexpr Duration kWorkLook = milliseconds(5);
 // For the removal from the member set and for deactivation hooks, which follow the handlers.
 constexpr Duration kPartingReserve = std::chrono::seconds(1);
-// The kernel's queue can be empty for a moment while ZeroMQ still has small frames for it.
-constexpr Duration kRefillWait = milliseconds(100);
 
 std::uint64_t uncommitted_changes(DataPlane& plane) {
   std::map<std::string, std::uint64_t> gauges;
@@ -74,27 +72,9 @@ void GracefulStop::part() {
     if (shutdown.closed()) admit(Senders::none);
     if (!advanced) std::this_thread::sleep_for(Shutdown::kStepInterval);
   }
-  std::string problem(shutdown.problem());
-  if (problem.empty() && !wait_for_slow_readers())
-    problem = "a client did not read its replies in time; those asks end in unknown_outcome";
   // Nobody relied on a node that never was a member.
-  if (problem.empty() || !node_.control.was_member()) return;
-  node_.log.write(LogLevel::warn, "membership.left_unheard", problem);
-}
-
-// Closing the socket discards the replies that it has taken but not delivered. Returns false if
-// some are still there when the time is up.
-bool GracefulStop::wait_for_slow_readers() {
-  const Time until = std::min(deadline_, transport::now() + Shutdown::kLimit);
-  for (Time settled{}; !node_.stopped; std::this_thread::sleep_for(Shutdown::kStepInterval)) {
-    bool sending = false;
-    node_.link.run_and_wait(
-        [&](DataPlane&) { sending = !node_.stopped && node_.link.front_is_sending(); });
-    const Time now = transport::now();
-    if (sending) settled = now + kRefillWait;
-    if (now >= std::min(until, settled)) return !sending;
-  }
-  return true;
+  if (shutdown.problem().empty() || !node_.control.was_member()) return;
+  node_.log.write(LogLevel::warn, "membership.left_unheard", std::string(shutdown.problem()));
 }
 
 void GracefulStop::admit(Senders senders) const {

@@ -42,7 +42,6 @@ class GracefulStop {
  private:
   bool hand_over();
   void part();
-  bool wait_for_slow_readers();
   void admit(Senders senders) const;
 
   Parts node_;

@@ -202,6 +202,10 @@ void Link::close_link(NodeKey node) {
 void Link::kick_front(std::uint32_t connection) {
   front_.kick(connection);
 }
+bool Link::front_is_behind(std::uint32_t connection) const {
+  return front_.is_behind(connection);
+}
+
 bool Link::front_is_gone(std::uint32_t connection) const {
   return front_.is_gone(connection);
 }

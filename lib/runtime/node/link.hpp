@@ -95,9 +95,6 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   // Why the I/O thread does not follow the poller; empty while it does.
   [[nodiscard]] std::string placement_trouble() const { return reactor_.follower().trouble(); }
 
-  // Within a pass. See Router.
-  [[nodiscard]] bool front_is_sending() const { return front_.is_sending(); }
-
   // --- WirePort, within a pass ---
   bool send_front(std::uint32_t connection, bool delimited, std::string_view frame) override;
   bool send_peer(std::uint32_t connection, std::string_view frame) override;
@@ -106,6 +103,7 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
   void close_link(NodeKey node) override;
   void kick_front(std::uint32_t connection) override;
   [[nodiscard]] bool front_is_gone(std::uint32_t connection) const override;
+  [[nodiscard]] bool front_is_behind(std::uint32_t connection) const override;
   [[nodiscard]] std::string front_key(std::uint32_t connection) const override;
 
  private:

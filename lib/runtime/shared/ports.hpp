@@ -32,6 +32,8 @@ class WirePort {
   virtual void kick_front(std::uint32_t connection) = 0;
   // Whether a client's or worker's connection has ended, as far as the operating system knows.
   [[nodiscard]] virtual bool front_is_gone(std::uint32_t connection) const = 0;
+  // Whether the socket holds a backlog for it, which closing the socket would discard.
+  [[nodiscard]] virtual bool front_is_behind(std::uint32_t /*connection*/) const { return false; }
   // The public key that it has proved; empty on a node without a key.
   [[nodiscard]] virtual std::string front_key(std::uint32_t /*connection*/) const { return {}; }
 };

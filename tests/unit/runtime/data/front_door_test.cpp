@@ -443,5 +443,21 @@ TEST_F(FrontDoorTest, SilenceCountsFromTheLastReply) {
   EXPECT_EQ(node_.wire.kicked.size(), 1U);
 }
 
+TEST_F(FrontDoorTest, ALeavingNodeKeepsASilentClientThatHasABacklog) {
+  (void)greet();
+  later(7s);
+  node_.wire.behind = true;
+  pass(node_, [&] { node_.plane->front().say_goodbye(); });
+  later(2s);
+  pass(node_);
+  EXPECT_EQ(node_.wire.kicked.size(), 0U);
+
+  node_.wire.behind = false;
+  EXPECT_FALSE(node_.plane->front().parted());
+  later(200ms);
+  pass(node_);
+  EXPECT_TRUE(node_.plane->front().parted());
+}
+
 }  // namespace
 }  // namespace shardbus::runtime::front_door_test

@@ -48,7 +48,9 @@ class FakeWire final : public WirePort {
   [[nodiscard]] bool front_is_gone(std::uint32_t connection) const override {
     return gone.contains(connection);
   }
+  [[nodiscard]] bool front_is_behind(std::uint32_t) const override { return behind; }
 
+  bool behind = false;
   bool full = false;  // no front takes anything
   std::map<std::uint32_t, std::vector<std::string>> front;
   std::deque<std::pair<std::uint32_t, std::string>> peer;  // answers on sessions that came in
