@@ -218,7 +218,8 @@ void FrontDispatch::review_all() {
 // --- asks that wait for room for their replies ---
 
 [[gnu::noinline]] void FrontDispatch::defer(FrontSession& session, std::string_view envelope) {
-  if (session.deferred.empty()) session.resumed = context_.now;
+  // An inline handler may have replied long after `now`, and its time is not spent waiting.
+  if (session.deferred.empty()) session.resumed = context_.exact_time();
   session.deferred.push_back({std::string(envelope), context_.now - context_.frame_age});
   session.deferred_bytes += envelope.size();
   waiting_.insert(session.number);
@@ -263,7 +264,7 @@ void FrontDispatch::resume(FrontSession& session, Resume what) {
     } else if (envelope.kind == wire::Kind::tell || (ask && what != Resume::tells)) {
       dispatch(session, message);
     }
-    session.resumed = context_.now;
+    session.resumed = context_.recent();
     session.deferred_bytes -= first.envelope.size();
     session.deferred.pop_front();
   }

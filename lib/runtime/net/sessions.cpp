@@ -45,7 +45,7 @@ void Sessions::answer(std::uint64_t number, std::string_view opaque,
   FrontSession* session = find(number);
   if (session == nullptr) return context_.drop_reply("its caller has disconnected");
   --session->in_flight;
-  if (reply_class == session->awaited) session->resumed = context_.now;
+  if (reply_class == session->awaited) session->resumed = context_.recent();
   reply.ok() ? session->replies.on_reply(reply_class, reply.payload.size())
              : session->replies.on_error(reply_class);
   (void)begin(*session);

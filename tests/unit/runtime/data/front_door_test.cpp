@@ -459,5 +459,42 @@ TEST_F(FrontDoorTest, ALeavingNodeKeepsASilentClientThatHasABacklog) {
   EXPECT_TRUE(node_.plane->front().parted());
 }
 
+// Each message blocks the pass for 200 ms and is answered with 1 MB.
+class SlowAndLarge final : public Entity {
+ public:
+  explicit SlowAndLarge(std::atomic<Time>& pulse) : pulse_(pulse) {}
+  void handle(Delivery& delivery) override {
+    pulse_ = pulse_.load() + 200ms;
+    (void)delivery.port.answer({Errc::ok, {}, std::string(1'000'000, 'x')});
+  }
+
+ private:
+  std::atomic<Time>& pulse_;
+};
+
+TEST_F(FrontDoorTest, ASlowInlineHandlerDoesNotWidenTheReplyWindow) {
+  std::atomic<Time> pulse = now_;
+  DataConfig slow;
+  slow.pulse = &pulse;
+  TestNode node(2, slow);
+  wire::Hello hello;
+  hello.sender = 5;
+  std::string greeting;
+  wire::encode(greeting, hello);
+  pass(node, [&] {
+    node.host_type("echo", [&](const Context&) { return std::make_unique<SlowAndLarge>(pulse); });
+    node.own("echo");
+    node.plane->front().on_frame(kClient, false, greeting);
+  });
+  std::string asks;
+  for (int i = 0; i < 100; ++i) asks += ask(i, "say", wire::kFlagGreeted);
+  pass(node, [&] {
+    node.plane->look(pulse);
+    node.plane->front().on_frame(kClient, false, asks);
+    node.plane->look(pulse);
+  });
+  EXPECT_EQ(node.plane->parts().sessions.on_connection(kClient)->in_flight, 16U);
+}
+
 }  // namespace
 }  // namespace shardbus::runtime::front_door_test
