@@ -15,7 +15,9 @@ def contents(database, url):
         folder = pathlib.Path(url.removeprefix("sqlite:")).parent
         return {file.name: file.read_bytes() for file in folder.iterdir()}
     tables = database.sql("SELECT relid::regclass FROM pg_stat_user_tables ORDER BY 1", url)
-    return tables, sorted(database.sql("".join(f"TABLE {name};" for (name,) in tables), url))
+    # A renewal names no cluster, and is removed by any node a minute after it has expired.
+    query = "".join(f"TABLE {name};" for (name,) in tables if name != "shardbus.renewals")
+    return tables, sorted(database.sql(query, url))
 
 
 @pytest.fixture(scope="module")

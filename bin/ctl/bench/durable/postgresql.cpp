@@ -127,7 +127,7 @@ class PostgresqlBench final : public BenchDatabase {
         " WHERE type IN (SELECT type FROM shardbus.types" + ours + ");";
     std::string sql;
     // Leases first: that waits for any commit that a killed node left running.
-    for (const char* table : {"leases", "entities", "events", "operations"})
+    for (const char* table : {"leases", "epochs", "entities", "events", "operations"})
       sql.append("DELETE FROM shardbus.").append(table).append(of_our_types);
     PlainConnection(url_).run(sql + "DELETE FROM shardbus.writers" + ours +
                               "; DELETE FROM shardbus.types" + ours);
