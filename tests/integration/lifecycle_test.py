@@ -336,14 +336,19 @@ def test_moves_do_not_wait_for_entities_that_await_each_other(two):
 
 def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
     stuck, neighbour = (two.client.entity("plain", "{same}" + name) for name in ("stuck", "idle"))
-    running, queued = send(stuck, sleep_ms=60_000), send(stuck, add=1)
+    running, queued = send(stuck, timeout=90, sleep_ms=30_000), send(stuck, timeout=90, add=1)
     assert ask(neighbour, add=5, sleep_ms=50) == 5
-    _, done = two.try_move(stuck)  # a suspended C++ handler leaves a state that can be saved
-    assert done.returncode == (5 if two.backend == "worker" else 0), done.stderr
-    assert done.returncode == 0 or "'{same}stuck' of type plain lost its state" in done.stderr
-    assert isinstance(running.exception(), shardbus.UnknownOutcome)
+    _, done = two.try_move(stuck)
+    if two.backend == "worker":
+        assert done.returncode == 5, done.stderr
+        assert "'{same}stuck' of type plain is still running" in done.stderr
+        assert ask(neighbour) == 5 and not running.done()
+        assert running.result() == 0
+    else:  # A suspended C++ handler leaves a state that can be saved.
+        assert done.returncode == 0, done.stderr
+        assert isinstance(running.exception(), shardbus.UnknownOutcome)
+        wait_until(lambda: "id={same}stuck shard=" in two.log())
     assert (queued.result(), ask(neighbour)) == (1, 5)
-    wait_until(lambda: "id={same}stuck shard=" in two.log())
 
 
 @pytest.mark.parametrize("leaves", ["node", pytest.param("worker", marks=pytest.mark.full)])

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 import shardbus
-from daemons import Daemon, ctl
+from daemons import Daemon, ctl, ctl_json
 from raw_peer import wait_until
 
 
@@ -86,6 +86,10 @@ def hang(bus, *names):
     for name in names:
         bus.entity("left", name).tell("hang")
         assert Left.entered.acquire(timeout=20)
+
+
+def where(node, name):
+    return ctl_json("where", "left", name, node=node.address)
 
 
 def calls(bus, count, source, form, to, method):
@@ -206,10 +210,19 @@ def test_stuck_threads_cost_only_their_own_entities(stack, caplog, how):
         second = stack.enter_context(
             Daemon("--name", "b", "--seeds", node.address, "--handoff-timeout", "1500ms")).ready()
         stack.enter_context(shardbus.Worker(second.address, [Left]))
+        wait_until(lambda: ctl("drain", "a", "--deadline", "2s", node=node.address).returncode == 5,
+                   "the drain is late")
+        node.wait_for_log("is still running hang")
+        kept = where(node, stuck[0])
+        movable = [entity.id for entity in idle if where(node, entity.id)["shard"] != kept["shard"]]
+        wait_until(lambda: {where(node, name)["owner"] for name in movable} == {"b"}, "they move")
+        assert [entity.ask("get_async") for entity in idle] == [[number] for number in range(16)]
+        assert where(node, stuck[0])["owner"] == "a"
+        Left.go.set()
         wait_until(lambda: ctl("drain", "a", node=node.address).returncode == 0, "a is drained")
     else:
         stack.enter_context(shardbus.Worker(node.address, [Left]))
         worker.stop(1)
+        wait_until(lambda: all(name in caplog.text for name in stuck), "the log names them")
     assert [entity.ask("get") for entity in idle] == [[number] for number in range(16)]
-    wait_until(lambda: all(name in caplog.text for name in stuck), "the log names them")
     assert "idle-" not in caplog.text

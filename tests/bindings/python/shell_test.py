@@ -133,7 +133,7 @@ def test_a_worker_ends_though_a_handler_does_not():
                     bus.entity("stuck", "s").tell("hang")
                     assert process.stdout.readline() == "hangs\n"
                 process.terminate()
-                assert process.wait(30) == 0
+                assert process.wait(30) == 6  # it has abandoned the handler
             finally:
                 process.kill()
 
