@@ -1,5 +1,6 @@
 """The features of lib/docs/calls.md, in each language that has a worker."""
 
+import concurrent.futures
 import importlib
 import re
 
@@ -231,7 +232,12 @@ def test_long_asks_do_not_starve_another(quiet, host, asker):
 def test_a_burst_of_asks_leaves_credit_for_those_that_it_waits_for(runners, host, credit, count):
     with Stage(runners, "--client-credit", credit) as stage:
         first, second, third = (stage.entity(host) for _ in range(3))
-        first.ask(second.nested(third.nested(ADD), count=count))
+        burst, total = first.start(second.nested(third.nested(ADD), count=count)), 0
+        # The asks run one after another, so on a busy machine only a standstill is a failure.
+        while concurrent.futures.wait([burst], PATIENCE).not_done:
+            before, total = total, third.ask(GET)
+            assert total > before
+        assert "value" in burst.result(), burst.result()
         assert third.ask(GET) == 5 * count
 
 

@@ -431,7 +431,8 @@ def test_bench_takes_fewer_large_payloads_at_a_time():
 @pytest.mark.full
 def test_bench_names_the_way_out_where_too_many_are_in_flight():
     # Which limit is met first, the mailbox's or that of the way to another node, is a race.
-    done = ctl("bench", "throughput", "--entities", "1", "--workers", "1", "--window", "50000")
+    done = ctl("bench", "throughput", "--entities", "1", "--workers", "1", "--window", "50000",
+               "--asks", "180000")
     assert done.returncode == 5, done.stderr
     assert "too many messages are in flight: take a lower --window, such as 25000" in done.stderr
 

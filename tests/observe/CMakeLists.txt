@@ -8,4 +8,5 @@ shardbus_compile_as_test(observe_embedded)
 shardbus_command_test(observe embedded COMMAND observe_embedded)
 
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(observe latency_figures SCRIPT latency_figures_test.py FULL ALONE ARGS -s)
 shardbus_python_test(observe programs REST *_test.py COST 25 ARGS -s)
