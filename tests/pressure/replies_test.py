@@ -93,4 +93,4 @@ def test_a_leaving_node_reports_replies_that_nobody_read():
         fill_socket(cluster, deaf, 6, SIZE)
         cluster.owner.daemon.terminate()
         assert cluster.owner.daemon.wait() == 0
-        cluster.owner.daemon.wait_for_log("membership.left_unheard")
+        cluster.owner.daemon.wait_for_log("did not read its replies")

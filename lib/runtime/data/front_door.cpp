@@ -457,9 +457,7 @@ void FrontDoor::tick() {
     const Duration patience = session->implicit
                                   ? kImplicitIdle
                                   : std::max(4 * context_.config.ping_interval, session->max_pause);
-    // A backlog counts as traffic, because the socket can look empty for a moment while it drains.
     const bool behind = leaving_ && context_.wire->front_is_behind(session->connection);
-    if (behind) last_message_ = context_.now;
     // Closing right after the last reply would discard it from the socket.
     const bool waits = session->in_flight > 0 || !session->deferred.empty() || behind;
     if (waits && session->unsent.empty()) session->drained = context_.now;
@@ -570,10 +568,16 @@ bool FrontDoor::parted() const {
     const FrontSession& session = *entry.second;
     if (context_.now - session.renewed < kQuiet) return false;  // it may be using new credit
     if (!session.deferred.empty()) return false;
-    const bool idle = session.in_flight == 0 && session.unsent.empty() &&
-                      !context_.wire->front_is_behind(session.connection);
+    const bool idle = session.in_flight == 0 && session.unsent.empty();
     return idle || context_.wire->front_is_gone(session.connection);
   });
+}
+
+const FrontSession* FrontDoor::slow_reader() const {
+  for (const auto& [number, session] : sessions_.all()) {
+    if (context_.wire->front_is_behind(session->connection)) return session;
+  }
+  return nullptr;
 }
 
 void FrontDoor::offer(const FrontSession& session, const std::vector<HostedType>& types) {

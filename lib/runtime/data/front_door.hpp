@@ -57,6 +57,8 @@ class FrontDoor {
   void dismiss(std::uint64_t number, std::string_view why, Errc code = Errc::no_session);
   // Nothing is open for them any more, and for a moment nothing new has come.
   [[nodiscard]] bool parted() const;
+  // A session whose replies are still in the socket, or null. It makes system calls for each one.
+  [[nodiscard]] const FrontSession* slow_reader() const;
 
   [[nodiscard]] Withdrawals& withdrawals() { return withdrawals_; }
   [[nodiscard]] FrontDispatch& dispatch() { return dispatch_; }

@@ -8,16 +8,18 @@ namespace shardbus::runtime {
 namespace {
 
 // Must stay below the three seconds after which peers close their links to a node that has left.
-constexpr Duration kOwnAsksWait = std::chrono::seconds(2);
+constexpr Duration kPeersWait = std::chrono::seconds(2);
 // Closing a socket discards what it has not delivered, and clients confirm nothing.
 constexpr Duration kClientLinger = std::chrono::milliseconds(50);
+// The kernel's queue can be empty for a moment while ZeroMQ still has small frames for it.
+constexpr Duration kRefillWait = std::chrono::milliseconds(100);
 
 }  // namespace
 
 Shutdown::Shutdown(Time now, Time deadline)
     : latest_(deadline),
       deadline_(std::min(deadline, now + kLimit)),
-      own_asks_until_(now + kOwnAsksWait) {}
+      peers_wait_until_(now + kPeersWait) {}
 
 bool Shutdown::step(Time now, DataPlane& plane, bool working) {
   switch (stage_) {
@@ -32,10 +34,13 @@ bool Shutdown::step(Time now, DataPlane& plane, bool working) {
     case Stage::draining:
       if (working) deadline_ = std::min(latest_, now + kLimit);
       if (working || !plane.inspect().parted() ||
-          (now < own_asks_until_ && plane.parts().asks.asks_itself())) {
+          (now < peers_wait_until_ && plane.parts().asks.asks_itself())) {
         if (now < deadline_) return false;
         problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
       }
+      // Our GOODBYE is behind its backlog, so it may still send.
+      if (now < std::min(deadline_, peers_wait_until_) && plane.front().slow_reader() != nullptr)
+        return false;
       plane.parts().sessions.end_credit();
       stage_ = Stage::drained;
       return true;
@@ -46,6 +51,15 @@ bool Shutdown::step(Time now, DataPlane& plane, bool working) {
       stage_ = Stage::confirming;
       return true;
     case Stage::confirming:
+      if (const FrontSession* const reader = plane.front().slow_reader()) {
+        linger_until_ = std::min(deadline_, now + kRefillWait);
+        if (now >= deadline_) {
+          problem_ += problem_.empty() ? "" : "; ";
+          problem_ += "client '" + reader->label +
+                      "' did not read its replies in time, so its asks end in unknown_outcome; "
+                      "stop such clients before their node";
+        }
+      }
       if (now < linger_until_) return false;
       if (!plane.links().parted()) {
         if (now < deadline_) return false;

@@ -2,10 +2,11 @@
 //
 // Clients are sent elsewhere and get their outstanding answers. Peers say GOODBYE once nothing of
 // theirs passes through this node. The node then says GOODBYE itself and waits for the
-// confirmations.
+// confirmations, and for clients that are still reading.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/time.hpp"
@@ -39,9 +40,9 @@ class Shutdown {
   Stage stage_ = Stage::created;
   Time latest_;
   Time deadline_;
-  Time own_asks_until_;
+  Time peers_wait_until_;
   Time linger_until_{};
-  std::string_view problem_;
+  std::string problem_;
 };
 
 }  // namespace shardbus::runtime

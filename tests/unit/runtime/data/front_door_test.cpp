@@ -1,5 +1,6 @@
 // Sessions of clients: greeting, credit, and what strangers get.
 #include "plane_fixture.hpp"
+#include "runtime/driver/shutdown.hpp"
 
 namespace shardbus::runtime::front_door_test {
 namespace {
@@ -451,12 +452,43 @@ TEST_F(FrontDoorTest, ALeavingNodeKeepsASilentClientThatHasABacklog) {
   later(2s);
   pass(node_);
   EXPECT_EQ(node_.wire.kicked.size(), 0U);
+}
 
-  node_.wire.behind = false;
-  EXPECT_FALSE(node_.plane->front().parted());
-  later(200ms);
-  pass(node_);
-  EXPECT_TRUE(node_.plane->front().parted());
+class SlowReaderTest : public FrontDoorTest {
+ protected:
+  SlowReaderTest() {
+    (void)greet();
+    node_.wire.behind = true;
+  }
+  void leave_for(Duration time) {
+    for (const Time end = now_ + time; now_ < end; later(Shutdown::kStepInterval))
+      pass(node_, [&] { shutdown_.step(now_, *node_.plane); });
+  }
+
+  Shutdown shutdown_{now_};
+};
+
+TEST_F(SlowReaderTest, ThePeersGetTheLastGoodbyeBeforeTheyGiveUp) {
+  leave_for(1900ms);
+  EXPECT_FALSE(shutdown_.closed());
+  leave_for(200ms);
+  EXPECT_TRUE(shutdown_.closed());
+  leave_for(1800ms);
+  EXPECT_FALSE(shutdown_.done());
+  leave_for(200ms);
+  EXPECT_TRUE(shutdown_.done());
+  EXPECT_NE(shutdown_.problem().find("did not read its replies"), std::string_view::npos);
+}
+
+TEST_F(SlowReaderTest, ASocketThatIsBrieflyEmptyDoesNotEndTheWait) {
+  for (int turn = 0; turn < 99; ++turn) {
+    leave_for(30ms);
+    node_.wire.behind = !node_.wire.behind;
+  }
+  EXPECT_FALSE(shutdown_.done());
+  leave_for(200ms);
+  EXPECT_TRUE(shutdown_.done());
+  EXPECT_EQ(shutdown_.problem(), "");
 }
 
 // Each message blocks the pass for 200 ms and is answered with 1 MB.
