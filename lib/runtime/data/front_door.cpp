@@ -144,6 +144,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::error:
       return on_reply(*session, envelope);
     case wire::Kind::ping: {
+      if (session->told_too_late) return;
       (void)sessions_.begin(*session);
       wire::encode_empty(session->batch, wire::Kind::pong);
       return sessions_.commit(*session);
@@ -237,7 +238,11 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
 }
 
 void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
-  if (leaving_) last_message_ = context_.now;
+  if (leaving_) [[unlikely]] {
+    last_message_ = context_.now;
+    if (envelope.kind == wire::Kind::ask && session->told_too_late) return;
+    session->told_too_late = envelope.kind == wire::Kind::tell && sessions_.credit_ended();
+  }
   if (over_credit(session, envelope)) return;
   (void)sessions_.begin(*session);  // for its credit
   if (access_.permits(*session, envelope.message)) dispatch_.on_message(*session, envelope);

@@ -61,6 +61,8 @@ struct FrontSession {
   bool maps = false;
   bool clock = false;
   bool workers = false;
+  // The node could no longer pass a tell on. Answering a later PING or ask would confirm it.
+  bool told_too_late = false;
   Duration max_pause{};
   bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
@@ -156,6 +158,7 @@ class Sessions {
   // The node can pass nothing on any more. What waits for credit stays with its sender, which sends
   // it elsewhere when the session ends.
   void end_credit() { closed_ = true; }
+  [[nodiscard]] bool credit_ended() const { return closed_; }
   void flush();
   [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
   // When to offer unsent frames to a socket that is draining.

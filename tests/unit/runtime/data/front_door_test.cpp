@@ -480,6 +480,25 @@ TEST_F(SlowReaderTest, ThePeersGetTheLastGoodbyeBeforeTheyGiveUp) {
   EXPECT_NE(shutdown_.problem().find("did not read its replies"), std::string_view::npos);
 }
 
+TEST_F(SlowReaderTest, NothingConfirmsATellAfterTheLastGoodbye) {
+  wire::Message message;
+  message.kind = wire::Kind::tell;
+  message.type = "echo";
+  message.id = "id";
+  message.method = "say";
+  std::string tell;
+  std::string ping;
+  wire::encode(tell, message);
+  wire::encode_empty(ping, wire::Kind::ping);
+  leave_for(1s);
+  frame(tell);
+  leave_for(2s);
+  frame(ping);
+  EXPECT_EQ(received().of(wire::Kind::pong).size(), 1U);
+  frame(tell + ping + ask(1) + ping);
+  EXPECT_EQ(received().all.size(), 0U);
+}
+
 TEST_F(SlowReaderTest, ASocketThatIsBrieflyEmptyDoesNotEndTheWait) {
   for (int turn = 0; turn < 99; ++turn) {
     leave_for(30ms);
