@@ -64,6 +64,9 @@ shardbus_seeds(merge_from_no_host --splits --seed 712270145 --seeds 1)
 shardbus_seeds(slow_ask_through_leaver --autopilot --splits --watches --seed 1228060089 --seeds 1)
 shardbus_seeds(nested_ask_through_leaver --seed 261 --seeds 1)
 
+# In this one an `$admit` for a shard's former owner reaches the next one, which is stopping too.
+shardbus_seeds(admit_after_move --splits --seed 514235780190 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -26,6 +26,13 @@ wire::ChainLink link_of(const Work& work, std::uint64_t turn) {
   return {work.shard->kind.info->name, std::string(work.cell->id()), turn};
 }
 
+// An answer to a probe may follow the shard to another node, where a letter's sequence number would
+// name another message.
+std::uint64_t number_of(const Letter& ask) {
+  const auto& port = ask.message().correlation;
+  return port.node.value ^ port.slot;
+}
+
 }  // namespace
 
 bool CallCycles::admit(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
@@ -63,7 +70,7 @@ void CallCycles::examine(Work& work) {
   const auto begin = [&](const Letter& letter, std::uint64_t turn, std::uint64_t round) {
     const wire::ChainLink self = link_of(work, turn);
     send(chain_of(letter.message()), kProbeMethod,
-         {0, self.type, self.id, turn, letter.sequence, round}, {self});
+         {0, self.type, self.id, turn, number_of(letter), round}, {self});
   };
   const std::uint64_t round = context_.random_number() / 2;
   for (const Letter& letter : work.mailbox) {
@@ -122,9 +129,9 @@ void CallCycles::chase(Work& work, const Probe& probe, wire::CallChain path) {
 }
 
 // Earlier messages from entities go too, since the caller may have sent some of them.
-void CallCycles::let_through(Work& work, std::uint64_t sequence, wire::CallChain hooks) {
-  Letter* const wanted =
-      work.mailbox.find([&](const Letter& at) { return at.sequence == sequence; });
+void CallCycles::let_through(Work& work, std::uint64_t ask, wire::CallChain hooks) {
+  Letter* const wanted = work.mailbox.find(
+      [&](const Letter& at) { return at.traits.chained && number_of(at) == ask; });
   if (wanted == nullptr || !work.shard->draining()) return;
   // Hooks that ask each other would restart their entities for ever. They get two rounds to settle.
   const auto is_self = [self = link_of(work, 0)](const wire::ChainLink& one) {

@@ -46,7 +46,7 @@ class CallCycles {
   };
 
   void chase(Work& work, const Probe& probe, wire::CallChain path);
-  void let_through(Work& work, std::uint64_t sequence, wire::CallChain hooks);
+  void let_through(Work& work, std::uint64_t ask, wire::CallChain hooks);
   void send(const wire::CallChain& to, std::string_view method, Probe probe,
             const wire::CallChain& path);
   std::string report(const wire::CallChain& cycle);
