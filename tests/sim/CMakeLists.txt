@@ -67,6 +67,9 @@ shardbus_seeds(nested_ask_through_leaver --seed 261 --seeds 1)
 # In this one an `$admit` for a shard's former owner reaches the next one, which is stopping too.
 shardbus_seeds(admit_after_move --splits --seed 514235780190 --seeds 1)
 
+# In this one a leaving node's last peer has gone on without it, under a lower term.
+shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -100,13 +100,14 @@ bool DigestIntake::check_identity(const Digest& digest) {
 bool DigestIntake::reject_minority(const Digest& digest) {
   const MemberSet& set = roster_.set();
   if (digest.dead.empty() && (is_brief(digest.set) || digest.set.stamp == set.stamp)) return false;
-  if (roster_.self_leaving() || context_.config.downing.policy == DowningPolicy::lease_majority)
-    return false;
+  if (context_.config.downing.policy == DowningPolicy::lease_majority) return false;
+  if (std::ranges::count(digest.set.left, context_.self) > 0) return false;
   if (std::ranges::count(digest.traits.features, kHealingFeature) == 0) return false;
   if (downing::is_rival_set(digest.set, set, context_.self)) {
     deaths_.learn(digest.from.key, "it went on without this node");
     return true;
   }
+  if (roster_.self_leaving()) return false;
   const KeySet minority =
       downing::mistaken_minority(digest, set, liveness_.heard_side().members, context_.self);
   for (const NodeKey key : minority) deaths_.learn(key, "it took the majority for dead");
