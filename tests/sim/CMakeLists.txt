@@ -70,6 +70,10 @@ shardbus_seeds(admit_after_move --splits --seed 514235780190 --seeds 1)
 # In this one a leaving node's last peer has gone on without it, under a lower term.
 shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
 
+# In these an older worker changes nodes while the canary is away, which is no rollback.
+shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)
+shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -1,5 +1,7 @@
 #include "core/placement/release_book.hpp"
 
+#include <set>
+
 namespace shardbus::placement {
 
 void ReleaseBook::set_running(Time now, const std::vector<Profile>& profiles) {
@@ -11,6 +13,11 @@ void ReleaseBook::set_running(Time now, const std::vector<Profile>& profiles) {
     releases_.erase(releases_.begin(), releases_.end() - kFormerMax);
   for (Release& former : releases_) former.until = std::min(former.until, now + kGrace);
   for (const Profile& profile : profiles) releases_.push_back({profile});
+  std::set<std::uint32_t> versions;
+  for (const Profile& profile : profiles) {
+    if (profile.version != 0) versions.insert(profile.version);
+  }
+  deploying_until_ = versions.size() > 1 ? kNever : std::min(deploying_until_, now + kGrace);
 }
 
 // What a worker has not declared is no reason to wait for it.

@@ -17,6 +17,8 @@ class ReleaseBook {
   void set_running(Time now, const std::vector<Profile>& profiles);
   [[nodiscard]] bool expects(Time now, Need need) const;
   [[nodiscard]] std::ptrdiff_t count(Time now) const;
+  // Whether two versions have run side by side within kGrace.
+  [[nodiscard]] bool is_deploying(Time now) const { return now < deploying_until_; }
   // For a method that nobody has: how long it has been asked for, without a break of kGrace.
   Duration missed_for(Time now, std::uint32_t method);
 
@@ -30,6 +32,7 @@ class ReleaseBook {
   };
 
   std::vector<Release> releases_;
+  Time deploying_until_{};
   std::map<std::uint32_t, Miss> misses_;
 };
 

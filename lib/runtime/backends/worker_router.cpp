@@ -132,7 +132,11 @@ void WorkerRouter::wait(Work& work, Need need, Work::Hints::Waits what,
   if (context_.now < work.hints.reviewed + kLastMoment / 4) return;
   work.hints.reviewed = context_.now;
   // An older worker that has started since the last newer one stopped is a rollback, not a restart.
-  const Time outlasts = workers_.assigned(*work.shard)->attached + placement::ReleaseBook::kGrace;
+  // During a deployment it may only have changed nodes sooner than the newer one.
+  const Time outlasts =
+      type.releases.is_deploying(context_.now)
+          ? context_.now
+          : workers_.assigned(*work.shard)->attached + placement::ReleaseBook::kGrace;
   const bool expected =
       need.method != 0 || type.releases.expects(std::max(context_.now, outlasts), need);
   bool first = true;  // what follows a missing method can run once that has ended

@@ -55,6 +55,20 @@ TEST(WorkerShares, GiveANodeShardsInProportionToItsWorkers) {
   EXPECT_EQ(std::ranges::count(least_shards(view), NodeKey{2}, &PlacementMove::to), 1);
 }
 
+TEST(ReleaseBook, ADeploymentNeedsTwoVersionsAtOnce) {
+  const auto of = [](std::uint32_t version) { return Profile::of(version, std::nullopt); };
+  ReleaseBook book;
+  const Time now = Time{} + ReleaseBook::kGrace;
+  book.set_running(now, {of(2), of(0)});
+  book.set_running(now, {of(1)});
+  EXPECT_FALSE(book.is_deploying(now));
+  book.set_running(now, {of(1), of(2)});
+  book.set_running(now, {});
+  book.set_running(now + ReleaseBook::kGrace / 2, {of(1)});
+  EXPECT_TRUE(book.is_deploying(now + ReleaseBook::kGrace / 2));
+  EXPECT_FALSE(book.is_deploying(now + ReleaseBook::kGrace));
+}
+
 TEST(ReleaseBook, ExpectsAReleaseForTheGracePeriod) {
   ReleaseBook book;
   const Need gift{2, method_hash("gift")};
