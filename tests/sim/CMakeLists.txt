@@ -74,6 +74,9 @@ shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
 shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)
 shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)
 
+# In this one the order that ends a drain is given while there is no coordinator.
+shardbus_seeds(canary_at_drained_node --versions --seed 14771555609 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -264,6 +264,11 @@ class Scenario {
   Duration milliseconds(std::uint64_t low, std::uint64_t high) {
     return std::chrono::milliseconds(random_.between(low, high));
   }
+  void uncordon_all() {
+    for (int i = 0; i < world_.machines(); ++i) {
+      world_.order({coordinator::OrderKind::uncordon, world_.node(i).name, {}, {}, {}});
+    }
+  }
   // Liveness: everything works again; within the time all must agree and everything be owned.
   void recover() {
     healed_at_ = world_.now();
@@ -284,13 +289,12 @@ class Scenario {
           world_.order({coordinator::OrderKind::resume, {}, {}, {}, {}});
           if (!world_.run_for(4s)) return;
         }
+        if (options_.versions) uncordon_all();  // the only canary may be at a drained node
         return bank_ ? close_bank() : finish_work();
       }
       const bool late = world_.now() - begin > kOperatorAfter;
       world_.confirm();
-      for (int i = 0; i < world_.machines(); ++i) {
-        world_.order({coordinator::OrderKind::uncordon, world_.node(i).name, {}, {}, {}});
-      }
+      uncordon_all();
       // Two sides of one cluster heal by themselves; two clusters never merge.
       if (world_.now() - begin > kSidesAfter) {
         for (const int machine : world_.beside_the_largest()) {
