@@ -51,12 +51,9 @@ endfunction()
 
 file(GLOB wire CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/lib
      ${PROJECT_SOURCE_DIR}/lib/wire/*.cpp)
-shardbus_fuzz(decode VECTORS SOURCES ../support/wire_recode.cpp
-              LIBRARY ${wire} base/errors.cpp base/hash.cpp)
-shardbus_fuzz(handshake VECTORS
-              LIBRARY wire/control_codec.cpp wire/cursor.cpp wire/fields.cpp wire/text.cpp
-                      wire/lifecycle_codec.cpp wire/message_codec.cpp wire/session_codec.cpp
-                      base/hash.cpp)
+list(APPEND wire base/errors.cpp base/hash.cpp base/model/partition.cpp)
+shardbus_fuzz(decode VECTORS SOURCES ../support/wire_recode.cpp LIBRARY ${wire})
+shardbus_fuzz(handshake VECTORS LIBRARY ${wire})
 shardbus_fuzz(remember LIBRARY store/checksum.cpp store/remember_format.cpp
               OPTIONS --define SHARDBUS_WITH_ZLIB --library z)
 shardbus_fuzz(access
