@@ -94,3 +94,4 @@ def test_a_leaving_node_reports_replies_that_nobody_read():
         cluster.owner.daemon.terminate()
         assert cluster.owner.daemon.wait() == 0
         cluster.owner.daemon.wait_for_log("did not read its replies")
+        assert "membership.left_unheard" in cluster.owner.daemon.log()

@@ -242,6 +242,7 @@ void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
     last_message_ = context_.now;
     if (envelope.kind == wire::Kind::ask && session->told_too_late) return;
     session->told_too_late = envelope.kind == wire::Kind::tell && sessions_.credit_ended();
+    if (session->told_too_late) return context_.drop_tell(Errc::stopped, "the node has left");
   }
   if (over_credit(session, envelope)) return;
   (void)sessions_.begin(*session);  // for its credit

@@ -33,34 +33,36 @@ bool Shutdown::step(Time now, DataPlane& plane, bool working) {
       return true;
     case Stage::draining:
       if (working) deadline_ = std::min(latest_, now + kLimit);
+      if (!working && plane.front().slow_reader() != nullptr) linger_until_ = now + kRefillWait;
       if (working || !plane.inspect().parted() ||
           (now < peers_wait_until_ && plane.parts().asks.asks_itself())) {
         if (now < deadline_) return false;
         problem_ = "asks or tells through this node were still open; asks end in unknown_outcome";
       }
-      // Our GOODBYE is behind its backlog, so it may still send.
-      if (now < std::min(deadline_, peers_wait_until_) && plane.front().slow_reader() != nullptr)
-        return false;
+      // Our GOODBYE is behind a slow reader's backlog, so that client may still send.
+      if (now < std::min({deadline_, peers_wait_until_, linger_until_})) return false;
       plane.parts().sessions.end_credit();
       stage_ = Stage::drained;
       return true;
     case Stage::drained:
       plane.links().say_goodbye();
       if (plane.parts().sessions.size() > 0)
-        linger_until_ = std::min(deadline_, now + kClientLinger);
+        linger_until_ = std::max(linger_until_, now + kClientLinger);
       stage_ = Stage::confirming;
       return true;
     case Stage::confirming:
       if (const FrontSession* const reader = plane.front().slow_reader()) {
-        linger_until_ = std::min(deadline_, now + kRefillWait);
+        linger_until_ = now + kRefillWait;
         if (now >= deadline_) {
           problem_ += problem_.empty() ? "" : "; ";
-          problem_ += "client '" + reader->label +
-                      "' did not read its replies in time, so its asks end in unknown_outcome; "
-                      "stop such clients before their node";
+          problem_ +=
+              reader->implicit ? "a client without a handshake" : "client '" + reader->label + "'";
+          problem_ +=
+              " did not read its replies in time, so its asks end in unknown_outcome; "
+              "stop such clients before their node";
         }
       }
-      if (now < linger_until_) return false;
+      if (now < std::min(deadline_, linger_until_)) return false;
       if (!plane.links().parted()) {
         if (now < deadline_) return false;
         if (problem_.empty()) problem_ = "a node did not answer our goodbye in time";

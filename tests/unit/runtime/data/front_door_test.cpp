@@ -496,6 +496,7 @@ TEST_F(SlowReaderTest, NothingConfirmsATellAfterTheLastGoodbye) {
   frame(ping);
   EXPECT_EQ(received().of(wire::Kind::pong).size(), 1U);
   frame(tell + ping + ask(1) + ping);
+  EXPECT_EQ(node_.plane->inspect().status().counters.at("tells_dropped"), 1U);
   EXPECT_EQ(received().all.size(), 0U);
 }
 
@@ -503,6 +504,7 @@ TEST_F(SlowReaderTest, ASocketThatIsBrieflyEmptyDoesNotEndTheWait) {
   for (int turn = 0; turn < 99; ++turn) {
     leave_for(30ms);
     node_.wire.behind = !node_.wire.behind;
+    ASSERT_EQ(shutdown_.closed(), (turn + 1) * 30ms > 2s);
   }
   EXPECT_FALSE(shutdown_.done());
   leave_for(200ms);
