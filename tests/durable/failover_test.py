@@ -70,12 +70,11 @@ def test_a_pooler_changes_its_target_under_open_connections(start, database):
     node.add("c", 5)
     database.stop_replication()
     node.add("other")
+    node.pause()  # or it may notice the change first, and close its connections itself
     connections = database.pooler.clients()
     former = database.promote()
-    assert connections
-    if not connections <= database.pooler.clients():
-        # The node polls the database, and closes its connections itself if that comes first.
-        node.daemon.wait_for_log("store.rolled_back")
+    assert connections and connections <= database.pooler.clients()
+    node.resume()
     # Its revision and its epoch fit both servers, so only the history tells them apart.
     assert node.add("c") == 6
     check_alarms(node, 1)

@@ -344,6 +344,7 @@ def test_a_stuck_entity_is_named_and_affects_no_other(two):  # B9
         assert "'{same}stuck' of type plain is still running" in done.stderr
         assert ask(neighbour) == 5 and not running.done()
         assert running.result() == 0
+        assert "reason=entity '{same}stuck' of type plain" in two.log()
     else:  # A suspended C++ handler leaves a state that can be saved.
         assert done.returncode == 0, done.stderr
         assert isinstance(running.exception(), shardbus.UnknownOutcome)

@@ -16,7 +16,9 @@ def contents(database, url):
         return {file.name: file.read_bytes() for file in folder.iterdir()}
     tables = database.sql("SELECT relid::regclass FROM pg_stat_user_tables ORDER BY 1", url)
     # A renewal names no cluster, and is removed by any node a minute after it has expired.
+    # So only those are compared that outlast the test.
     query = "".join(f"TABLE {name};" for (name,) in tables if name != "shardbus.renewals")
+    query += "SELECT * FROM shardbus.renewals WHERE expires_ms > shardbus.now_ms() + 3600000"
     return tables, sorted(database.sql(query, url))
 
 
@@ -26,6 +28,8 @@ def users_data(database, url):
         ctl_json("ask", "counter", "0", "add", '{"amount": 7}', node=daemon.ready().address)
         daemon.send(signal.SIGTERM)
         assert daemon.wait() == 0
+    if not url.startswith("sqlite:"):
+        database.sql("INSERT INTO shardbus.renewals VALUES (-1, shardbus.now_ms() + 86400000)", url)
     return contents(database, url)
 
 
