@@ -13,6 +13,7 @@ import tempfile
 COMMITS = {
     "0.1.0": "7f0f6a10776a824ed2263612a6c311dbe0182507",
     "0.2.0": "0637e4f05b9ee751dd507b22116011af8205324a",
+    "0.3.0": "9db416879a25423b03f1cbd8d6c67ee17d1faf75",
 }
 OLDEST = "0.1.0"
 ROOT = pathlib.Path(__file__).resolve().parents[2]

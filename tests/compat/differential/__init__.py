@@ -1,0 +1,1 @@
+"""Compares the released packages with today's on generated programs."""
