@@ -70,7 +70,8 @@ def _verdicts(language: ModuleType, program: Program,
             inherits = step in ("forwarded", "recovered", "rewritten")
             for writer in (TODAY, release) if inherits else (TODAY,):
                 now = results[TODAY, writer].get(step, NOT_REACHED)
-                yield release, rules.verdict(given, then, now, later, conversions), (
+                verdict = rules.verdict(given, then, now, later, conversions, language.ADOPTED)
+                yield release, verdict, (
                     f"  {step} on {release}: {rules.text(then)}\n"
                     f"  today{'' if writer == TODAY else ', from its data'}: {rules.text(now)}")
 

@@ -23,7 +23,7 @@ CONVERSIONS = (
     Conversion("hidden", "hidden", keeps_content=False),
     # 0.2.0: "A record is a MessagePack map" and "a BigDecimal is a string", which a receiver that
     # declares Object gets. Nothing says that a state may change in this way.
-    Conversion("object", "map", places="message"),
+    Conversion("object", "map variant", places="message"),
     Conversion("BigDecimal UUID Stage Character", "String", places="message"),
     Conversion("Long Short Byte BigInteger", "Integer Long", places="message"),
     Conversion("set sortedSet array", "list", places="message"),
@@ -31,6 +31,8 @@ CONVERSIONS = (
     Conversion("sortedSet", "set", places="message event"),
     Conversion("sortedMap", "map", places="message event"),
 )
+# Since 0.3.0, a member of a sealed type has its `$type` also where Object is declared.
+ADOPTED = (Conversion("map", "variant"),)
 LEAVES = (
     shape("Integer", "0", "Integer.MIN_VALUE", "(Integer) null"),
     shape("Short", "(short) 5"),

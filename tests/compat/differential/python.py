@@ -42,7 +42,10 @@ CONVERSIONS = (
     Conversion("datetime", "Timestamp", "0.3.0", "message"),
     Conversion("timedelta", "int", "0.3.0", "message"),
     Conversion("deque", "list", "0.3.0", "message"),
+    Conversion("record", "variant", "0.3.0"),
 )
+# 0.3.0 adds `$type` to a record in a union "if the members could be confused".
+ADOPTED = (Conversion("dict", "variant"),)
 # A union of one of each has two members that may share a form on the wire.
 PLAIN = (
     shape("int", "0", "90"),

@@ -61,8 +61,11 @@ def _loses_no_more(given: Tree, then: Tree, now: Tree) -> bool:
 
 
 def verdict(given: Tree, then: Tree, now: Tree, later: Sequence[Tree],
-            conversions: Sequence[Conversion]) -> Verdict:
-    """`then` is the result of a release, and `later` has those of the releases after it."""
+            conversions: Sequence[Conversion], adopted: Sequence[Conversion] = ()) -> Verdict:
+    """`then` is the result of a release, and `later` has those of the releases after it.
+
+    `adopted` lists the changes of a result that a later release has made and documented.
+    """
     if refused(then):
         return Verdict.REFUSED
     if not is_right(given, then, conversions):
@@ -70,6 +73,8 @@ def verdict(given: Tree, then: Tree, now: Tree, later: Sequence[Tree],
     if now == then:
         return Verdict.SAME
     if any(other != then for other in later) and _loses_no_more(given, then, now):
+        return Verdict.SUPERSEDED
+    if now in later and is_right(then, now, adopted):
         return Verdict.SUPERSEDED
     return Verdict.CHANGED
 

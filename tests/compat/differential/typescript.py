@@ -39,6 +39,10 @@ CONVERSIONS = (
     Conversion("Money getter Map", "Object", places="message event"),
     Conversion("Stack Set", "Array", places="message event"),
 )
+# 0.3.0: "A field that starts as a bigint, a Buffer or an object without a prototype may come back
+# as that type after it was given the same content in another".
+ADOPTED = (Conversion("number", "bigint"), Conversion("Uint8Array", "Buffer"),
+           Conversion("Object", "bare"))
 LEAVES = (
     shape("false", "true"),
     shape("0", "0", "-0", "0.1", "2 ** 53", "1e300"),

@@ -8,6 +8,7 @@ import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Date;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -118,6 +119,9 @@ class Vocabulary {
     List<Object> parts = new ArrayList<>();
     if (value instanceof Optional<?> optional) {
       return List.of("Optional", List.of(show(optional.orElse(null))));
+    } else if (value instanceof LinkedHashMap<?, ?> map && map.containsKey("$type")) {
+      var fields = new LinkedHashMap<>(map);
+      return List.of("variant " + fields.remove("$type"), show(fields).get(1));
     } else if (value instanceof Map<?, ?> map) {
       for (var entry : map.entrySet()) {
         parts.add(List.of("entry", List.of(show(entry.getKey()), show(entry.getValue()))));

@@ -71,6 +71,9 @@ def show(value: typing.Any) -> list:
     if dataclasses.is_dataclass(value):
         fields = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
         return [f"record {name}", show(fields)[1]]
+    if isinstance(value, dict) and "$type" in value:
+        fields = {key: item for key, item in value.items() if key != "$type"}
+        return [f"variant {value['$type']}", show(fields)[1]]
     if isinstance(value, dict):
         return [name, [["entry", [show(key), show(item)]] for key, item in value.items()]]
     if isinstance(value, (list, tuple, set, frozenset, collections.deque)):
