@@ -5,7 +5,9 @@ import shutil
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parents[1] / name) for name in ("support", "conformance")]
+sys.path += [str(HERE.parents[1] / name) for name in ("support", "conformance", "compat")]
+import packages  # noqa: E402
+from packages import TODAY  # noqa: E402
 from runners import language  # noqa: E402
 from toolchain import ROOT, cached, run  # noqa: E402
 
@@ -33,28 +35,39 @@ def _typescript_folder() -> pathlib.Path:
                   compile_all)
 
 
-def typescript() -> list[str]:
-    return ["node", str(_typescript_folder() / "wallet/wallet.js")]
+def typescript(version: str = TODAY) -> list[str]:
+    program = _typescript_folder() / "wallet"
+    if version == TODAY:
+        return ["node", str(program / "wallet.js")]
+    package = packages.typescript(version)
+
+    def combine(folder: pathlib.Path) -> None:
+        shutil.copytree(program, folder / "wallet", symlinks=True)
+        shutil.copytree(package, folder, symlinks=True, dirs_exist_ok=True)
+
+    folder = cached("wallet-released", [program / "wallet.js", package / "dist"], combine)
+    return ["node", str(folder / "wallet/wallet.js")]
 
 
-def _go_folder() -> pathlib.Path:
-    source, package = HERE / "go", language("go").PACKAGE
+def _go_folder(version: str = TODAY) -> pathlib.Path:
+    source, package = HERE / "go", packages.source("go", version)
 
     def compile_all(folder: pathlib.Path) -> None:
-        for module in (source, package):
-            shutil.copytree(module, folder / module.relative_to(ROOT))
+        shutil.copytree(source, folder / source.relative_to(ROOT))
+        shutil.copytree(package, folder / "bindings/go")
         run("go", "build", "-mod=mod", "-buildvcs=false", cwd=folder / source.relative_to(ROOT))
 
     return cached("wallet-go", [source, package], compile_all) / source.relative_to(ROOT)
 
 
-def go() -> list[str]:
-    return [str(_go_folder() / "wallet")]
+def go(version: str = TODAY) -> list[str]:
+    return [str(_go_folder(version) / "wallet")]
 
 
-def java() -> list[str]:
+def java(version: str = TODAY) -> list[str]:
     tools = language("java")
-    libraries, sources = tools.libraries(), [tools.PACKAGE / "src/main", HERE / "java"]
+    libraries = tools.libraries()
+    sources = [packages.source("java", version) / "src/main", HERE / "java"]
 
     def download(folder: pathlib.Path) -> None:
         tools.maven(tools.PACKAGE, folder / "target", "dependency:copy", f"-Dartifact={JDBC}",
@@ -63,6 +76,12 @@ def java() -> list[str]:
     driver = cached(f"wallet-jdbc-{JDBC.rpartition(':')[2]}", [], download)
     classes = cached("wallet-java", sources, lambda into: tools.javac(libraries, into, *sources))
     return ["java", "-cp", f"{classes}:{libraries}:{driver}/*", "WalletBench"]
+
+
+def python(version: str) -> list[str]:
+    """It has no `sql` role, because python.py measures asyncpg."""
+    return ["env", f"PYTHONPATH={packages.source('python', version)}", sys.executable,
+            str(HERE / "wallet_program.py")]
 
 
 BUILDERS = {"typescript": typescript, "go": go, "java": java}

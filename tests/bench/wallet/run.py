@@ -7,11 +7,11 @@ input they read all totals, and fail unless those equal the acknowledged writes.
 """
 
 import argparse
-import os
 import pathlib
 import statistics
 import subprocess
 import sys
+import time
 from typing import NamedTuple
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -36,8 +36,8 @@ class Round(NamedTuple):
 
 
 def cpu_seconds(program: Process) -> float:
-    stat = pathlib.Path(f"/proc/{program.process.pid}/stat").read_text()
-    return sum(map(int, stat.rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+    # Linux's id of a process's CPU clock. /proc has only ticks, too coarse for a short round.
+    return time.clock_gettime(~program.process.pid << 3 | 2)
 
 
 def write_for(program: Process, writers: int, seconds: float) -> tuple[int, float]:

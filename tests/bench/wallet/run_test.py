@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import pytest
+from daemons import BIN
 from postgres import Postgres
 from programs import BUILDERS
 
@@ -15,6 +16,15 @@ def test_every_language_keeps_its_totals():
          "--warm-up", "0.1", "--rounds", "2"], text=True)
     assert [(row.split()[1], row.split()[5]) for row in table.splitlines()[2:]] == [
         (name, in_flight) for name in ("python", *BUILDERS) for in_flight in ("256", "1")]
+
+
+def test_every_language_is_compared_with_a_release():
+    table = subprocess.check_output(
+        [sys.executable, pathlib.Path(__file__).with_name("compare.py"), "--seconds", "0.1",
+         "--warm-up", "0.1", "--rounds", "2", "--release-bin", BIN], text=True)
+    assert [(row.split()[1], row.split()[3]) for row in table.splitlines()[2:]] == [
+        *((name, part) for name in ("python", *BUILDERS) for part in ("worker", "client")),
+        ("cpp", "node")]
 
 
 @pytest.mark.parametrize("name", BUILDERS)
