@@ -1,5 +1,7 @@
 """A lone write costs one round trip to the database."""
 
+import re
+
 import pytest
 import shardbus
 from daemons import PATIENCE, Daemon
@@ -10,20 +12,38 @@ WRITES = 40
 OPTIONS = {"no id": lambda number: {},
            "given id": lambda number: {"operation": f"write-{number}"},
            "generated id": lambda number: {"retry": shardbus.RetryPolicy()}}
+# What a node runs periodically, or once on a new connection.
+HOUSEKEEPING = re.compile(
+    r"pg_class|shardbus\.(directory|find_due|meta|prune|renew|server_run|types)\b")
 
 
 class RoundTrips(Proxy):
-    """Counts how often a client begins to send after the server has spoken."""
+    """Lists the requests that a client begins after the server has spoken.
 
-    count = 0
+    Each is its SQL, or None for a login and for a connection's first preparation of a statement.
+    """
+
+    def __init__(self, port):
+        self.requests = []
+        super().__init__(port)
 
     def opened(self, connection):
-        connection.sending = False
+        connection.sending, connection.prepared = False, {}
 
     def forwarding(self, connection, inbound, data):
         if data and inbound and not connection.sending:
-            self.count += 1
+            self.requests.append(statement(data, connection.prepared))
         connection.sending = inbound
+
+
+def statement(message, prepared):
+    kind, fields = message[:1], message[5:].decode("latin-1").split("\0")
+    if kind in b"\0pX":  # start-up, password, termination
+        return None
+    if kind == b"P" and fields[0] and fields[0] not in prepared:
+        prepared[fields[0]] = fields[1]
+        return None
+    return prepared[fields[1]] if kind == b"B" else " ".join(fields[:2])
 
 
 @pytest.mark.parametrize("persistence", ["state", pytest.param("events", marks=pytest.mark.full)])
@@ -35,8 +55,11 @@ def test_a_lone_write_takes_one_round_trip(database, persistence):
         for name, options in OPTIONS.items():
             counter, trips = bus.entity("counter", name), []
             for number in range(1, WRITES + 1):
-                before = proxy.count
+                before = len(proxy.requests)
                 assert counter.ask("add", {"amount": 1}, PATIENCE, **options(number)) == number
-                trips.append(proxy.count - before)
-            # The node's periodic calls and new connections only add to a count.
-            assert min(trips[2:]) == 1, (name, trips)
+                trips.append(proxy.requests[before:])
+            # The first write also loads the entity.
+            own = [[sql for sql in trip if sql and not HOUSEKEEPING.search(sql)]
+                   for trip in trips[1:]]
+            assert list(map(len, own)) == [1] * (WRITES - 1), (name, own)
+            assert min(map(len, trips)) == 1, f"{name}: each write causes housekeeping: {trips}"

@@ -9,11 +9,12 @@ import shardbus
 import zmq
 
 from daemons import Daemon
-from raw_peer import ERROR, GREETED, NO_SESSION, RawPeer, ask, ask_or_raise, resident, tell
+from raw_peer import ERROR, GREETED, NO_SESSION, REPLY, RawPeer, ask, ask_or_raise, resident, tell
 from waiting import wait_until
 
 MIB = 1 << 20
 OVERLOADED = 6
+VIOLATIONS = 1000  # of the credit, which end a session
 
 
 @pytest.fixture(name="broker")
@@ -104,21 +105,27 @@ def test_who_floods_without_credit_is_told_and_kicked(broker, envelopes):
 def test_asks_over_credit_are_answered_overloaded_and_then_no_session(broker):
     with RawPeer(broker.address) as flood:
         credit = flood.greet(max_batch=64)["credit"][0]
-        total = credit + 1000
-        # In one pass, before any of it could renew the credit.
-        flood.send(b"".join(ask(i, flags=GREETED) for i in range(1024)))
-        flood.send(b"".join(ask(i, flags=GREETED) for i in range(1024, 2048)))
-        codes, ended = [], None
-        while ended is None:
-            envelope = flood.receive()
-            if envelope[0] == ERROR:
-                codes.append(envelope[3])
-            elif envelope[0] == NO_SESSION:
-                ended = envelope[3]
-        assert ended["code"] == OVERLOADED
-        assert set(codes) <= {OVERLOADED} and total >= 1000
+
+        def exceed_by(excess):
+            # In one frame, before any of it could renew the credit.
+            flood.send(b"".join(ask(i, flags=GREETED) for i in range(credit + excess)))
+
+        for excess in (VIOLATIONS // 2, VIOLATIONS // 2 - 1):
+            exceed_by(excess)
+            answers = []
+            while len(answers) < credit + excess:
+                envelope = flood.receive()
+                assert envelope[0] != NO_SESSION
+                if envelope[0] in (REPLY, ERROR):
+                    answers.append((envelope[2], envelope[3] if envelope[0] == ERROR else "reply"))
+            assert sorted(answers) == list(enumerate(["reply"] * credit + [OVERLOADED] * excess))
+        exceed_by(1)
+        while (envelope := flood.receive())[0] != NO_SESSION:
+            pass
+        assert envelope[3]["code"] == OVERLOADED
         flood.is_cut()
-    assert counters(broker)["kicked"] == 1
+    found = counters(broker)
+    assert (found["kicked"], found["over_credit"]) == (1, VIOLATIONS)
 
 
 @pytest.mark.full
