@@ -1,4 +1,4 @@
-"""Upgrades a durable cluster of three brokers from 0.2.0 to the current build, under load.
+"""Upgrades a durable cluster of three brokers from a release to the current build, under load.
 
 Two workers and two clients of the released Python package stay attached from start to end, and
 know all three brokers. The clients repeat a failed write under its operation id until it is
@@ -19,15 +19,15 @@ from postgres import program as postgres_program
 from v0_1.harness import PATIENCE, SHARDBUSD, background, start_broker, wait_until
 from v0_2.support import HERE
 
-RELEASE = "0.2.0"
 NAMES = "abc"
 IDS = 20  # per client
 TYPES = ("--type", "journal", "--type", "account", "--type", "counter")
 
 
-@pytest.fixture(scope="module")
-def shardbus():
-    return released.import_package(RELEASE)
+@pytest.fixture
+def shardbus(release):
+    """A process can import only one release, so select the cases of one with -k."""
+    return released.import_package(release)
 
 
 class Load:
@@ -120,13 +120,14 @@ def wait_for_empty_outboxes(broker):
 
 
 # The oldest broker coordinates, so the order decides when and how often that role moves.
-@pytest.mark.parametrize(("order", "schema"), [("abc", 2), ("cba", 1)])
-def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order, schema):
+@pytest.mark.parametrize(("release", "order", "schema"), [
+    ("0.2.0", "abc", 2), ("0.2.0", "cba", 1), ("0.3.0", "abc", 4), ("0.3.0", "cba", 4)])
+def test_every_acknowledged_write_is_stored_once(shardbus, release, new_database, order, schema):
     url = new_database()
     if schema == 1:  # 0.2.0 migrates it to 2, and the first new broker to 3
         steps = ["tables", "common", "leases", "commit", "commit_one", "reads", "remembered",
                  "cleanup", "plans"]
-        folder = released.source(RELEASE) / "lib/store/postgresql"
+        folder = released.source(release) / "lib/store/postgresql"
         files = [f"--file={folder / step}.sql" for step in steps]
         subprocess.run([postgres_program("psql"), "-Xq1", "-vON_ERROR_STOP=1", *files, url],
                        check=True)
@@ -139,11 +140,11 @@ def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order, 
             return stack.enter_context(
                 start_broker(name, *flags, program=program, listen=addresses[name]))
 
-        brokers = {name: start(name, released.shardbusd(RELEASE)) for name in NAMES}
+        brokers = {name: start(name, released.shardbusd(release)) for name in NAMES}
         brokers["a"].ctl("wait", "--members", len(NAMES))
         workers = [stack.enter_context(background(
             sys.executable, "-m", "shardbus", "worker", "entities:Journal", "entities:Account",
-            cwd=HERE, env={"PYTHONPATH": released.package(RELEASE), "SHARDBUS_NODE": seeds}))
+            cwd=HERE, env={"PYTHONPATH": released.package(release), "SHARDBUS_NODE": seeds}))
             for _ in range(2)]
         wait_for_shards_on("c", brokers["a"])
         loads = [Load(shardbus, stack.enter_context(
@@ -172,11 +173,12 @@ def test_every_acknowledged_write_is_stored_once(shardbus, new_database, order, 
           sum(load.repeats for load in loads), "attempts were repeated")
 
 
-def test_a_repeat_is_recognised_by_a_broker_of_the_other_version(shardbus, new_database):
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_a_repeat_is_recognised_by_a_broker_of_the_other_version(shardbus, release, new_database):
     addresses = {"old": free_address(), "new": free_address()}
     seeds = ",".join(addresses.values())
     flags = ("--store", new_database(), "--builtin-persistence", "state", "--seeds", seeds)
-    programs = {"old": released.shardbusd(RELEASE), "new": SHARDBUSD}
+    programs = {"old": released.shardbusd(release), "new": SHARDBUSD}
     with contextlib.ExitStack() as stack:
         brokers = [stack.enter_context(start_broker(name, *flags, program=programs[name],
                                                     listen=addresses[name])) for name in programs]

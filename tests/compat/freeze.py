@@ -1,4 +1,4 @@
-"""Writes the listings of the current API into the folder of a new release; see README.md."""
+"""Writes what the current API has added into the folder of a new release; see README.md."""
 
 import importlib
 import json
@@ -32,14 +32,23 @@ def fields_text(record):
 
 
 def main(folder):
+    def earlier(name):
+        return "".join(path.read_text() for path in folder.parent.glob(f"v[0-9]*/{name}")
+                       if path.parent != folder)
+
+    def write(name, listing):
+        names.write(folder / name, listing, earlier(name).splitlines())
+
     sys.path.insert(0, str(PACKAGE))
-    names.write(folder / "python.txt", python.listing(importlib.import_module("shardbus")))
-    names.write(folder / "command_line.txt", command_line.listing(BIN))
-    (folder / "names.inc").write_text(cpp.source(ROOT / "include"))
+    write("python.txt", python.listing(importlib.import_module("shardbus")))
+    write("python_testing.txt", python.listing(importlib.import_module("shardbus.testing")))
+    write("command_line.txt", command_line.listing(BIN))
+    (folder / "names.inc").write_text(
+        cpp.without_repeats(cpp.source(ROOT / "include"), earlier("names.inc")))
     for name, lister in (("typescript", languages.typescript_names),
                          ("java", languages.java_names)):
         with tempfile.TemporaryDirectory() as scratch:
-            names.write(folder / f"{name}.txt", lister(pathlib.Path(scratch)))
+            write(f"{name}.txt", lister(pathlib.Path(scratch)))
     if record := os.environ.get("COMPAT_RECORD"):
         (folder / "fields.txt").write_text(fields_text(pathlib.Path(record)))
 

@@ -1,9 +1,9 @@
-"""Checks the TypeScript, Go and Java packages with the names and programs of 0.2.0."""
+"""Checks the TypeScript, Go and Java packages with the names and programs of the releases."""
 
 import languages
 import names
 import pytest
-from v0_1.harness import run
+from v0_1.harness import SHARDBUSD, run, start_broker
 from v0_2.support import HERE, Secured
 
 
@@ -16,12 +16,17 @@ def node(tmp_path_factory):
 # Go needs no listing, because its program includes names.go.
 @pytest.mark.parametrize("language", ["typescript", "java"])
 def test_names(language, tmp_path):
-    listing = getattr(languages, f"{language}_names")(tmp_path)
-    breaches = names.breaches(HERE / f"{language}.txt", listing)
-    assert not breaches, "\n".join(breaches)
+    names.check(f"{language}.txt", getattr(languages, f"{language}_names")(tmp_path))
 
 
 @pytest.mark.parametrize("language", ["go", "typescript", "java"])
-def test_program(language, tmp_path, node):
+def test_program_of_v0_2(language, tmp_path, node):
     command = getattr(languages, language)(HERE, tmp_path)
     run(*command, node.address, *node.keys().values(), HERE / "errors.txt")
+
+
+@pytest.mark.parametrize("language", ["go", "typescript", "java"])
+def test_program_of_v0_3(language, tmp_path):
+    command = getattr(languages, language)(HERE.with_name("v0_3"), tmp_path)
+    with start_broker("a", "--testing") as broker:
+        run(*command, broker.address, env={"SHARDBUS_BIN_DIR": str(SHARDBUSD.parent)})

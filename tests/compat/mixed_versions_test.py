@@ -13,25 +13,32 @@ from daemons import Daemon, ctl, environment, read_line  # noqa: E402
 
 
 def run_frozen(script, **variables):
+    script, _, case = script.partition(" ")
     done = subprocess.run(
         [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider",
-         HERE.parent / script],
+         HERE.parent / script, "-k", case],
         env={**os.environ, **variables}, capture_output=True, text=True, timeout=1200)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("release, folder", [("0.1.0", "v0_1"), ("0.2.0", "v0_2")])
+@pytest.mark.parametrize("release, folder", [
+    ("0.1.0", "v0_1"), ("0.2.0", "v0_2"), ("0.3.0", "v0_2"), ("0.3.0", "v0_3")])
 def test_released_python_package_against_the_current_broker(release, folder):
     run_frozen(f"{folder}/python_test.py", COMPAT_PACKAGE=released.package(release))
 
 
-def test_other_released_packages_against_the_current_broker():
-    run_frozen("languages_test.py", COMPAT_SOURCE=released.source("0.2.0"))
+@pytest.mark.parametrize("release, cases", [("0.2.0", "v0_2"), ("0.3.0", "v0_2 or v0_3")])
+def test_other_released_packages_against_the_current_broker(release, cases):
+    run_frozen(f"languages_test.py {cases}", COMPAT_SOURCE=released.source(release))
 
 
 @pytest.mark.parametrize("release, script", [
     ("0.1.0", "v0_1/python_test.py"), ("0.1.0", "v0_1/ctl_test.py"),
-    ("0.2.0", "v0_2/python_test.py"), ("0.2.0", "v0_2/ctl_test.py"), ("0.2.0", "languages_test.py"),
+    ("0.2.0", "v0_2/python_test.py"), ("0.2.0", "v0_2/ctl_test.py"),
+    ("0.2.0", "languages_test.py v0_2"),
+    ("0.3.0", "v0_2/python_test.py"), ("0.3.0", "v0_2/ctl_test.py"),
+    ("0.3.0", "v0_3/python_test.py"), ("0.3.0", "v0_3/tools_test.py"),
+    ("0.3.0", "languages_test.py v0_2 or v0_3"),
 ])
 def test_current_clients_against_the_released_broker(release, script):
     run_frozen(script, COMPAT_SHARDBUSD=released.shardbusd(release))

@@ -5,12 +5,15 @@ release may add names and facts. A fact that starts with "!" is something that u
 such as a required parameter, so the reverse applies: it may disappear, but not appear.
 """
 
+import pathlib
+
 SEPARATOR = " | "
 
 
-def write(path, listing):
-    path.write_text("".join(SEPARATOR.join([name, *dict.fromkeys(listing[name])]) + "\n"
-                            for name in sorted(listing)))
+def write(path, listing, known=()):
+    """Leaves out the `known` lines, which an earlier release has frozen."""
+    lines = (SEPARATOR.join([name, *dict.fromkeys(listing[name])]) for name in sorted(listing))
+    path.write_text("".join(f"{line}\n" for line in lines if line not in known))
 
 
 def breaches(path, listing):
@@ -26,3 +29,10 @@ def breaches(path, listing):
         found += [f"{name} now requires {fact[1:]}" for fact in listing[name]
                   if fact.startswith("!") and fact not in facts]
     return found
+
+
+def check(file, listing):
+    """Compares the listing with the file of that name in each frozen release."""
+    paths = sorted(pathlib.Path(__file__).parent.glob(f"v[0-9]*/{file}"))
+    found = [f"{path.parent.name}: {one}" for path in paths for one in breaches(path, listing)]
+    assert paths and not found, "\n".join(found)

@@ -1,4 +1,4 @@
-"""Compares the names of the Python package and the command lines with those of 0.2.0."""
+"""Compares the names of the Python package and the command lines with those of the releases."""
 
 import importlib
 
@@ -6,19 +6,17 @@ import names
 import pytest
 from listers import command_line, python
 from v0_1.harness import BIN, PACKAGE
-from v0_2.support import HERE
 
 
-def test_python(monkeypatch):
+@pytest.mark.parametrize("module, file", [("shardbus", "python.txt"),
+                                          ("shardbus.testing", "python_testing.txt")])
+def test_python(monkeypatch, module, file):
     monkeypatch.syspath_prepend(PACKAGE)
-    listing = python.listing(importlib.import_module("shardbus"))
-    breaches = names.breaches(HERE / "python.txt", listing)
-    assert not breaches, "\n".join(breaches)
+    names.check(file, python.listing(importlib.import_module(module)))
 
 
 def test_command_lines():
-    breaches = names.breaches(HERE / "command_line.txt", command_line.listing(BIN))
-    assert not breaches, "\n".join(breaches)
+    names.check("command_line.txt", command_line.listing(BIN))
 
 
 @pytest.mark.parametrize("later, expected", [

@@ -40,8 +40,10 @@ T&& any() {
 # Class templates are checked in one instance.
 INSTANCES = {"ClassTemplateDecl": "<int>", "ClassTemplateSpecializationDecl": "<void>",
              "ClassTemplatePartialSpecializationDecl": "<void()>"}
+ARGUMENTS = {"Map": "<int, int>", "ClusterFixture": "<std::monostate>"}
 # Public only because the library's own templates call them.
-INTERNAL = re.compile(r"Task::(start|done|suspend|result)|Context::serve|AnyReplyPort::state")
+INTERNAL = re.compile(r"Task::(start|done|suspend|result)|Context::serve|AnyReplyPort::state"
+                      r"|kIsTextValue|PlainForm")
 
 
 def _declarations(include, headers, *flags):
@@ -200,7 +202,7 @@ class _Writer:
         self.lines.append(f"\nnamespace {namespace} {{")
         for one in declarations:
             kind, name = one["kind"], one.get("name", "").rpartition("::")[2]
-            if kind in ("NamespaceDecl", "CXXMethodDecl"):
+            if kind in ("NamespaceDecl", "CXXMethodDecl") or INTERNAL.fullmatch(name):
                 continue
             using = f"using ::{prefix}{name};"
             if name and using not in self.lines:
@@ -213,7 +215,7 @@ class _Writer:
             elif kind in ("TypeAliasDecl", "TypedefDecl") and "struct " not in _type(one):
                 self.lines.append(f"static_assert(std::is_same_v<{name}, {_type(one)}>);")
             elif record.get("completeDefinition"):
-                self.record(record, name + INSTANCES.get(kind, ""), namespace)
+                self.record(record, name + ARGUMENTS.get(name, INSTANCES.get(kind, "")), namespace)
         self._function("[[gnu::used]] static void uses()", calls)
         self.lines.append(f"}}  // namespace {namespace}")
 
@@ -236,3 +238,12 @@ def source(include):
         "// Uses every public name of the C++ and C headers. Written by freeze.py.",
         *(f"#include <{header}>" for header in headers), PREAMBLE, *writer.lines,
         "\nnamespace frozen {", "inline void check_structs() {", *writer.checks, "}", "}\n"])
+
+
+def without_repeats(text, earlier):
+    """Removes the classes and names that the source of earlier releases uses in the same way."""
+    for block, name in re.findall(r"(?ms)^(struct (Uses\w+) .*?^\};\n)", text):
+        if block in earlier and text.count(f"struct {name} ") == 1:
+            text = re.sub(rf"(?m)^.*::{name}::check\(\);\n", "", text.replace(block, ""))
+    return re.sub(r"(?m)^(using ::|ENUM\().*\n",
+                  lambda line: "" if line[0] in earlier else line[0], text)

@@ -8,6 +8,7 @@ PROTOCOLS = ("__enter__", "__exit__", "__aenter__", "__aexit__")
 # These have no underscore only because other modules of the package call them.
 INTERNAL = re.compile(
     r"(Client|AsyncClient|Worker)\.(submit|ask_future|ask_async|tell|answer|command)"
+    r"|(\w*Watch|Results)\.__init__"
     r"|(\w*Entity|\w*Control|\w*Subscription|Context|ReplyPort)(?<!ActiveEntity)\.__init__")
 
 

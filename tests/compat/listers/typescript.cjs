@@ -3,7 +3,7 @@
 const ts = require("typescript");
 
 // The worker reads these; an application only passes the EntityType on.
-const INTERNAL = /^EntityType\.(?!name$)|^new (Context|EntityRef|EntityType)$/;
+const INTERNAL = /^EntityType\.(?!name$)|^Shape\.|^new (Context|EntityRef|EntityType)$/;
 const INDEX = "node_modules/shardbus/dist/index.d.ts";
 // Node's own types are left out, because loading them would double the time.
 const program = ts.createProgram([INDEX], {
