@@ -4,9 +4,9 @@ import os
 import random
 
 import pytest
-from differential import experiment, go, java, python, typescript
+from differential import cpp, experiment, go, java, python, typescript
 
-LANGUAGES = {"python": python, "typescript": typescript, "go": go, "java": java}
+LANGUAGES = {"python": python, "typescript": typescript, "go": go, "java": java, "cpp": cpp}
 
 
 def check(name, seed, thorough, folder):
@@ -19,7 +19,7 @@ def check(name, seed, thorough, folder):
                     pytrace=False)
 
 
-@pytest.mark.parametrize("name", LANGUAGES)
+@pytest.mark.parametrize("name", [name for name in LANGUAGES if name != "cpp"])
 def test_a_fixed_seed_gives_the_released_results(name, tmp_path):
     check(name, 1, False, tmp_path)
 
