@@ -10,6 +10,7 @@ import msgpack
 import shardbus
 import zmq
 from entities import Journal, Ledger, Probe, write
+from model_entity import model_type
 from scripted import gate, scripted_types
 from value_entities import Account, Showcase
 
@@ -130,6 +131,8 @@ async def host(command, timeout):
     classes = [Showcase, Account] if command.get("values") else [Probe, Ledger, Journal]
     if "scripted" in command:
         classes = scripted_types(command["scripted"], **picked(command, "max_concurrency"))
+    if "model" in command:
+        classes = [model_type(spec) for spec in command["model"]]
     worker = shardbus.Worker(command["addresses"], classes,
                              **picked(command, "client_key", "server_key"))
     WORKERS[command["worker"]] = await asyncio.to_thread(worker.start, timeout)
