@@ -5,6 +5,7 @@ import { Decoder, Encoder } from "@msgpack/msgpack";
 import { Client, pack, Rejected, ShardbusError, UndeliveredError, unpack, Worker } from "shardbus";
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
+import { modelType, type Spec } from "./model.js";
 import { type Reading, readActions, tallyTypes } from "./reads.js";
 import { type Deployment, gate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
@@ -15,7 +16,7 @@ interface Command extends Deployment, Reading {
   type: string; id?: string; id_hex: string; method: string; payload?: string;
   operation?: string; retry?: boolean; traceparent?: string; tracestate?: string;
   cancel_after_ms?: number; count: number; entities: number; in_flight: number; values?: boolean;
-  scripted?: string; max_pause_ms?: number; deadline_ms?: number;
+  scripted?: string; max_pause_ms?: number; deadline_ms?: number; model?: Spec[];
 }
 
 const clients = new Map<string, Client>();
@@ -119,6 +120,7 @@ const ACTIONS = {
   },
   async host(command: Command) {
     const types = command.scripted ? scriptedTypes(command.scripted, command)
+      : command.model ? command.model.map(modelType)
       : command.tallies ? tallyTypes(command.tallies, command.views)
       : command.values ? [showcase, account] : TYPES;
     workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));

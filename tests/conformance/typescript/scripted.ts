@@ -27,7 +27,7 @@ export function gate(name: string) {
   return gates.get(name)!;
 }
 
-function wait({ signal }: Self, name: string): Promise<void> {
+export function wait({ signal }: Pick<Self, "signal">, name: string): Promise<void> {
   write({ event: "waiting", name });
   return new Promise((resolve, reject) => {
     void gate(name).opened.then(resolve);
