@@ -32,6 +32,7 @@ type command struct {
 	CancelAfterMs                      *int   `json:"cancel_after_ms"`
 	InFlight                           int    `json:"in_flight"`
 	Scripted                           string
+	Model                              []modelSpec
 	MaxPauseMs                         int `json:"max_pause_ms"`
 	DeadlineMs                         int `json:"deadline_ms"`
 	deployment
@@ -161,6 +162,8 @@ func (c *command) run(result object) error {
 		types := testTypes()
 		if c.Values {
 			types = valueTypes()
+		} else if c.Model != nil {
+			types = modelTypes(c.Model)
 		} else if c.Tallies != "" {
 			types = tallyTypes(c.Tallies, c.Views)
 		} else if c.Scripted != "" {
