@@ -205,6 +205,9 @@ final class Runner {
   }
 
   private static EntityType<?>[] types(JsonNode command) {
+    if (command.has("model")) {
+      return Model.types(command.get("model"));
+    }
     if (command.has("tallies")) {
       return Tally.types(command.get("tallies").asText(), command.path("views").asBoolean());
     }

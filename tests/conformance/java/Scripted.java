@@ -151,7 +151,7 @@ final class Scripted {
     return asks.get(0).join();
   }
 
-  private static void announce(String event, String name) {
+  static void announce(String event, String name) {
     Runner.print(Runner.object().put("event", event).put("name", name));
   }
 }
