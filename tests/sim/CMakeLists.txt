@@ -70,6 +70,9 @@ shardbus_seeds(admit_after_move --splits --seed 514235780190 --seeds 1)
 # In this one a leaving node's last peer has gone on without it, under a lower term.
 shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
 
+# In this one a minority under a higher term still hears a member of the majority that removed it.
+shardbus_seeds(minority_hears_majority --seed 7712516133 --seeds 1)
+
 # In these an older worker changes nodes while the canary is away, which is no rollback.
 shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)
 shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)

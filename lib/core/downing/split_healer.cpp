@@ -49,9 +49,7 @@ KeySet mistaken_minority(const Digest& digest, const MemberSet& mine, const KeyS
 }
 
 bool is_rival_set(const MemberSet& theirs, const MemberSet& mine, NodeKey self) {
-  if (is_brief(theirs) || !theirs.counted || !theirs.evidence || theirs.stamp >= mine.stamp) {
-    return false;
-  }
+  if (is_brief(theirs) || !theirs.counted || theirs.stamp >= mine.stamp) return false;
   // A version from before this node joined is merely old.
   const Member* const member = find_member(mine, self);
   return member != nullptr && member->age <= theirs.stamp.number && !takes_part(theirs, self);

@@ -25,8 +25,9 @@ bool outranks(const ClusterSide& one, const ClusterSide& other);
 KeySet mistaken_minority(const Digest& digest, const MemberSet& mine, const KeySet& heard,
                          NodeKey self);
 
-// Whether `theirs` removed `self` by evidence, under a stamp that `mine` will never give way to.
-// Its holders are on another side, although their gossip may still arrive.
+// Whether `theirs` removed `self` under a stamp that `mine` will never give way to. Its holders are
+// on another side, although their gossip may still arrive. They may even be the majority, because
+// a minority that acts on evidence raises its term.
 bool is_rival_set(const MemberSet& theirs, const MemberSet& mine, NodeKey self);
 
 // Remembers where removed members were, and judges what the nodes there answer.
