@@ -13,6 +13,7 @@ foreach(name IN LISTS languages)
     set(runner NEEDS conformance_runner)
   endif()
   shardbus_python_test(conformance ${name} SCRIPT scenarios_test.py ${only} ${runner} COST 80)
+  shardbus_python_test(conformance ${name}_model SCRIPT model_test.py ${only} ${runner} COST 20)
   foreach(part IN ITEMS matrix crashes install)
     shardbus_python_test(conformance ${name}_${part} SCRIPT ${part}_test.py ${only} FULL
                          NEEDS conformance_runner)

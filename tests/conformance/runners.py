@@ -49,6 +49,7 @@ class Runner:
         self._results = {}
         self._events = []
         self._changed = threading.Condition()
+        self._writing = threading.Lock()
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 
@@ -78,8 +79,9 @@ class Runner:
         """Sends a command, and returns the future of its result."""
         number = next(self._numbers)
         self._results[number] = result = Future()
-        self.process.stdin.write(json.dumps({"n": number, "do": do, **fields}) + "\n")
-        self.process.stdin.flush()
+        with self._writing:
+            self.process.stdin.write(json.dumps({"n": number, "do": do, **fields}) + "\n")
+            self.process.stdin.flush()
         return result
 
     def call(self, do, patience=PATIENCE, **fields):
@@ -88,13 +90,13 @@ class Runner:
         assert "error" not in result, f"{do}: {result}"
         return result
 
-    def take_event(self, **fields):
+    def take_event(self, patience=PATIENCE, **fields):
         """Waits for an event with these fields, and removes and returns it."""
         def find():
             return next((event for event in self._events if fields.items() <= event.items()), None)
 
         with self._changed:
-            assert self._changed.wait_for(find, PATIENCE), f"no {fields} in {self._events[-20:]}"
+            assert self._changed.wait_for(find, patience), f"no {fields} in {self._events[-20:]}"
             return self._events.pop(self._events.index(find()))
 
     def count_events(self, **fields):

@@ -4,12 +4,18 @@
 #include <utility>
 
 #include "entities.hpp"
+#include "model.hpp"
 
 namespace conformance {
 namespace {
 
 // As for the broker: a loaded machine may stall a process for seconds.
 constexpr std::chrono::seconds kPatience{30};
+
+std::vector<shardbus::EntityType> types_of(const Json& command) {
+  if (command.contains("model")) return model_types(command.at("model"));
+  return command.value("values", false) ? value_types() : test_types();
+}
 
 }  // namespace
 
@@ -23,8 +29,7 @@ Json Host::host(const Json& command) {
   options.security.node_key = command.value("node_key", "");
   options.failure_timeout = options.handoff_timeout = options.store.timeout = kPatience;
   shardbus::Node node = shardbus::Node::start(std::move(options)).value();
-  for (shardbus::EntityType& type : command.value("values", false) ? value_types() : test_types())
-    node.host(std::move(type)).check();
+  for (shardbus::EntityType& type : types_of(command)) node.host(std::move(type)).check();
   node.wait_ready(timeout_of(command), 2).check();
   nodes_.put(command.at("worker"), std::move(node));
   return Json::object();

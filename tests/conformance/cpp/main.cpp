@@ -12,6 +12,7 @@
 #include "caller.hpp"
 #include "host.hpp"
 #include "lines.hpp"
+#include "model.hpp"
 
 namespace conformance {
 namespace {
@@ -46,7 +47,9 @@ class Runner {
     if (action == "load") return caller_.load(command);
     if (action == "host") return host_.host(command);
     if (action == "stop") return host_.stop(command);
-    throw std::invalid_argument("the C++ runner has no command " + action);
+    if (action != "open") throw std::invalid_argument("the C++ runner has no command " + action);
+    open_gate(command.at("name"));
+    return Json::object();
   }
 
   Caller caller_;

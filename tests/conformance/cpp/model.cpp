@@ -1,0 +1,233 @@
+#include "model.hpp"
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <random>
+#include <set>
+
+#include "shardbus/map.hpp"
+
+namespace conformance::model {
+
+using shardbus::Context;
+using shardbus::Errc;
+using shardbus::Task;
+
+class Gates {
+ public:
+  static Gates& all() {
+    static Gates gates;
+    return gates;
+  }
+  void wait(const std::string& name, const std::function<void()>& then) {
+    std::unique_lock lock(mutex_);
+    if (!open_.contains(name)) return waiting_[name].push_back(then);
+    lock.unlock();
+    then();
+  }
+  void open(const std::string& name) {
+    std::unique_lock lock(mutex_);
+    open_.insert(name);
+    const auto waiting = std::exchange(waiting_[name], {});
+    lock.unlock();
+    for (const auto& then : waiting) then();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::set<std::string> open_;
+  std::map<std::string, std::vector<std::function<void()>>> waiting_;
+};
+
+// Answers when the gate opens.
+struct GateKeeper {
+  static void handle(const std::string& name, shardbus::ReplyPort<bool> port) {
+    Gates::all().wait(name, [kept = std::make_shared<decltype(port)>(std::move(port))] {
+      (void)kept->answer(true);
+    });
+  }
+};
+
+struct Step {
+  std::string action, name, type, id;
+  std::int64_t amount = 0;
+  std::vector<Step> steps;
+  MSGPACK_DEFINE_MAP(MSGPACK_NVP("do", action), name, type, id, amount, steps)
+};
+using Script = std::vector<Step>;
+
+struct CancellableScript {
+  Script steps;
+  void msgpack_unpack(const msgpack::object& object) { object.convert(steps); }
+};
+
+struct Spec {
+  bool random = false;
+  std::optional<Script> on_activate, on_deactivate;
+  MSGPACK_DEFINE_MAP(random, on_activate, on_deactivate)
+};
+thread_local const Spec* constructing = nullptr;
+
+struct Changed {
+  std::string key;
+  std::int64_t amount = 0;
+  MSGPACK_DEFINE_MAP(key, amount)
+};
+
+using PlainItems = std::map<std::string, std::int64_t>;
+
+template <class Items>
+struct ModelState {
+  std::int64_t total = 0;
+  Items items;
+  std::string token;
+  MSGPACK_DEFINE_MAP(total, items, token)
+};
+
+struct Answer : ModelState<PlainItems> {
+  std::uint64_t revision = 0;
+  MSGPACK_DEFINE_MAP(total, items, token, revision)
+};
+
+Task<> wait_for(std::string gate, Context& context, std::stop_token stop) {
+  std::optional<std::stop_callback<std::function<void()>>> on_stop;
+  const auto start = [&](const shardbus::Completion<bool>& done) {
+    write_line({{"event", "waiting"}, {"name", gate}});
+    on_stop.emplace(stop, [done] { done(false); });
+    Gates::all().wait(gate, [done] { done(true); });
+  };
+  const bool opened = co_await context.callback<bool>(start);
+  if (opened) co_return;
+  write_line({{"event", "signalled"}, {"name", gate}});
+  throw shardbus::ResultError(shardbus::Status(Errc::cancelled));
+}
+
+void use_context(const Step& step, const Context& context) {
+  const shardbus::milliseconds delay(step.amount);
+  if (step.action == "emit") return context.emit(Changed{step.name, step.amount});
+  if (step.action == "tell")
+    return context.entity(step.type, step.id).tell("run", step.steps).check();
+  if (step.action == "reminder") return context.set_reminder(step.name, delay, "run", step.steps);
+  if (step.action == "timer") return context.set_timer(step.name, delay, "run", step.steps);
+  if (step.action == "cancel_reminder") return context.cancel_reminder(step.name);
+  if (step.action == "erase") return context.erase();
+  if (step.action == "passivate") return context.passivate();
+  if (step.action == "reject") throw shardbus::Rejected(step.name);
+  throw std::runtime_error("failed at the step " + step.action);
+}
+
+template <class Items>
+class Interpreter {
+ public:
+  using StoredEvent = Changed;
+  using Reply = Task<shardbus::Result<Answer>>;
+
+  Interpreter() {
+    if (spec_.random) state.token = "t" + std::to_string(std::random_device()());
+  }
+  void apply(const Changed& event) {
+    state.total = (state.total * 31 + event.amount) % 1'000'003;
+    state.items.insert_or_assign(event.key, event.amount);
+    if (event.amount == 0) state.items.erase(event.key);
+  }
+  [[nodiscard]] PlainItems view() const {
+    return {{"total", state.total}, {"count", state.items.size()}};
+  }
+  Reply on_activate(Context& context) { return run(spec_.on_activate.value_or(Script()), context); }
+  Reply on_deactivate(Context& context) {
+    return run(spec_.on_deactivate.value_or(Script()), context);
+  }
+  Reply handle(const Script& steps, Context& context) { return run(steps, context); }
+  Reply handle(const CancellableScript& script, Context& context) {
+    return run(script.steps, context, context.stop_token());
+  }
+
+  ModelState<Items> state;
+
+ private:
+  Reply run(Script steps, Context& context, std::stop_token stop = {}) {
+    for (const Step& step : steps) {
+      if (step.action == "refuse") co_return shardbus::Status(Errc::invalid_argument);
+      if (step.action == "wait") {
+        co_await wait_for(step.name, context, stop);
+      } else {
+        perform(step, context);
+      }
+    }
+    co_return Answer{{state.total, {state.items.begin(), state.items.end()}, state.token},
+                     context.revision()};
+  }
+
+  void perform(const Step& step, const Context& context) {
+    if (step.action == "change") return apply({step.name, step.amount});
+    if (step.action == "task") return start_task(step, context);
+    if (step.action != "unless") return use_context(step, context);
+    if (state.items.contains(step.name)) return;
+    for (const Step& inner : step.steps) perform(inner, context);
+  }
+
+  // What outlives a C++ handler is the callback of an ask. It has no context, only addresses.
+  void start_task(const Step& task, const Context& context) {
+    const shardbus::EntityRef gate = context.entity("gate", task.name);
+    auto then = [self = std::weak_ptr(self_), task, gate](const shardbus::Result<bool>& opened) {
+      for (const Step& step : opened ? task.steps : Script()) {
+        const auto alive = self.lock();
+        if (step.action == "change" && alive) (*alive)->apply({step.name, step.amount});
+        if (step.action == "tell")
+          (void)shardbus::EntityRef(gate.messenger(), step.type, step.id).tell("run", step.steps);
+      }
+      write_line({{"event", "task_ended"}, {"name", task.name}});
+    };
+    gate.ask<bool>("wait", task.name, std::chrono::minutes(10), std::move(then));
+  }
+
+  const Spec& spec_ = *constructing;
+  std::shared_ptr<Interpreter*> self_ = std::make_shared<Interpreter*>(this);
+};
+
+template <class Items>
+shardbus::EntityType type_of(const Json& given) {
+  using shardbus::on;
+  shardbus::TypeOptions options;
+  options.shard_count = 2;
+  options.persistence = given.at("persistence") == "events" ? shardbus::Persistence::events
+                                                            : shardbus::Persistence::state;
+  options.strict_state = true;
+  options.view = given.at("view");
+  options.durability.snapshot_every = given.at("snapshot_every");
+  options.lifecycle.max_concurrency = given.at("max_concurrency");
+  shardbus::EntityType type = shardbus::entity_type<Interpreter<Items>>(
+      given.at("type"), options, on<Script>("run"),
+      on<CancellableScript>("cancellable").cancellable(),
+      given.at("coalesce") ? on<Script>("read").coalesced() : on<Script>("read").read_only());
+  std::string packed;
+  Json::to_msgpack(given, packed);
+  const Spec spec = shardbus::unpack<Spec>(packed).value();
+  type.hooks = spec.on_activate || spec.on_deactivate;
+  type.create = [spec, create = type.create](const Context& context) {
+    constructing = &spec;
+    return create(context);
+  };
+  return type;
+}
+
+}  // namespace conformance::model
+
+namespace conformance {
+
+std::vector<shardbus::EntityType> model_types(const Json& specs) {
+  std::vector types{shardbus::entity_type<model::GateKeeper>("gate", {.shard_count = 1},
+                                                             shardbus::on<std::string>("wait"))};
+  for (const Json& spec : specs) {
+    types.push_back(spec.at("map") ? model::type_of<shardbus::Map<std::string, std::int64_t>>(spec)
+                                   : model::type_of<model::PlainItems>(spec));
+  }
+  return types;
+}
+
+void open_gate(const std::string& name) {
+  model::Gates::all().open(name);
+}
+
+}  // namespace conformance

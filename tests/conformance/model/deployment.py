@@ -1,0 +1,79 @@
+"""A broker, and the model types in one language, for histories that are played together."""
+
+import contextlib
+import itertools
+import threading
+
+import msgpack
+import shardbus
+from daemons import Daemon
+from processes import PATIENT
+from runners import PATIENCE, Runner, embeds_node
+from waiting import wait_until
+
+from .encoding import RECEIVER, type_spec
+
+
+class Deployment(contextlib.ExitStack):
+    """Each history has a thread, and all of them meet at each disruption."""
+
+    def __init__(self, language, histories, folder, store, patience):
+        super().__init__()
+        self.patience, self._language, self._folder = patience, language, folder
+        options = dict.fromkeys(history.options for history in histories)
+        self.types = {one: f"model{number}" for number, one in enumerate(options)}
+        self._place = {"cluster": folder.name, "store": store or f"sqlite:{folder}/store.db"}
+        self._disruptions = iter(histories[0].disruptions)
+        self._labels = (f"host{number}" for number in itertools.count())
+        self._worker, self._stopping, self._claims = next(self._labels), None, {}
+        self.before = threading.Barrier(len(histories), self._claims.clear)
+        self.during = threading.Barrier(len(histories), self._disrupt)
+        self.after = threading.Barrier(len(histories), self._await_stop)
+
+    def start(self):
+        flags = (f"--{name}={value}" for name, value in self._place.items())
+        self._node = self.enter_context(Daemon(*flags, "--ping-interval=15s", *PATIENT)).ready()
+        self.client = self.enter_context(shardbus.connect(self._node.address, timeout=PATIENCE))
+        self._start_runner()
+
+    def _start_runner(self):
+        with open(self._folder / "runner.log", "a") as log:
+            self.runner = self.enter_context(Runner(self._language, log))
+        self._host()
+
+    def _host(self):
+        specs = [type_spec(name, options) for options, name in self.types.items()]
+        self.runner.call("host", worker=self._worker, node_name=self._worker, **self._place,
+                         addresses=[self._node.address], timeout_ms=PATIENCE * 1000,
+                         model=[*specs, type_spec(RECEIVER, ())])
+
+    def _disrupt(self):
+        if next(self._disruptions) == "move":
+            old, self._worker = self._worker, next(self._labels)
+            self._host()
+            self._stopping = self.runner.start("stop", worker=old, timeout_ms=PATIENCE * 1000)
+            return
+        self.runner.kill()
+        if not embeds_node(self._language):
+            wait_until(lambda: not self._ask_node("workers")["workers"], "the worker is gone")
+        self._start_runner()
+
+    def _await_stop(self):
+        if self._stopping:
+            assert self._stopping.result(PATIENCE) == {}
+
+    def claim(self, type_name, claimant):
+        """Under a limit, only one handler of a type waits for a disruption."""
+        return self._claims.setdefault(type_name, claimant) == claimant
+
+    def _ask_node(self, method, payload=None):
+        return self.client.entity("$node", "").ask(method, payload, PATIENCE)
+
+    def _read_store(self, method, query):
+        return msgpack.unpackb(self._ask_node(method, query)["data"])
+
+    def row(self, type_name, entity_id):
+        return self._read_store("store_state", {"type": type_name, "id": entity_id, "limit": 1000})
+
+    def dead_letters(self):
+        return self._read_store("store_dead_letters", {"after": 0, "limit": 10})

@@ -1,0 +1,190 @@
+"""Plays one history on a real entity and on the oracle."""
+
+import contextlib
+from typing import NamedTuple
+
+from .audit import Audit, expect
+from .encoding import gate_name, payload, value_of
+from .history import DISRUPTIONS, Action, Step
+from .oracle import Oracle, Outcome, write_step
+
+INTERRUPTIONS = {"cancel": "Cancelled", "kill": "UnknownOutcome"}
+
+
+class Task(NamedTuple):
+    gate: str
+    step: Step
+    undone: bool  # the turn that started it
+    erasures: int  # before that turn
+
+
+class Call(NamedTuple):
+    name: str  # also its operation id
+    method: str
+    action: Action
+    outcome: Outcome
+
+
+class Playback:
+    """Stops at the first difference, which is then in `failure`."""
+
+    def __init__(self, deployment, history, entity_id):
+        self._deployment, self.history, self._id = deployment, history, entity_id
+        self.type = deployment.types[history.options]
+        self._entity = deployment.client.entity(self.type, entity_id)
+        self.oracle = Oracle(history.options)
+        self._audit = Audit(deployment, (self.type, entity_id), self.oracle)
+        self._tasks, self._silent, self._last, self._barriers = [], [], None, []
+        self.failure, self.played = None, 0
+
+    def run(self):
+        deployment = self._deployment
+        for action in (*self.history.actions, Action("end")):
+            if action.do in DISRUPTIONS:
+                self._barriers = [deployment.before, deployment.during, deployment.after]
+            if not self.failure:
+                self.played += 1
+                self._try(action, f"{self._id}.{self.played}")
+            while self._barriers:
+                self._meet()
+        self._audit.close()
+
+    def _meet(self):
+        self._barriers.pop(0).wait()
+
+    def _try(self, action, name):
+        try:
+            getattr(self, f"_{action.do}")(action, name)
+            self._audit.check_store()
+        except Exception as error:
+            self.failure = error
+            with contextlib.suppress(OSError):  # a waiting handler would hold up other histories
+                for index in range(len(action.script)):
+                    self._deployment.runner.start("open", name=gate_name(name, index))
+
+    def _start(self, method, script=(), name=None):
+        steps = payload(self.history.options, script, self._id, name)
+        return self._entity.ask_future(method, steps, 3 * self._deployment.patience,
+                                       None if method == "read" else name)
+
+    def _await(self, event, gate):
+        self._deployment.runner.take_event(self._deployment.patience, event=event, name=gate)
+
+    def _ask(self, action, name, method="run"):
+        erasures = self.oracle.stored.erasures
+        outcome = self.oracle.write(action.script, INTERRUPTIONS.get(action.do))
+        steps = {gate_name(name, index): step for index, step in enumerate(outcome.reached)}
+        if action.do == "send":
+            self._entity.tell(method, payload(self.history.options, action.script, self._id, name))
+            answer = self._start("read")
+        else:
+            self._last = Call(name, method, action, outcome)
+            answer = self._start(method, action.script, name)
+        ticks = action.has("timer", "due_reminder")
+        queued = [read for gate, step in steps.items() if step.do == "wait"
+                  for read in self._while_waiting(action, gate, answer)]
+        if action.do == "send":
+            queued.append(answer)
+        elif outcome.answer != INTERRUPTIONS["cancel"]:
+            self._audit.check_answer(answer, outcome.answer, not ticks)
+        for read in queued:  # a tick may run before or after them
+            seen = value_of(read.result())
+            self._audit.check_answer(
+                read, seen if ticks and seen == outcome.answer else self.oracle.value, not ticks)
+        if ticks:
+            self._audit.check_store(after_tick=True)
+        self._tasks += [Task(gate, step, isinstance(outcome.answer, str), erasures)
+                        for gate, step in steps.items() if step.do == "task"]
+
+    _send = _ask
+
+    def _cancel(self, action, name):
+        self._ask(action, name, "cancellable")
+
+    def _while_waiting(self, action, gate, answer):
+        """Returns the reads that it has queued behind the handler."""
+        self._await("waiting", gate)
+        for task in [task for task in self._tasks if task.undone]:
+            self._finish(task)
+        if action.do in DISRUPTIONS:
+            self._meet()
+        if action.do == "kill":
+            return []
+        reads = [self._start("read") for _ in range(2)]
+        if action.do == "cancel":
+            answer.cancel()
+            self._await("signalled", gate)
+        else:
+            self._deployment.runner.call("open", name=gate)
+        return reads
+
+    def _read(self, action, name):
+        answer, queued = self._start("read", action.script, name), []
+        if action.has("wait"):
+            queued = self._while_waiting(action, gate_name(name, 0), answer)
+        self._audit.check_answer(answer, self.oracle.read(action.script).answer)
+        for read in queued:
+            self._audit.check_answer(read, self.oracle.value)
+
+    def _repeat(self, *_):
+        if self._last is None:
+            return
+        name, method, action, outcome = self._last
+        if outcome.answer not in INTERRUPTIONS.values():
+            self._audit.check_answer(self._start(method, action.script, name), outcome.answer, False)
+        elif not action.has("task", "change" if "events" in self.history.options else ""):
+            self._ask(Action("ask", action.script), name, method)
+
+    def _watch(self, *_):
+        self._audit.watch()
+
+    def _activate(self, *_):
+        # C++ cannot have one hook without the other, and any hook saves a new state.
+        if self.history.options & {"on_activate", "on_deactivate"} != {"on_deactivate"}:
+            self._entity.activate(self._deployment.patience)
+            self.oracle.activate()
+
+    def _passivate(self, *_):
+        self._entity.passivate(self._deployment.patience)
+
+    def _move(self, action, name):
+        self._meet()
+        may_wait = "limit" not in self.history.options or self._deployment.claim(self.type, name)
+        if action.script and may_wait:
+            self._ask(action, name)
+
+    def _kill(self, action, name):
+        self._move(action, name)
+        self._tasks.clear()
+
+    def _finish(self, task):
+        self._tasks.remove(task)
+        self._deployment.runner.call("open", name=task.gate)
+        self._await("task_ended", task.gate)
+        if task.undone:
+            self._silent.append(task.gate)
+
+    def _release(self, *_):
+        """What the task of a committed turn does is refused, or stored before a read shows it."""
+        for task in list(self._tasks):
+            self._finish(task)
+            if task.undone or task.erasures != self.oracle.stored.erasures:
+                continue
+            self._audit.optional_reminders.add(task.gate)
+            seen = value_of(self._start("read").result())
+            if seen != self.oracle.value and task.step.name != "reminder":
+                self.oracle.write((write_step(self.history.options, "task", task.step.amount),))
+            expect("answer", seen, self.oracle.value)
+            self._audit.check_store()
+
+    def _end(self, _, name):
+        """A last write would store whatever the object still has of an undone turn."""
+        self._release()
+        self._audit.check_listings("view" in self.history.options)
+        self._ask(Action("ask", (write_step(self.history.options, "end", 1), Step("tell"))), name)
+        self._audit.check_revision(self._start("read").result())
+        self._passivate()
+        self._read(Action("read"), name)
+        self._audit.check_listings("view" in self.history.options)
+        self._audit.check_tells(self._silent)
+        self._audit.check_watched_order()

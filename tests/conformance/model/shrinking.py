@@ -1,0 +1,44 @@
+"""Reduces a history that fails to a short one that fails in the same way."""
+
+import itertools
+
+from .history import is_valid
+
+
+def _without_each(items):
+    return [items[:index] + items[index + 1:] for index in range(len(items))]
+
+
+def _smaller(history):
+    options, actions = history
+    lists = [actions[start:] for start in range(2, len(actions))] + _without_each(actions)
+    for index, action in enumerate(actions):
+        lists += [(*actions[:index], action._replace(script=script), *actions[index + 1:])
+                  for script in _without_each(action.script)]
+    candidates = [history._replace(actions=one) for one in lists]
+    for name in sorted(options):
+        candidates += [history._replace(options=fewer)
+                       for fewer in (options - {name}, options & {name, "events"})]
+    return [one for one in dict.fromkeys(candidates)
+            if one.size < history.size and all(is_valid(one.options, a) for a in one.actions)]
+
+
+def subject(failure):
+    return getattr(failure, "subject", type(failure).__name__)
+
+
+def shrink(failed, play):
+    """Takes and returns a playback. `play` takes histories that have the same disruptions."""
+    def cut(playback):
+        return playback.history._replace(actions=playback.history.actions[:playback.played])
+
+    while True:
+        failed.history = cut(failed)
+        ordered = sorted(_smaller(failed.history), key=lambda h: (len(h.disruptions), h.disruptions))
+        for _, group in itertools.groupby(ordered, lambda history: history.disruptions):
+            if same := [one for one in play(list(group))
+                        if subject(one.failure) == subject(failed.failure)]:
+                failed = min(same, key=lambda one: cut(one).size)
+                break
+        else:
+            return failed

@@ -1,0 +1,73 @@
+"""Generated histories on each language's real package, against a model (model/README.md)."""
+
+import collections
+import contextlib
+import functools
+import os
+import random
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from model.deployment import Deployment
+from model.encoding import RECEIVER
+from model.generator import HISTORIES, histories
+from model.history import all_pairs
+from model.playback import Playback
+from model.shrinking import shrink, subject
+from postgres import Postgres
+from runners import PATIENCE, embeds_node
+
+SEEDS = [int(seed) for seed in os.environ.get("MODEL_SEEDS", "1,2").split(",")]
+NEW_HISTORIES = 2000
+SHRINKING_PATIENCE = 5
+
+
+@pytest.fixture(name="play")
+def fixture_play(name, tmp_path_factory):
+    def play(drawn, patience=PATIENCE):
+        with Deployment(name, drawn, tmp_path_factory.mktemp("model"), store, patience) as deployed:
+            deployed.start()
+            played = [Playback(deployed, one, f"h{number}") for number, one in enumerate(drawn)]
+            with ThreadPoolExecutor(len(played)) as threads:
+                list(threads.map(Playback.run, played))
+            if not any(one.failure for one in played):
+                assert deployed.dead_letters() == []
+                for kind in deployed.types.values():
+                    assert deployed.row(RECEIVER, kind)["revision"] == sum(
+                        one.oracle.stored.hook_tells for one in played if one.type == kind)
+            return played
+
+    with contextlib.ExitStack() as stack:
+        store = embeds_node(name) and stack.enter_context(Postgres({"fsync": "off"})).url
+        yield play
+
+
+def check(play, seed):
+    failed = [one for one in play(histories(seed)) if one.failure]
+    if failed:
+        counts = dict(collections.Counter(subject(one.failure) for one in failed))
+        short = shrink(min(failed, key=lambda one: one.played),
+                       functools.partial(play, patience=SHRINKING_PATIENCE))
+        pytest.fail(f"MODEL_SEEDS={seed} fails in {counts}. One of these, shortened:\n"
+                    f"{short.history}\n{short.failure!r}", pytrace=False)
+
+
+def missing_pairs(seeds):
+    return all_pairs().difference(*(one.pairs() for seed in seeds for one in histories(seed)))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_fixed_histories_agree_with_the_model(play, seed):
+    check(play, seed)
+
+
+@pytest.mark.full
+def test_new_histories_agree_with_the_model_and_cover_every_pair(name, play, capsys):
+    first = random.randrange(2**32)
+    seeds = range(first, first + NEW_HISTORIES // HISTORIES)
+    assert not missing_pairs(seeds)
+    for seed in seeds:
+        check(play, seed)
+    with capsys.disabled():
+        print(f"\nnote: {name}: {NEW_HISTORIES} histories from seed {first} hold, and cover all "
+              f"{len(all_pairs())} pairs")
