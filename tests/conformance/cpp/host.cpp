@@ -13,7 +13,7 @@ namespace {
 constexpr std::chrono::seconds kPatience{30};
 
 std::vector<shardbus::EntityType> types_of(const Json& command) {
-  if (command.contains("model")) return model_types(command.at("model"));
+  if (command.contains("model")) return model_types(command);
   return command.value("values", false) ? value_types() : test_types();
 }
 

@@ -40,7 +40,7 @@ class Gates {
   std::map<std::string, std::vector<std::function<void()>>> waiting_;
 };
 
-// Answers when the gate opens.
+// Answers when the gate opens. Its type is named after its node, so that it never moves.
 struct GateKeeper {
   static void handle(const std::string& name, shardbus::ReplyPort<bool> port) {
     Gates::all().wait(name, [kept = std::make_shared<decltype(port)>(std::move(port))] {
@@ -169,7 +169,7 @@ class Interpreter {
 
   // What outlives a C++ handler is the callback of an ask. It has no context, only addresses.
   void start_task(const Step& task, const Context& context) {
-    const shardbus::EntityRef gate = context.entity("gate", task.name);
+    const shardbus::EntityRef gate = context.entity(std::string(context.node()), task.name);
     auto then = [self = std::weak_ptr(self_), task, gate](const shardbus::Result<bool>& opened) {
       for (const Step& step : opened ? task.steps : Script()) {
         const auto alive = self.lock();
@@ -216,10 +216,10 @@ shardbus::EntityType type_of(const Json& given) {
 
 namespace conformance {
 
-std::vector<shardbus::EntityType> model_types(const Json& specs) {
-  std::vector types{shardbus::entity_type<model::GateKeeper>("gate", {.shard_count = 1},
-                                                             shardbus::on<std::string>("wait"))};
-  for (const Json& spec : specs) {
+std::vector<shardbus::EntityType> model_types(const Json& command) {
+  std::vector types{shardbus::entity_type<model::GateKeeper>(
+      command.at("node_name"), {.shard_count = 1}, shardbus::on<std::string>("wait"))};
+  for (const Json& spec : command.at("model")) {
     types.push_back(spec.at("map") ? model::type_of<shardbus::Map<std::string, std::int64_t>>(spec)
                                    : model::type_of<model::PlainItems>(spec));
   }

@@ -9,7 +9,7 @@
 
 namespace conformance {
 
-std::vector<shardbus::EntityType> model_types(const Json& specs);
+std::vector<shardbus::EntityType> model_types(const Json& command);
 // Ends all waits for that gate, now and later. Safe from any thread.
 void open_gate(const std::string& name);
 

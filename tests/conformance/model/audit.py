@@ -68,11 +68,10 @@ class Audit:
             expect("revision", reply["revision"], self._row()["revision"])
 
     def check_listings(self, has_view):
-        client, value = self._deployment.client, self._oracle.stored.value
-        patience = self._deployment.patience
-        expect("listed", self._id in client.stored_ids(self._type, timeout=patience), bool(value))
+        value = self._oracle.stored.value
+        expect("listed", self._id in self._deployment.ids(self._type), bool(value))
         if has_view:
-            expect("view", dict(client.query(self._type, timeout=patience)).get(self._id),
+            expect("view", self._deployment.views(self._type).get(self._id),
                    value and {"total": value.total, "count": len(value.items)})
 
     def check_tells(self, silent):

@@ -25,10 +25,11 @@ class Deployment(contextlib.ExitStack):
         self._place = {"cluster": folder.name, "store": store or f"sqlite:{folder}/store.db"}
         self._disruptions = iter(histories[0].disruptions)
         self._labels = (f"host{number}" for number in itertools.count())
-        self._worker, self._stopping, self._claims = next(self._labels), None, {}
+        self._worker, self._moving, self._claims = next(self._labels), (), {}
+        self._queries = threading.Semaphore(8)  # a node refuses too many at once
         self.before = threading.Barrier(len(histories), self._claims.clear)
         self.during = threading.Barrier(len(histories), self._disrupt)
-        self.after = threading.Barrier(len(histories), self._await_stop)
+        self.after = threading.Barrier(len(histories), lambda: list(self._moving))
 
     def start(self):
         flags = (f"--{name}={value}" for name, value in self._place.items())
@@ -39,28 +40,35 @@ class Deployment(contextlib.ExitStack):
     def _start_runner(self):
         with open(self._folder / "runner.log", "a") as log:
             self.runner = self.enter_context(Runner(self._language, log))
-        self._host()
+        assert self._host().result(PATIENCE) == {}
 
     def _host(self):
         specs = [type_spec(name, options) for options, name in self.types.items()]
-        self.runner.call("host", worker=self._worker, node_name=self._worker, **self._place,
-                         addresses=[self._node.address], timeout_ms=PATIENCE * 1000,
-                         model=[*specs, type_spec(RECEIVER, ())])
+        return self.runner.start("host", worker=self._worker, node_name=self._worker,
+                                 addresses=[self._node.address], timeout_ms=PATIENCE * 1000,
+                                 model=[*specs, type_spec(RECEIVER, ())], **self._place)
+
+    def _move(self):
+        """Yields once shards are on their way, since that ends only when the handlers do."""
+        old, self._worker = self._worker, next(self._labels)
+        hosted = self._host()
+        if embeds_node(self._language):
+            wait_until(lambda: hosted.done() or self._ask_node("status")["moves_open"], "a move")
+            yield
+        assert hosted.result(PATIENCE) == {}
+        stopped = self.runner.start("stop", worker=old, timeout_ms=PATIENCE * 1000)
+        yield
+        assert stopped.result(PATIENCE) == {}
 
     def _disrupt(self):
         if next(self._disruptions) == "move":
-            old, self._worker = self._worker, next(self._labels)
-            self._host()
-            self._stopping = self.runner.start("stop", worker=old, timeout_ms=PATIENCE * 1000)
+            self._moving = self._move()
+            next(self._moving)
             return
         self.runner.kill()
         if not embeds_node(self._language):
             wait_until(lambda: not self._ask_node("workers")["workers"], "the worker is gone")
         self._start_runner()
-
-    def _await_stop(self):
-        if self._stopping:
-            assert self._stopping.result(PATIENCE) == {}
 
     def claim(self, type_name, claimant):
         """Under a limit, only one handler of a type waits for a disruption."""
@@ -70,10 +78,19 @@ class Deployment(contextlib.ExitStack):
         return self.client.entity("$node", "").ask(method, payload, PATIENCE)
 
     def _read_store(self, method, query):
-        return msgpack.unpackb(self._ask_node(method, query)["data"])
+        with self._queries:
+            return msgpack.unpackb(self._ask_node(method, query)["data"])
 
     def row(self, type_name, entity_id):
         return self._read_store("store_state", {"type": type_name, "id": entity_id, "limit": 1000})
+
+    def ids(self, type_name):
+        with self._queries:
+            return set(self.client.stored_ids(type_name, timeout=PATIENCE))
+
+    def views(self, type_name):
+        with self._queries:
+            return {row.id: row.view for row in self.client.query(type_name, timeout=PATIENCE)}
 
     def dead_letters(self):
         return self._read_store("store_dead_letters", {"after": 0, "limit": 10})

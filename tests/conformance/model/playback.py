@@ -39,14 +39,19 @@ class Playback:
 
     def run(self):
         deployment = self._deployment
-        for action in (*self.history.actions, Action("end")):
-            if action.do in DISRUPTIONS:
-                self._barriers = [deployment.before, deployment.during, deployment.after]
-            if not self.failure:
-                self.played += 1
-                self._try(action, f"{self._id}.{self.played}")
-            while self._barriers:
-                self._meet()
+        barriers = (deployment.before, deployment.during, deployment.after)
+        try:
+            for action in (*self.history.actions, Action("end")):
+                self._barriers = list(barriers) if action.do in DISRUPTIONS else []
+                if not self.failure:
+                    self.played += 1
+                    self._try(action, f"{self._id}.{self.played}")
+                while self._barriers:
+                    self._meet()
+        except Exception as error:  # a disruption has failed, so no history can go on
+            self.failure = self.failure or error
+            for barrier in barriers:
+                barrier.abort()
         self._audit.close()
 
     def _meet(self):
