@@ -3,6 +3,7 @@
 import asyncio
 import multiprocessing
 import os
+import signal
 
 import shardbus
 
@@ -46,6 +47,23 @@ class Parent:
         child.terminate()
         child.join()
         return child.exitcode
+
+    def terminate_at_once(self, count):
+        """Returns how many children died of it, up to the first one that did not."""
+        for done in range(count):
+            ours, theirs = os.pipe()
+            if not (child := os.fork()):
+                try:
+                    os.read(ours, 1)
+                finally:
+                    os._exit(0)
+            os.kill(child, signal.SIGTERM)
+            os.write(theirs, b"x")
+            os.close(ours)
+            os.close(theirs)
+            if os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != -signal.SIGTERM:
+                return done
+        return count
 
     def add(self):
         return self.ctx.entity("counter", self.ctx.id).ask("add", {"amount": 1})

@@ -52,14 +52,17 @@ class TestWorkerProgram:
     def test_a_child_does_not_inherit_the_handler_of_sigterm(self, worker):
         assert worker.bus.entity("parent", "p").ask("terminate", None, PATIENCE) == -signal.SIGTERM
 
+    def test_a_child_that_has_only_just_been_forked_ends_with_sigterm(self, worker):
+        assert worker.bus.entity("parent", "p").ask("terminate_at_once", 30, PATIENCE) == 30
+
     def test_remote_text_is_escaped(self, node, worker):
         done = subprocess.run([sys.executable, "-m", "shardbus", "ask", "parent", "p", "fail",
-                               r'"a\u001b[2J\r\u202e\nERROR forged"'], env=settings(node),
+                               r'"a\u001b[2J\r\u202e\u009b\nERROR forged"'], env=settings(node),
                               capture_output=True, text=True, check=False)
-        assert r"a\x1b[2J\x0d\xe2\x80\xae\x0aERROR forged" in done.stderr
+        assert r"a\x1b[2J\x0d\xe2\x80\xae\xc2\x9b\x0aERROR forged" in done.stderr
         worker.wait_for_log("  ERROR forged")
         log = "".join(worker.lines())
-        assert r"a\x1b[2J\x0d\xe2\x80\xae" in log and "\x1b" not in log
+        assert r"a\x1b[2J\x0d\xe2\x80\xae\xc2\x9b" in log and "\x1b" not in log
 
 
 def run(node, program):

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import logging
-import os
 import signal
 import sys
 import threading
@@ -19,7 +18,7 @@ from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, 
 from .. import behaviour, checks, clock, wire
 from ..concurrency import blocking
 from ..concurrency.ask_limit import AskLimit
-from . import declaration
+from . import declaration, forks
 from .binding import EntityClass
 from ..client.client import Caller, listed, new_sender
 from .context import Context as Context
@@ -31,8 +30,7 @@ from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
 from ..session.link import Link, green_threads
 from .placement import Placement, RebalancePolicy, joined_roles
-from ..concurrency.pool import Pool, leave_pool
-from ..concurrency.scope import SCOPE
+from ..concurrency.pool import Pool
 from ..session.session import Session, Settings
 from .stop_report import EXIT_CODE, StopReport, UncleanStop
 from ..stored_messages import Redelivery
@@ -60,23 +58,6 @@ class HostedType(NamedTuple):
     placement: Placement
     durability: Durability
     validate: bool
-
-
-def _interrupt(*_: object) -> None:
-    raise KeyboardInterrupt
-
-
-def _leave_worker_in_child() -> None:
-    """A process that a handler forks is no handler, and multiprocessing ends it with SIGTERM."""
-    if signal.getsignal(signal.SIGTERM) is _interrupt:
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    SCOPE.set(None)
-    blocking.IN_HANDLER.set(False)
-    leave_pool()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_leave_worker_in_child)
 
 
 def host(name: str, shards: int = 256, *,
@@ -265,7 +246,7 @@ class Worker(Caller):
         """
         checks.milliseconds("stop_timeout", stop_timeout)
         hears = threading.current_thread() is threading.main_thread()
-        before = signal.signal(signal.SIGTERM, _interrupt) if hears else None
+        before = signal.signal(signal.SIGTERM, forks.interrupt) if hears else None
         try:
             self.start(timeout)
             while not self.link.wait_over(1.0):
