@@ -55,6 +55,8 @@ def test_times_decimals_and_uuids_are_payloads_and_replies(value, form):
 @pytest.mark.parametrize("hint, payload, argument", [
     (datetime, "1970-01-01T00:00:00.000001999Z", datetime(1970, 1, 1, 0, 0, 0, 1, timezone.utc)),
     (UUID, bytes(16), UUID(int=0)), (Decimal, 0.1, Decimal("0.1")), (int, "5", "5"),
+    (Union[timedelta, float], 90, 90), (Union[timedelta, float, None], 10**9, 10**9),
+    (list[Union[Decimal, float]], [90, "1.5"], [90, Decimal("1.5")]),
     (dict, {"a": 1}, {"a": 1}), (dict, {"it": {"a": 1}}, {"a": 1}),
     (Union[Cash, Gift], {"n": 1, "$type": "Gift"}, Gift(1)),
     (None, {8, -1, 0.5}, [-1, 0.5, 8]), (None, {"é", "b", "aa"}, ["aa", "b", "é"])])
@@ -62,6 +64,13 @@ def test_what_a_handler_gets_by_default(hint, payload, argument):
     with taking(hint) as (ask, seen):
         ask(payload)
         assert repr(seen) == repr([argument])
+
+
+def test_a_validated_parameter_takes_seconds_or_a_duration():
+    values = [90, 3000, timedelta(seconds=90), timedelta(milliseconds=5)]
+    with taking(list[Union[timedelta, float]], validate=True) as (ask, seen):
+        ask(values)
+    assert seen == [values]
 
 
 def test_a_variant_is_named_unless_0_2_sent_it_correctly_without():

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import collections
 import enum
+import logging
+import numbers
 import typing
 from collections.abc import Callable
+from datetime import timedelta
+from decimal import Decimal
 from functools import cache, lru_cache, partial
 from typing import Any
 
@@ -18,6 +22,8 @@ from .readers import Mismatch, Reader, Rules, unchanged
 from .records import Record, record_of
 from .scalars import Scalar, scalar_of
 
+LOG = logging.getLogger("shardbus")
+
 # Takes a plain value and its path, for error texts. Raises DecodeFailed.
 Converter = Callable[[Any, str], Any]
 
@@ -25,6 +31,8 @@ Converter = Callable[[Any, str], Any]
 _PLAIN: dict[Any, tuple[Any, ...]] = {
     type(None): ("None",), bool: ("a bool",), int: ("an int",), float: ("a float", int),
     str: ("a str",), bytes: ("bytes",), msgpack.Timestamp: ("a timestamp",)}
+_TAKE_INTS = (float, complex, object, numbers.Number, numbers.Real, numbers.Rational,
+              numbers.Integral, typing.SupportsFloat, typing.SupportsInt)
 _BYTEARRAY = Scalar("bytes", (bytes,), bytes, lambda data, _: bytearray(data))
 
 
@@ -35,7 +43,8 @@ def converter(hint: Any, names: hints.Names, rules: Rules,
     Enums, tuples and sets of plain values are not rebuilt for a `parameter` of a handler that
     0.2.0 could run: those that annotate one rely on receiving the plain value.
     """
-    read = _Builder(rules, names, rules.new_handler or not parameter, {}).reader(hint)
+    read = _Builder(rules, names, rules.new_handler or not parameter, {},
+                    parameter and not rules.new_handler).reader(hint)
 
     def convert(value: Any, path: str) -> Any:
         try:
@@ -64,11 +73,23 @@ def _if_possible(read: Reader, value: Any) -> Any:
         return value
 
 
+def _is_no_duration(rules: Rules, count: int) -> bool:
+    """Where releases have written both, a duration below a second has whole milliseconds."""
+    return abs(count) < 10**9 and count % 10**6 != 0 if count else not rules.new_handler
+
+
+@lru_cache(maxsize=256)  # once for each
+def _warn_of_ambiguity(union: str) -> None:
+    LOG.warning("%s cannot tell a whole number from a duration, which is written as a number of "
+                "nanoseconds; declare only one of the two", union)
+
+
 class _Builder(typing.NamedTuple):
     rules: Rules
     names: hints.Names
     rebuilds_all: bool
     records: dict[tuple[Any, Rules], Reader]  # so that a tree does not get a reader for each node
+    old_parameter: bool  # of a handler that 0.2.0 could run, or a part of one
     parents: tuple[Any, ...] = ()
 
     def reader(self, hint: Any, default_factory: Any = None) -> Reader:
@@ -119,8 +140,11 @@ class _Builder(typing.NamedTuple):
 
     def _union(self, hint: Any) -> Reader:
         plain, parts = [], []
-        for member in hints.alternatives(hint, self.names):
+        members = hints.alternatives(hint, self.names)
+        for member in members:
             read = self.reader(member)
+            if member in (timedelta, Decimal) and any(one in _TAKE_INTS for one in members):
+                read = self._beside_number(member, read, hint)
             if read is not unchanged:
                 parts.append(read)
             if read is unchanged or isinstance(read, readers.Plain):
@@ -128,6 +152,18 @@ class _Builder(typing.NamedTuple):
             if read is unchanged and self.rules.checked:  # nothing is known about its values
                 parts.append(read)
         return readers.UnionReader(self.rules, plain, parts) if parts else unchanged
+
+    def _beside_number(self, member: type, read: Reader, union: Any) -> Reader:
+        """An int is valid for a float, but it is also the form of a duration."""
+        if self.rules.stored and self.rules.checked:  # each write has proved how it is read
+            return read
+        if member is timedelta:
+            _warn_of_ambiguity(str(union))
+        if self.old_parameter:
+            return partial(readers.number_or, read, lambda count: True)
+        if member is Decimal:
+            return read
+        return partial(readers.number_or, read, partial(_is_no_duration, self.rules))
 
     def _container(self, cls: Any, members: tuple[Any, ...], default_factory: Any) -> Reader:
         make: Any = hints.MAPS.get(cls) or hints.COLLECTIONS[cls]
@@ -159,7 +195,7 @@ class _Builder(typing.NamedTuple):
             rules = Rules(stored=True, checked=True)
         for name, field in record.fields.items():
             hint, names = record.annotation(name, self.names)
-            read = _Builder(rules, names, True, self.records).reader(
+            read = _Builder(rules, names, True, self.records, self.old_parameter).reader(
                 hints.substitute(hint, generic), field.default_factory)
             if read is unchanged:
                 continue

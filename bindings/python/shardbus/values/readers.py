@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import logging
 import reprlib
 from collections.abc import Callable, Collection, Iterable
 from decimal import Decimal
@@ -12,6 +13,8 @@ from .map import Omitted
 from .packing import UNNAMED
 from .records import CLASS_KEY, Record
 from .scalars import Inexact, Scalar
+
+LOG = logging.getLogger("shardbus")
 
 Reader = Callable[[Any], Any]  # raises Mismatch
 
@@ -82,6 +85,10 @@ def scalar(rules: Rules, kind: Scalar, value: Any) -> Any:
     if rules.checked or (rules.new_handler and value is not None):
         raise rules.mismatch(value, kind.wanted)
     return value  # 0.2.0 ignored this annotation, so a program may use it for another form
+
+
+def number_or(read: Reader, is_number: Callable[[int], bool], value: Any) -> Any:
+    return value if type(value) is int and is_number(value) else read(value)
 
 
 def literal(rules: Rules, options: dict[bytes, Any], value: Any) -> Any:
@@ -204,6 +211,7 @@ class UnionReader:
         self._rules, self._plain, self._parts = rules, plain, parts
         self._records = [part for part in parts if isinstance(part, RecordReader)]
         self._takes_others = not rules.checked and any(cls is not type(None) for cls in plain)
+        self._has_warned = False
 
     def __call__(self, value: Any) -> Any:
         is_map = isinstance(value, dict)
@@ -217,7 +225,9 @@ class UnionReader:
         if is_map and self._rules.stored and len(self._records) > 1:
             # A member that was added since the write must not take another's data.
             exact = [part for part in self._records if part.record.fields.keys() == value.keys()]
-            if exact:
+            if len(exact) > 1:
+                self._warn_of_first_fit(exact)
+            elif exact:
                 return self._only_fit(exact, value)
         failures: list[str] = []
         passes = self._takes_others and not is_map
@@ -231,6 +241,14 @@ class UnionReader:
         if not passes:
             raise Mismatch(*failures)
         return value
+
+    def _warn_of_first_fit(self, parts: list[RecordReader]) -> None:
+        """0.2.0 stored only the first of such members, and without its name."""
+        if not self._has_warned:
+            self._has_warned = True
+            LOG.warning("a stored record without %r has the fields of %s, and is read as the first "
+                        "that fits; keep the oldest member of the union first", CLASS_KEY,
+                        " and ".join(part.record.name for part in parts))
 
     def _only_fit(self, parts: Iterable[Reader], value: dict[Any, Any]) -> Any:
         fits, complete = [], []
