@@ -25,6 +25,7 @@ from stored_entity import (
     emitted,
     hosted,
     loaded,
+    logging_once,
     moved,
     record,
     recovered,
@@ -97,14 +98,27 @@ def test_an_event_that_apply_would_not_get_is_refused(hint, event, text):
         emitted(assigning(hint), event)
 
 
-@pytest.mark.parametrize("value", [Stage.PAID, Level.LOW, (1, 2), OrderedDict(a=1), bytearray(1),
-                                   defaultdict(int), Decimal(1), NOON])
+@pytest.mark.parametrize("value, plain", [
+    (Stage.PAID, "paid"), (Level.LOW, 1), (("deposit", 2), ["deposit", 2]),
+    (OrderedDict(a=1), {"a": 1}), (bytearray(1), bytes(1))])
+def test_a_documented_conversion_warns_once_unless_the_type_is_strict(value, plain, caplog):
+    text = rf"state\[0\] has the type {type(value).__name__}"
+    with logging_once(caplog, "has the type"), hosted(assigning()) as host:
+        host.start([1, 1, 1, packb([]), []])
+        for _ in range(3):
+            state = host.broker.changes(host.run(lambda entity: entity.state.append(value))).state
+    assert repr(loaded(assigning(), state).state) == repr([plain] * 3)
+    with pytest.raises(Refused, match=text):
+        changes(assigning(), lambda entity: setattr(entity, "state", [value]), strict_state=True)
+
+
+@pytest.mark.parametrize("value", [{1}, Line(1), defaultdict(int), Decimal(1), NOON])
 def test_a_load_that_only_assigns_cannot_lose_a_type(value):
     with pytest.raises(Refused, match=rf"state\['it'\]\[0\] has the type {type(value).__name__}"):
         saved(assigning(), state={"it": [value]})
 
 
-def test_nor_can_a_load_that_assigns_to_another_object():
+def test_a_load_that_assigns_to_another_object_is_noticed(caplog):
     class Holder(assigning()):
         def save(self):
             return self.state.stage
@@ -112,11 +126,11 @@ def test_nor_can_a_load_that_assigns_to_another_object():
         def load(self, stage):
             self.state.stage = stage
 
-    with pytest.raises(Refused, match="self.state.stage has the type Stage"):
+    with logging_once(caplog, "self.state.stage has the type Stage"):
         saved(Holder, state=types.SimpleNamespace(stage=Stage.PAID))
 
 
-def test_a_load_may_rebuild_values_and_is_tried_once_without_the_entitys_resources():
+def test_a_load_may_rebuild_values_and_is_tried_once_without_the_entitys_resources(caplog):
     loads = []
 
     class Rebuilding:
@@ -139,23 +153,25 @@ def test_a_load_may_rebuild_values_and_is_tried_once_without_the_entitys_resourc
         for _ in range(3):
             assert not host.broker.changes(host.run(lambda e: e.stages.append(Stage.PAID))).tells
         assert (len(loads), len(host.entity().stages)) == (1, 3)
-        with pytest.raises(Refused, match=r"self.other\[0\] has the type Stage"):
+        with logging_once(caplog, r"self.other\[0\] has the type Stage"):
             host.run(lambda entity: entity.other.append(Stage.PAID))
 
 
-@pytest.mark.parametrize("save, load, state, text", [
-    (asdict, lambda plain: Box(**plain), Box([Stage.PAID]), r"self.state.items\[0\]"),
-    (dict, dict, Counter("a"), "self.state has the type Counter")])
-def test_a_load_that_rebuilds_too_little_is_noticed(save, load, state, text):
-    class Partial(assigning()):
-        def save(self):
-            return save(self.state)
+def test_a_load_that_rebuilds_too_little_is_noticed(caplog):
+    def rebuilding(save, load):
+        class Partial(assigning()):
+            def save(self):
+                return save(self.state)
 
-        def load(self, plain):
-            self.state = load(plain)
+            def load(self, plain):
+                self.state = load(plain)
 
-    with pytest.raises(Refused, match=text):
-        saved(Partial, state=state)
+        return Partial
+
+    with logging_once(caplog, r"self.state.items\[0\]"):
+        saved(rebuilding(asdict, lambda plain: Box(**plain)), state=Box([Stage.PAID]))
+    with pytest.raises(Refused, match="self.state has the type Counter"):
+        saved(rebuilding(dict, dict), state=Counter("a"))
 
 
 @pytest.mark.parametrize("hint, value", [
@@ -171,10 +187,19 @@ def test_a_declared_type_comes_back_in_a_state_an_event_and_a_move(hint, value):
         assert repr(entity.state) == repr(state)
 
 
-def test_an_added_member_of_a_union_cannot_take_the_data_of_another():
+def test_a_record_without_a_name_is_the_first_member_unless_the_type_is_strict(caplog):
     stored = saved(assigning(list[Line]), state=[Line(1)])
     with pytest.raises(Refused, match="fits Twin and Line"):
-        loaded(assigning(list[Union[Twin, Line]]), stored)
+        loaded(assigning(list[Union[Twin, Line]]), stored, strict_state=True)
+    first, second = record("First", qty=int), record("Second", qty=int)
+    with logging_once(caplog, "has the fields of First and Second"):
+        assert loaded(assigning(list[Union[first, second]]), stored).state == [first(1)]
+
+
+@pytest.mark.parametrize("value", [0, 90, 3000, 2_592_000, 1.5, timedelta(seconds=90)])
+def test_a_number_and_a_duration_in_one_field_both_come_back(value):
+    state = record(ttl=Union[timedelta, float])(value)
+    assert repr(recovered(assigning(type(state)), state=state).state) == repr(state)
 
 
 def test_factories_that_are_written_alike_are_the_same():
@@ -271,10 +296,10 @@ def test_a_default_on_the_class_is_not_shared():
 
 def test_a_state_moves_exactly_or_not_at_all():
     assert moved(Declared, state=Wallet(5)).state == Wallet(5)
-    for cls, note in ((Declared, object()), (assigning(Wallet), Stage.PAID)):
+    for cls, note in ((Declared, object()), (Declared, Stage.PAID), (assigning(Wallet), NOON)):
         with pytest.raises(Refused, match=r"state.notes\[0\]"):
             moved(cls, state=Wallet(5, [note]))
-    assert moved(assigning(), state=[(1, 2)]).state == [[1, 2]]  # as since 0.1.0
+    assert moved(assigning(), state=[(1, 2), {3}, Level.LOW]).state == [[1, 2], [3], 1]
 
 
 def test_older_classes_with_a_state_annotation_keep_working():

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import re
 
 import shardbus
 from durable_broker import DurableBroker
@@ -53,6 +54,13 @@ def hosted(cls, persistence="state", **options):
 
     with DurableBroker() as broker, shardbus.Worker(broker.address, [Probe], threads=1):
         yield Hosted(broker, actions)
+
+
+@contextlib.contextmanager
+def logging_once(caplog, pattern):
+    caplog.clear()
+    yield
+    assert sum(bool(re.search(pattern, text)) for text in caplog.messages) == 1, caplog.text
 
 
 def changes(cls, action, **options):

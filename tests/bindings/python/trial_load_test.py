@@ -5,7 +5,17 @@ import queue
 from collections import Counter, defaultdict
 
 import pytest
-from stored_entity import Refused, assigning, changes, loaded, moved, record, recovered, saved
+from stored_entity import (
+    Refused,
+    assigning,
+    changes,
+    loaded,
+    logging_once,
+    moved,
+    record,
+    recovered,
+    saved,
+)
 
 
 class Stage(str, enum.Enum):
@@ -38,8 +48,8 @@ def pay(entity):
 
 
 @pytest.mark.parametrize("initial", [{}, set(), Counter(), defaultdict(int)])
-def test_a_load_that_merges_into_an_empty_container_cannot_lose_its_keys(initial):
-    with pytest.raises(Refused, match="has the type Stage"):
+def test_a_load_that_merges_into_an_empty_container_is_warned_of_its_keys(initial, caplog):
+    with logging_once(caplog, "has the type Stage"):
         changes(merging(initial), pay)
 
 
@@ -60,7 +70,7 @@ def test_a_load_may_give_a_defaultdict_its_factory():
 
 
 @pytest.mark.parametrize("value", [Stage.PAID, (1, 2)])
-def test_a_load_is_followed_into_an_object_that_holds_the_state(value):
+def test_a_load_is_followed_into_an_object_that_holds_the_state(value, caplog):
     class Delegating(assigning()):
         def save(self):
             return self.state.value
@@ -69,7 +79,7 @@ def test_a_load_is_followed_into_an_object_that_holds_the_state(value):
             self.name = "order " + self.ctx.id
             self.state.put(state)
 
-    with pytest.raises(Refused, match="self.state.value has the type"):
+    with logging_once(caplog, "self.state.value has the type"):
         saved(Delegating, state=Cell(value))
 
 

@@ -341,6 +341,7 @@ class Entity:
             raise
         except ShardbusError as failure:
             failure._from_call = True
+            reply = ask = call = None  # or a cycle through this frame would keep the caller's too
             raise
 
     def ask_future(self, method: str, payload: Any = None,

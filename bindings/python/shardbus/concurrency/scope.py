@@ -17,6 +17,7 @@ from .cancel_signal import CancelSignal
 from .gate import Gate
 
 if TYPE_CHECKING:
+    from ..worker.background import Work
     from ..worker.context import Context, ReplyPort
 
 CHAIN_BYTES = 2048
@@ -47,6 +48,10 @@ class Scope:
     is_invoke: bool
     signal: CancelSignal | None  # only for a cancellable method
     message_id: str | None  # once the handler has asked for it
+
+    def own_work(self) -> Work | None:
+        """Only a durable turn follows the tasks that it starts."""
+        return None
 
     def holds(self, call: Call, caller: object) -> bool:
         """True if the turn keeps this tell for its outbox."""

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from ..error_table import ConfigMismatch
 from ..errors import ShardbusError
-from ..worker import declaration, durable_turn
+from ..worker import audit, declaration, durable_turn
 from ..worker.worker import Worker
 from . import example, loading, sources, views
 
@@ -81,6 +81,7 @@ def main() -> None:
     declaration.MAX_HANDLERS = -1
     # Otherwise each saved draft of a field or an upgrade would be stored in every entity.
     durable_turn.REINDEX_SAVES_STATE = False
+    audit.PERIOD = 1
     # Unlike basicConfig, this leaves the application's own logging settings in effect.
     assert logging.lastResort is not None
     logging.lastResort.setFormatter(logging.Formatter("%(levelname)s %(message)s"))

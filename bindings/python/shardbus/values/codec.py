@@ -50,6 +50,7 @@ class Declaration(NamedTuple):
         if not parameters:
             return Declaration(Any, names, place)
         hint = hints.resolve(parameters[0].annotation, names)
+        function = getattr(function, "__func__", function)  # or its codec would keep one entity
         return Declaration(hint, names, place, function, parameters[0].name)
 
     def is_used_as_dict(self, hint: Any) -> bool:

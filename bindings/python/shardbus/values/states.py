@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+import ast
+import collections
 import inspect
+import logging
 from typing import Any
 
 from . import compare, hints, variants
 from .codec import Codec, Declaration
 from .compare import Difference, attributes_of
+from .dict_style import source_nodes
 from .packing import UNNAMED, is_new_kind, unpack
 from .records import declared_record
 from .stand_in import Place, near_parts
 from .trial import Trials
 
+LOG = logging.getLogger("shardbus")
+
 MAX_SHAPES = 256
+_PLAIN_BASES = (int, float, str, bytes, bytearray, memoryview, tuple, list, dict)
+_REBUILDING = (ast.Call, ast.Set, ast.For, ast.comprehension)
 
 
 def _flat_class(declared: Declaration) -> Any:
@@ -71,10 +79,10 @@ class DeclaredStateCodec(Codec):
             raise self._refusal(found)
         return data
 
-    def load(self, entity: Any, data: bytes) -> None:
+    def decode(self, entity: Any, data: bytes) -> Any:
         value = unpack(data)
         self._add_new_fields(value, getattr(entity, "state", None), self._declared.hint)
-        entity.state = self.restore(value)
+        return self.restore(value)
 
     def _add_new_fields(self, stored: Any, initial: object, hint: Any) -> None:
         """The entity's constructor may give a field another value than its class does."""
@@ -100,6 +108,9 @@ class SavedStateCodec(Codec):
         super().__init__(declared, strict)
         self._durable = durable
         self._trials = Trials(empty)
+        self._warned: set[str] = set()
+        self._only_assigns = self._converter is None and not any(
+            isinstance(node, _REBUILDING) for node in source_nodes(declared.function))
 
     def encode(self, entity: Any, state: object) -> bytes:
         if (type(state) is tuple and self._converter is None
@@ -114,18 +125,32 @@ class SavedStateCodec(Codec):
                 if self._matters(found):
                     losses.append(found)
         if losses and not self._trials.have_passed(losses):
-            if lost := self._trials.run(entity, self.restore(unpack(data)), losses, self._matters):
+            if lost := self._trials.run(entity, self.restore(unpack(data)), losses,
+                                        lambda found: self._allows(entity, found)):
                 raise self._refusal(lost, "self")
         return data
-
-    def load(self, entity: Any, data: bytes) -> Any:
-        return entity.load(self.restore(unpack(data)))
 
     def _may_be_intended(self, found: Difference) -> bool:
         """In a move, 0.2.0 let `load` rebuild a record that its annotation leaves open."""
         by_hand = (not self._durable and not self._strict and found.loss is compare.Loss.TYPE
                    and type(found.new) is dict and not is_new_kind(type(found.old)))
         return by_hand or super()._may_be_intended(found)
+
+    def _allows(self, entity: object, found: Difference) -> bool:
+        """True, with a warning, for a conversion to a plain form that 0.2.0 documented and made."""
+        if not self._matters(found):
+            return True
+        if (self._strict or found.loss is not compare.Loss.TYPE or is_new_kind(type(found.old))
+                or isinstance(found.old, (collections.defaultdict, collections.Counter))):
+            return False
+        if self._durable and self._only_assigns and not isinstance(found.old, _PLAIN_BASES):
+            return False
+        field = compare.place_of("self", found.path).partition("[")[0]
+        if field not in self._warned and len(self._warned) < MAX_SHAPES:
+            self._warned.add(field)
+            LOG.warning("%s: %s", type(entity).__name__,
+                        found.describe("self", self._declared.place))
+        return True
 
     def _matters(self, found: Difference) -> bool:
         """Since 0.1.0 a tuple may move as a list. A worker that stops loses what is refused."""

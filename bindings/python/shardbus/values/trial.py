@@ -70,21 +70,24 @@ class Trials:
         return self._passed.issuperset(self._cases(losses))
 
     def run(self, entity: object, state: object, losses: list[Difference],
-            matters: Callable[[Difference], bool]) -> Difference | None:
-        """Returns a loss that `load(state)` does not repair, with its path from the entity."""
+            allows: Callable[[Difference], bool]) -> Difference | None:
+        """Returns a loss that `load(state)` does not repair and that is not allowed.
+
+        Its path begins at the entity.
+        """
         if not hasattr(type(entity), "__del__"):  # which could release what the entity uses
             after = contextvars.Context().run(
                 _attributes_after_load, entity, state, losses, self._empty)
             before = types.SimpleNamespace(**attributes_of(entity))
             unwritten = {one.path[-1] for one in losses if one.loss is Loss.ATTRIBUTE}
             given = [None, *(setting_of(one.new) for one in losses if one.loss is Loss.SETTING)]
-            for found in filter(matters, differences(before, types.SimpleNamespace(**after))):
+            for found in differences(before, types.SimpleNamespace(**after)):
                 if found.loss is Loss.SETTING and setting_of(found.new) not in given:
                     continue  # `load` chose it
                 # Other differences are the choice of `load`, such as a cache that it resets.
                 if (form := _form_of(found.old)) and (
                         found.path[-1] in unwritten if found.loss is Loss.ATTRIBUTE
-                        else form == _form_of(found.new)):
+                        else form == _form_of(found.new)) and not allows(found):
                     return found
         self._count += 1
         self._passed.update(self._cases(losses))

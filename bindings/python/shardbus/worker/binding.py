@@ -22,7 +22,9 @@ from ..values.events import EventCodec
 from ..values.readers import Rules
 from ..values.records import CLASS_KEY, declared_record
 from . import durability
+from .audit import Audit
 from .context import ReplyPort
+from .initial_state import InitialStates
 from .recovery_log import RecoveryLog
 from .state_access import state_access
 
@@ -61,7 +63,7 @@ class Binding:
         self.decorated = inner is not method
         if isinstance(inner, functools.partial):
             inner = inspect.unwrap(inner.func)
-        self._code = getattr(inner, "__code__", None)
+        self.code = getattr(inner, "__code__", None)
         self._signature = inspect.Signature()
         with contextlib.suppress(ValueError):  # some built-in functions have none
             self._signature = hints.signature(method)
@@ -150,7 +152,7 @@ class Binding:
         """If `error` means that the arguments did not fit the method, says why."""
         if not isinstance(error, TypeError):
             return None
-        if any(frame.f_code is self._code for frame, _ in traceback.walk_tb(error.__traceback__)):
+        if any(frame.f_code is self.code for frame, _ in traceback.walk_tb(error.__traceback__)):
             return None
         if self.decorated and "argument" not in str(error):
             return None
@@ -274,6 +276,14 @@ class EntityClass:
         self._rules = Rules(checked=validate,
                             new_handler=validate or new_placement or self._is_new(marks))
         self.recovery_log = RecoveryLog()
+        self.audit = Audit(cls.__name__)
+        self.has_events = self.durability.persistence == "events"
+        self.initial_states = InitialStates(self.state, self.durability.snapshot_every > 0)
+        for name in (*self.on_activate, *self.on_deactivate, "load"):
+            hook = getattr(cls, name, None)
+            if inspect.isgeneratorfunction(hook) or inspect.isasyncgenfunction(hook):
+                LOG.error("%s.%s contains `yield`, so its body never runs; remove the `yield`",
+                          cls.__name__, name)
         for problem in self._near_misses():
             if self.state.strict:
                 raise InvalidArgument(problem)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from .. import wire
+from ..call import Call
 from ..error_table import TooLarge
 
 CHANGES_BYTES = 256 << 20
@@ -44,6 +45,14 @@ class Changes:
         if not getattr(self, field):
             setattr(self, field, [])
         getattr(self, field).append(item)
+
+    def add_tell(self, call: Call) -> None:
+        head = (call.type, call.id, call.method, call.headers)
+        self.add("tells", (*head, call.payload), len(wire.pack(head)) + len(call.payload))
+
+    def put_tells_first(self, earlier: Changes) -> None:
+        self.reserve(earlier._size)
+        self.tells = [*earlier.tells, *self.tells]
 
     def encode(self, version: int) -> bytes | None:
         if self.view is not None and not self.erase:

@@ -9,6 +9,8 @@ from typing import Any
 from .. import replies
 from ..values.packing import unpack
 from .activation import Activation, Plan
+from .background import Holders
+from .baseline import Baseline
 from .binding import EntityClass
 from .durable_context import SAVE_METHOD, VIEW_METHOD, DurableContext
 from .durable_turn import DurableTurn
@@ -31,6 +33,7 @@ class DurableActivation(Activation):
                  variables: contextvars.Context) -> None:
         super().__init__(kind, context, variables)
         context._journal = Journal(kind, 0, 0)
+        context._baseline = Baseline(kind, context._journal)
         self._inactive = Failure(INACTIVE, "the node sent no stored data")
         self._empty_at: int | None = None  # the revision at which nothing was stored
 
@@ -38,7 +41,7 @@ class DurableActivation(Activation):
         if self.entity is None and turn.reason is None:
             return LINK if self._state is None else THREAD, self.start
         if turn.is_invoke and turn.method == SAVE_METHOD:
-            return LOOP if self.place("save") is LOOP else LINK, self._save
+            return LOOP if self.place("save") is LOOP else LINK, self._save_late
         if turn.is_invoke and turn.method == VIEW_METHOD and self.kind.has_view:
             return self.place("save"), self._reindex
         return super().plan(turn)
@@ -52,26 +55,45 @@ class DurableActivation(Activation):
         welcome = self.context._worker._session.welcome  # a later session would drop the changes
         journal = self.context._journal = Journal(self.kind, revision, state_revision,
                                                   patches=bool(welcome and welcome.patches))
+        self.context._baseline = Baseline(self.kind, journal)
         entity = self._construct()
         if state is not None:
             await turn.move_to(self.place("load"))
             await turn.result_of(journal.load(entity, version, state))
             await turn.move_to(THREAD)
         journal.replay(entity, events)
+        if journal.has_events and self._empty_at is not None:
+            journal.needs_start = self.kind.initial_states.may_vary(entity, self.context.id,
+                                                                    journal.packed())
         await self._activate(turn, entity)
-        return await self._save(turn) if self.kind.on_activate else None
+        self.context._holders = Holders(entity, self.kind.state.attributes)
+        del entity  # it would pass for background work
+        if self.kind.on_activate:
+            return await self._save(turn)
+        turn.look_for_background()
+        return None
 
     def _saves(self, turn: Turn) -> bool:
-        return bool(self.context._late) and self.place("save") is LOOP
+        return self.context._awaits_save and self.place("save") is LOOP
 
     async def _last_state(self, turn: DurableTurn) -> Failure | None:
         usable = self.entity is not None and not self.context._rolled_back
-        changed = self.kind.on_deactivate or self.context._late
+        changed = self.kind.on_deactivate or self.context._awaits_save
         return await self._save(turn) if usable and changed else None
 
     async def _save(self, turn: DurableTurn) -> Failure | None:
         result = turn.save()
         return result if result is None or isinstance(result, Failure) else await result
+
+    async def _save_late(self, turn: DurableTurn) -> Failure | None:
+        # The request may come from an earlier object, which has been erased since.
+        if not self.context._awaits_save:
+            return None
+        baseline = self.context._baseline
+        if baseline.known is None or not baseline.is_intact():
+            return await self._save(turn)
+        turn.seal()  # so that the late reply of a read does not store an initial state
+        return turn.failure
 
     async def _reindex(self, turn: DurableTurn) -> Failure | None:
         turn.answer(None)
@@ -83,6 +105,6 @@ class DurableActivation(Activation):
             LOG.error("%s: save failed, its changes are discarded: %r", self, error, exc_info=error)
             return Failure(FAILED, replies.describe(error))
         self.kind.recovery_log.report(str(self), error)
-        self.entity = self._state = None
+        self.entity = self._state = self.context._holders = None
         self._inactive = Failure(INACTIVE, replies.describe(error))
         return self._inactive

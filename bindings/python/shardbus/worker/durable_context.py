@@ -12,12 +12,15 @@ from .. import checks, replies, wire
 from ..call import Call, Origin
 from ..client.client import Caller, EntityId
 from ..concurrency.scope import SCOPE, Scope
-from ..error_table import HandlerFailed, Rejected, StaleOwner, TooLarge, UnknownOutcome
+from ..error_table import HandlerFailed, Overloaded, Rejected, StaleOwner, TooLarge, UnknownOutcome
 from ..replies import Answer
-from .changes import Port
-from .context import TIMER_NAME_BYTES, Context, ReplyPort
+from . import audit
+from .background import Background, Holders, Work
+from .changes import Changes, Port
+from .context import _PASSIVATE, TIMER_NAME_BYTES, Context, ReplyPort
 
 if TYPE_CHECKING:
+    from .baseline import Baseline
     from .durable_turn import DurableTurn
     from .journal import Journal
     from .worker import Worker
@@ -25,12 +28,14 @@ if TYPE_CHECKING:
 _ROLLED_BACK = "the entity was rolled back before it replied"
 _STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
 _SAVE = 3  # the effect that asks for this method
+_MAX_LATE_TELLS = 65_536
 SAVE_METHOD = "$save"
 VIEW_METHOD = "$view"
 
 
 class DurableContext(Context):
     _journal: Journal  # exists before the entity does
+    _baseline: Baseline
 
     def __init__(self, worker: Worker, type_name: str, entity_id: bytes, epoch: int) -> None:
         super().__init__(worker, type_name, entity_id, epoch)
@@ -42,6 +47,11 @@ class DurableContext(Context):
         self._stopped = False
         self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
         self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
+        self._late_tells: Changes | None = None  # once one has waited, all do, to keep their order
+        self._background = Background()
+        self._holders: Holders | None = None  # while the entity is active
+        self._exposed = False  # background work may have changed it since the last turn
+        self._served = False  # a handler has been called
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
         return Caller.entity(cast(Caller, _EntityCaller(self)), type_name, entity_id)
@@ -56,18 +66,28 @@ class DurableContext(Context):
     def emit(self, event: Any) -> None:
         with self._emitting:
             turn = self._turn_for("emit", writes=True)
+            if turn.changes.erase:
+                raise RuntimeError(f"{self.type} {self.id!r} cannot emit after erase(), which "
+                                   "would delete the event too; emit it from a later message")
             replayed = self._journal.record(event, turn.changes)
+            if turn.check is not None:
+                turn.check.before_event(replayed)
+            self._baseline.known = None
             try:
                 self._journal.apply(replayed)
             except BaseException as error:
                 turn.spoil(f"apply failed: {replies.describe(error)}")  # even if it is caught
                 raise
+            if turn.check is not None:
+                turn.check.after_event()
 
     def erase(self) -> None:
         with self._emitting:
             self._turn_for("erase", writes=True).changes.erase = True
 
     def passivate(self) -> None:
+        if self._is_abandoned():
+            return
         with self._lock:
             turn = self._turn()
             if turn is None:
@@ -91,9 +111,17 @@ class DurableContext(Context):
         scope = SCOPE.get()
         if scope in self._open:
             return scope
+        if self._is_abandoned():
+            return None
         turns = [*self._open]  # a copy, because a turn starts without the lock
         usable = len(turns) == 1 and (turns[0].writes or isinstance(scope, _EntityCaller))
         return turns[0] if usable else None
+
+    def _is_abandoned(self) -> bool:
+        """True in work that a turn started which has not succeeded."""
+        scope = SCOPE.get()
+        work = getattr(scope, "work", None)
+        return bool(scope and work and work.abandoned and scope.context is self)
 
     def _turn_for(self, action: str, writes: bool) -> DurableTurn:
         self._refuse_in_apply(action)
@@ -121,14 +149,57 @@ class DurableContext(Context):
         self._worker._own_link()  # raises in a forked child, whose turn is never committed
         if len(call.payload) > (limit := self._worker._session.payload_limit):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
+        if self._discarded or self._is_abandoned():
+            return False
         with self._lock:
             turn = self._turn()
-            if turn is None or self._discarded:
+            # No save follows an object's last turn, so that takes tells until its report.
+            if turn is not None and (not turn.sealed or turn.is_last):
+                turn.changes.add_tell(call)
+                return True
+        return self._hold_late_tell(call)
+
+    def _hold_late_tell(self, call: Call) -> bool:
+        """A tell from outside a turn waits for a save, if it may reveal an unsaved change."""
+        with self._emitting:
+            if self._rolled_back or self._stopped:
                 return False
-            head = (call.type, call.id, call.method, call.headers)
-            turn.changes.add("tells", (*head, call.payload),
-                             len(wire.pack(head)) + len(call.payload))
-            return True
+            waits = self._late_tells is not None or any(turn.writes or turn.saving
+                                                        for turn in [*self._open])
+            if not waits and self._exposed:
+                access = self._worker._classes[self.type].state
+                if access.save_may_wait(self._journal.entity):
+                    waits = True
+                elif self._journal.has_events:
+                    self._find_outside_change()
+                else:
+                    waits = not self._baseline.is_intact()
+            with self._lock:
+                if not waits or self._stopped:
+                    return False
+                late = self._late_tells = self._late_tells or Changes()
+                if len(late.tells) >= _MAX_LATE_TELLS:
+                    raise Overloaded(f"{len(late.tells)} tells of {self.type} {self.id!r} wait for "
+                                     "its state to be saved; send them more slowly")
+                late.add_tell(call)
+                if len(late.tells) == 1:
+                    self._request_save()
+                return True
+
+    def _hand_over_tells(self, changes: Changes) -> None:
+        if self._late_tells is not None and self._late_tells.tells:
+            changes.put_tells_first(self._late_tells)
+            self._late_tells = Changes()
+
+    @property
+    def _awaits_save(self) -> bool:
+        return bool(self._late or (self._late_tells and self._late_tells.tells))
+
+    def _find_outside_change(self) -> None:
+        """For a type with events, only a new object can undo such a change."""
+        if place := self._baseline.change_since(self._baseline.known):
+            self._worker._classes[self.type].audit.log(audit.IN_BACKGROUND, "", place)
+            self._rolled_back = True
 
     def _fence(self, call: Call, caller: object) -> Call:
         """Makes the node hold the call until the state that it may reveal is committed."""
@@ -139,6 +210,9 @@ class DurableContext(Context):
         if lost or (self._rolled_back and SCOPE.get() not in self._open):
             raise StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the "
                              "store; stop its background work")
+        if self._is_abandoned():
+            raise StaleOwner(f"the handler of {self.type} {self.id!r} that started this work was "
+                             "rolled back; stop the work")
         self._flush_reports()
         return call._replace(headers={**(call.headers or {}), "$act": self._activation},
                              origin=Origin(self.epoch, True))
@@ -148,7 +222,7 @@ class DurableContext(Context):
             turn = self._turn()
             if turn is not None:
                 turn.changes.add("effects", envelope, len(envelope))
-            elif not self._rolled_back:
+            elif not (self._rolled_back or self._is_abandoned()):
                 super()._send_effect(envelope)
 
     def _answer(self, address: Any, answer: Answer) -> None:
@@ -159,12 +233,13 @@ class DurableContext(Context):
                 turn = next((other for other in [*self._open] if port in other.answers), turn)
             unsaved = turn is None or (turn.sealed and turn.writes)
             reveals_state = answer[0] in (0, Rejected.code)
-            if unsaved and reveals_state and not (self._rolled_back or self._discarded):
+            undone = self._rolled_back or self._is_abandoned()
+            if unsaved and reveals_state and not (undone or self._discarded):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
             else:
-                if self._rolled_back and reveals_state:
+                if undone and reveals_state:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
                 self._flush_reports()
                 super()._answer(port, answer)
@@ -175,9 +250,19 @@ class DurableContext(Context):
         if self._stopped:
             self._fail_late_answers()
         elif len(self._late) == 1:
-            self._flush_reports()
-            super()._send_effect(
-                wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
+            self._request_save()
+
+    def _request_save(self) -> None:
+        self._flush_reports()
+        super()._send_effect(
+            wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
+
+    def _request_replacement(self) -> None:
+        """The node rolls back only writes. The message that is then skipped starts a new object."""
+        self._flush_reports()
+        super()._send_effect(
+            wire.envelope(wire.Kind.EFFECT, self._activation, _PASSIVATE, b"", 0, 0, "", b""))
+        self._interrupted = True
 
     def _fail_late_answers(self) -> None:
         while self._late:
@@ -204,13 +289,15 @@ class DurableContext(Context):
 class _EntityCaller(Scope):
     """Stands in for the worker, and gives a scope to threads that inherit no context variables."""
 
-    __slots__ = ()
+    __slots__ = ("work",)
     context: DurableContext
 
     def __init__(self, context: DurableContext) -> None:
         self.context = context
         self.gate = self.runner = self.sender = self.signal = None
         self.is_invoke = False
+        scope = SCOPE.get()
+        self.work: Work | None = scope.own_work() if scope and scope.context is context else None
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.context._worker, name)
@@ -235,6 +322,8 @@ class _EntityCaller(Scope):
     def _scoped(self) -> Iterator[None]:
         if SCOPE.get() is None:
             SCOPE.set(self)
+        elif self.work and self.work.abandoned and not self.context._is_abandoned():
+            self.work = None  # the entity has kept the address, and a later turn uses it
         try:
             yield
         finally:

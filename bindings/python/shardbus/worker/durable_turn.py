@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import logging
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -12,22 +14,30 @@ from ..errors import Refusal
 from ..replies import Answer
 from ..session.session import Session
 from ..values.packing import pack
+from . import audit
+from .background import Work, drop_frames
 from .changes import Changes, Port
 from .context import ReplyPort
 from .durable_context import VIEW_METHOD, DurableContext
 from .invocation import awaitable
 from .reports import DONE, FAILED, INACTIVE, REFUSED, Failure
 from .turn import Slot, Turn
+from .turn_check import TurnCheck
 
 if TYPE_CHECKING:
     from .delivery import Delivery
 
+LOG = logging.getLogger("shardbus")
+
 REINDEX_SAVES_STATE = True
+_SMALL_STATE_BYTES = 256  # its baseline costs less than an event, so it always has one
+_UNDONE = "background work made a change that cannot be stored, so the entity was rolled back"
 _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
 
 class DurableTurn(Turn):
-    __slots__ = ("changes", "answers", "writes", "failure", "declined", "_single")
+    __slots__ = ("changes", "answers", "writes", "failure", "declined", "_single", "work",
+                 "check", "_holders", "_carried", "saving")
 
     durable = True
     context: DurableContext
@@ -42,15 +52,95 @@ class DurableTurn(Turn):
         self.failure: Failure | None = None  # set although nothing may have been raised
         self.declined = False  # it was rejected or cancelled
         self._single = self.is_invoke and self.taken is not None
+        self.checked = not self.writes or self.subject.kind.has_events
+        self.work: Work | None = None
+        self.check: TurnCheck | None = None
+        self.saving = False  # a read has begun to store the changes of background work
+        self._holders = 0  # of the entity, before the handler
+        self._carried: Changes | None = None  # of background work, which a rejected read commits
+
+    @property
+    def is_last(self) -> bool:
+        return self.reason is not None or self.changes.erase or self.changes.passivates
+
+    def own_work(self) -> Work:
+        if self.work is None:
+            self.work = Work(self.context._background)
+            self.work.outlives = self.started
+        return self.work
 
     def admit(self) -> bool:
-        if not Turn.admit(self):
+        context = self.context
+        if context._exposed or context._rolled_back:
+            with context._emitting:  # a late tell may be comparing the state
+                self._prepare_for_background()
+                if not Turn.admit(self):
+                    return False
+                context._open[self] = None
+        elif Turn.admit(self):
+            context._open[self] = None
+        else:
             return False
         self.sealed = False
-        self.context._open[self] = None
         if len(self.calls) > 1:  # a failure must answer those of later runs too
             self._expect_answers()
         return True
+
+    def _prepare_for_background(self) -> None:
+        context, kind = self.context, self.subject.kind
+        runs_code = not context._interrupted if self.is_invoke else (
+            kind.on_deactivate or context._awaits_save)
+        if context._holders is None or self.slot.failed or not runs_code:
+            return
+        self._holders = context._holders.count()
+        if kind.has_events and context._baseline.exact and not context._rolled_back:
+            context._find_outside_change()
+            self._start_check(context._baseline.known)
+        if context._rolled_back and self.is_invoke:
+            # If each new object is spoiled before its first message, skipping would never end.
+            if context._served and not self.started:
+                context._request_replacement()
+            else:
+                self.failure = Failure(FAILED, _UNDONE)
+
+    def _start_check(self, before: bytes | None) -> None:
+        self.check = TurnCheck(self.context, self.subject.kind.audit, self.method, self.writes,
+                               before)
+
+    def begin(self) -> None:
+        context, kind = self.context, self.subject.kind
+        baseline, context._served = context._baseline, True
+        if context._rolled_back:
+            raise audit.UnstoredChange(_UNDONE)
+        sampled = kind.audit.samples(self.method) or context._worker._protocol.test_time
+        if sampled and self.check is None:
+            with context._emitting:
+                self._start_check(before := baseline.image())
+                if kind.has_events:
+                    baseline.known = before
+        elif self.writes and baseline.known is None and (
+                baseline.size <= _SMALL_STATE_BYTES or kind.audit.expects_rejection(self.method)):
+            baseline.take()
+
+    def _end_check(self) -> TurnCheck | None:
+        check, self.check = self.check, None
+        if check is not None and not self.changes.erase:
+            with self.context._emitting:
+                check.compare()
+        return check
+
+    def look_for_background(self) -> None:
+        """Notes whether the entity can change before its next turn, and from what."""
+        context = self.context
+        if context._background.running:
+            context._exposed = True
+        elif context._holders is not None and len(context._open) == 1:  # other reads hold it too
+            context._exposed = context._holders.count() > 0
+        journal, baseline = context._journal, context._baseline
+        if context._exposed and baseline.known is None and not (
+                baseline.exact is False if journal.has_events else journal.has_saved):
+            with context._emitting:
+                baseline.take()
 
     def open_ports(self) -> Sequence[ReplyPort]:
         self._expect_answers()
@@ -92,22 +182,71 @@ class DurableTurn(Turn):
         if self.failure is None and not self.sealed:
             self.failure = Failure(outcome, text)
 
-    def refuse(self, text: str) -> Failure | None:
-        """Rolls the turn back. If it changed nothing, the object keeps its timers and ports.
-
-        After a `Refusal`, programs for 0.2.0 expect a new object, with all attributes reset.
-        """
+    def refuse(self, text: str, error: BaseException | None = None) -> Failure | None:
+        """Rolls the turn back. If it left nothing behind, the object keeps its timers and ports."""
         self.spoil(text, REFUSED)
         self.seal()
+        self.own_work().abandoned = True
         failure = self.failure or Failure(REFUSED, text)
-        if (failure.outcome != REFUSED or self.started or len(self.calls) > len(self.taken)
-                or (self.writes and not (self.declined and self._is_unchanged()))):
+        if failure.outcome != REFUSED or self.started or len(self.calls) > len(self.taken):
+            return failure
+        drop_frames(error)
+        drop_frames(self.awaited)
+        if not self.writes:
+            self._refuse_read(error)
+        elif not self._may_keep_object(error):
             return failure
         self.failure = failure
         return None
 
-    def _is_unchanged(self) -> bool:
-        return not self.changes.events and self.context._journal.matches_store()
+    def _may_keep_object(self, error: BaseException | None) -> bool:
+        context, kind = self.context, self.subject.kind
+        # After a `Refusal`, programs expect all attributes to be reset, unless that is too slow.
+        if not (self.declined or kind.state.has_maps) or self.changes.events:
+            return False
+        kind.audit.note_rejection(self.method)
+        # In this order, since work that ends in between may have changed the state.
+        if self._leaves_work(error):
+            return False
+        if context._baseline.is_intact() if kind.has_events else context._journal.matches_store():
+            return True
+        if kind.has_events and (place := context._baseline.change_since(context._baseline.known)):
+            kind.audit.log(audit.OUTSIDE_APPLY, self.method, place)
+        return False
+
+    def _refuse_read(self, error: BaseException | None) -> None:
+        context = self.context
+        if self._leaves_work(error) or self._read_has_changed():
+            self._spoil_object()
+        elif context._exposed and not self.subject.kind.is_async("save") and self._begin_saving():
+            dropped, self.changes = self.changes, Changes()
+            try:
+                self._save_state()
+                self._carried = self.changes
+            except Exception:
+                LOG.exception("%s: %s", self.subject, _UNDONE)
+                context._rolled_back = True
+            self.changes = dropped
+
+    def _spoil_object(self) -> None:
+        """Its next turn has it replaced. Reads that have begun compare it with a baseline."""
+        if len(self.context._open) > 1:
+            self.look_for_background()
+        self.context._rolled_back = True
+
+    def _read_has_changed(self) -> bool:
+        check = self._end_check()
+        return check is not None and bool(check.changed or check.problem)
+
+    def _leaves_work(self, error: BaseException | None) -> bool:
+        holders = self.context._holders
+        if self.own_work().runs:
+            return True
+        harmless = error or (self.port and self.port._refusal)
+        if not holders or len(self.context._open) > 1 or holders.count(harmless) <= self._holders:
+            return False
+        gc.collect(1)  # an exception that the handler caught may have left its frames in a cycle
+        return holders.count(harmless) > self._holders
 
     def seal(self) -> None:
         with self.context._emitting, self.context._lock:
@@ -116,21 +255,12 @@ class DurableTurn(Turn):
                 late, self.context._late = self.context._late, []
                 for port, answer in late:
                     self.hold_answer(port, answer)
+            if self.context._late_tells and self.writes and self.failure is None:
+                self.context._hand_over_tells(self.changes)
 
     def refused_by(self, error: BaseException) -> Failure | None:
         self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
-        return self.refuse(str(error))
-
-    def guarded_state(self) -> bytes | None:
-        if self.writes or self.context._worker._protocol.test_time is None:
-            return None
-        kind, entity = self.subject.kind, self.subject.entity
-        if kind.is_async("save"):
-            return None
-        try:
-            return kind.state.codec(entity).pack(kind.state.save(entity))
-        except Exception:  # it has no `save`, or cannot be saved yet
-            return b""
+        return self.refuse(str(error), error)
 
     def save(self) -> Any:
         """Returns None, a Failure or an awaitable.
@@ -147,26 +277,80 @@ class DurableTurn(Turn):
             if self.is_invoke or self.reason is not None:
                 return self.refuse(self.failure.text)
             raise RuntimeError(self.failure.text)  # which discards the new object
-        journal, changes = self.context._journal, self.changes
+        if self.checked:
+            return self._save_checked()
+        context = self.context
+        holders = context._holders  # asked before the save, since a thread may end during it
+        context._exposed = bool(context._background.running or (holders and holders.count()))
+        if self.changes.erase or not (REINDEX_SAVES_STATE or self.method != VIEW_METHOD):
+            return self._save_view()
+        return self._save_state()
+
+    def _save_checked(self) -> Any:
+        """Ends a read, or a turn of a type with events."""
+        context, changes = self.context, self.changes
+        journal, was_exposed = context._journal, context._exposed
+        self.look_for_background()
+        if self.check is not None and (check := self._end_check()):
+            if check.problem:
+                context._rolled_back = True
+                raise audit.UnstoredChange(check.problem)
+            if check.changed and journal.has_events:  # it has been reported, and stays
+                context._baseline.take()
+        if not self.writes:
+            if context._rolled_back and not context._baseline.is_intact():
+                raise audit.UnstoredChange(_UNDONE)
+            return self._save_state() if was_exposed and self._begin_saving() else None
+        if changes.erase or not (REINDEX_SAVES_STATE or self.method != VIEW_METHOD):
+            return self._save_view()
         # A snapshot must follow the last event of its turn, which may run several times.
-        if (self.writes and not changes.erase and (changes.state or journal.needs_state())
-                and (REINDEX_SAVES_STATE or self.method != VIEW_METHOD)):
-            state = self.subject.kind.state.save(self.subject.entity)
-            if awaitable(state):
-                return self._save_awaited(state)
-            journal.save(state, changes)
-        if self.subject.kind.has_view:
-            self._save_view()
-        return None
+        if changes.state or journal.needs_state():
+            return self._save_state()
+        if journal.needs_start and changes.events:
+            return self._save_start()
+        return self._save_view()
+
+    def _begin_saving(self) -> bool:
+        """Whether a read may show an unsaved change. An untouched initial state is not one."""
+        context, baseline = self.context, self.context._baseline
+        if not (context._journal.has_events or context._rolled_back):
+            with context._emitting:
+                self.saving = (context._journal.has_saved if baseline.known is None
+                               else not baseline.is_intact())
+        return self.saving
+
+    def _save_state(self) -> Any:
+        kind = self.subject.kind
+        state = kind.state.save(self.subject.entity)
+        if awaitable(state):
+            return self._save_awaited(state)
+        self._store(state)
+        return self._save_view() if kind.has_view else None
 
     async def _save_awaited(self, state: Any) -> None:
-        self.context._journal.save(await self.result_of(state), self.changes)
-        if self.subject.kind.has_view:
-            self._save_view()
+        self._store(await self.result_of(state))
+        self._save_view()
+
+    def _store(self, state: object) -> None:
+        journal, baseline = self.context._journal, self.context._baseline
+        if not journal.has_events:
+            # If no two saves are equal, a watched read would otherwise store one without end.
+            unsteady = baseline.exact is False and self.context._exposed
+            baseline.known = baseline.image() if unsteady else None
+        journal.save(state, self.changes)
+
+    async def _save_start(self) -> None:
+        self.context._journal.needs_start = False
+        try:
+            self._store(await self.result_of(self.subject.kind.state.save(self.subject.entity)))
+        except Exception as error:  # the events are valid without it
+            LOG.debug("%s: its first snapshot was left out: %r", self.subject, error)
+        self._save_view()
 
     def _save_view(self) -> None:
         changes = self.changes
-        if changes.erase or not (changes.state or changes.events or self.method == VIEW_METHOD):
+        if not self.subject.kind.has_view or changes.erase or not (
+                changes.state or changes.events or self.method == VIEW_METHOD):
             return
         try:
             view = pack(self.subject.entity.view())
@@ -178,9 +362,13 @@ class DurableTurn(Turn):
     def _note(self, failure: Failure) -> None:
         super()._note(failure)
         self.calls = ()
+        work = self.own_work()
+        work.abandoned = True
         if self.writes:
             self.context._rolled_back = True
             self.slot.failed |= failure.outcome in (FAILED, REFUSED)
+        elif work.runs or self.saving or self._read_has_changed():
+            self._spoil_object()
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         context, changes, data = self.context, self.changes, self.data
@@ -191,13 +379,18 @@ class DurableTurn(Turn):
                 context._stopped = True
                 context._fail_late_answers()
             context._open.pop(self, None)
+        self.check = None
         answers, self.changes = self.answers, _REPORTED  # tasks may keep the turn for long
         if self.reason is not None or context._discarded:
             context._journal.release()
+            context._holders = context._baseline.known = None
+        if self.work is not None:
+            self.work.outlives = True
         if context._discarded:
             return data
         if outcome == DONE and self.failure is None:
-            data = changes.encode(self.subject.kind.version)
+            if self.reason is None or not context._rolled_back:
+                data = changes.encode(self.subject.kind.version)
             if changes.erase or changes.passivates:
                 context._journal.revision += changes.erase
                 context._interrupted = True
@@ -212,6 +405,8 @@ class DurableTurn(Turn):
             answers = {port: answer if answer and answer[0] else failed
                        for port, answer in answers.items() if outcome != INACTIVE}
             answers.update({(node, slot): failed for node, slot, _, _ in changes.replies})
+            if self._carried is not None:
+                data, self._carried = self._carried.encode(self.subject.kind.version), None
         if answers:
             self.answers = {}
             for port, answer in answers.items():

@@ -18,6 +18,7 @@ from ..concurrency.inbox import Inbox
 from ..concurrency.loop_relay import RELAYS, LoopRelay
 from ..concurrency.scope import CHILD_TASK, SCOPE, held_gate
 from ..error_table import HandlerFailed
+from .background import Work
 
 LOG = logging.getLogger("shardbus")
 
@@ -37,10 +38,12 @@ def handler_variables() -> contextvars.Context:
     return variables
 
 
-async def _run_child(coroutine: Coroutine[Any, Any, Any], gate: Gate | None) -> Any:
+async def _run_child(coroutine: Coroutine[Any, Any, Any], gate: Gate | None,
+                     work: Work | None) -> Any:
     CHILD_TASK.set(weakref.ref(asyncio.current_task()))
+    steps: Any = coroutine if work is None else work.follow(coroutine)
     try:
-        return await (coroutine if gate is None else gate.guard(coroutine))
+        return await (steps if gate is None else gate.guard(steps))
     except SystemExit as error:
         raise HandlerFailed(f"SystemExit: {error} in a task of a handler; "
                             "raise an exception instead") from error
@@ -61,7 +64,10 @@ class _TaskFactory:
     def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, /, **options: Any) -> Any:
         if not blocking.IN_HANDLER.get() or not asyncio.iscoroutine(coroutine):
             return self.plain(loop, coroutine, **options)
-        task = self.plain(loop, _run_child(coroutine, held_gate()), **options)
+        work = scope.own_work() if (scope := SCOPE.get()) else None
+        task = self.plain(loop, _run_child(coroutine, held_gate(), work), **options)
+        if work is not None:
+            work.add(task)
         task.add_done_callback(lambda _: coroutine.close())  # if it was cancelled before it ran
         return task
 

@@ -122,6 +122,7 @@ class Executor:
                 yield awaited
             except BaseException as error:
                 thrown = error
+            turn.awaited = thrown or awaited
             try:
                 awaited = (variables.run(next, steps, _ENDED) if thrown is None
                            else variables.run(steps.throw, thrown))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import builtins
 import functools
 import inspect
 import logging
@@ -24,6 +23,7 @@ from ..error_table import (
 from ..errors import Refusal, ShardbusError
 from ..values.compare import ATOMS
 from ..values.packing import unpack
+from .background import GROUP
 from .binding import Binding
 from .context import ReplyPort
 from .executor import LOOP
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .turn import Turn
 
 LOG = logging.getLogger("shardbus")
-_GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # since Python 3.11
+_GENERATORS: dict[type, str] = {types.GeneratorType: "gi_code", types.AsyncGeneratorType: "ag_code"}
 
 
 def too_late(calls: Iterable[wire.TurnCall], text: str) -> ShardbusError:
@@ -68,9 +68,10 @@ async def invoke(turn: Turn) -> None:
         # Only now: the entity keeps the context variables that its activation has left.
         if (headers and "traceparent" in headers) or len(calls) > 1:
             tracing.begin_handler(calls)
-        method = getattr(activation.entity, name)
+        if turn.checked:
+            turn.begin()
+        method: Any = getattr(activation.entity, name)
         binding = activation.kind.binding(name, method)
-        before = turn.guarded_state() if turn.durable else None
         if name in activation.kind.batch_limits:
             batch, ran = _decode_batch(turn, binding), True
             result: Any = method(list(batch.values())) if batch else None
@@ -87,10 +88,8 @@ async def invoke(turn: Turn) -> None:
         elif type(result) not in ATOMS and awaitable(result):
             result = await turn.result_of(turn.signal.guard(result) if turn.signal else result)
         arguments = None
-        # The second look excuses a `save` that never returns the same twice.
-        if before is not None and before != turn.guarded_state() == turn.guarded_state():
-            raise RuntimeError(f"{name} is read_only, but the state changed while it ran; remove "
-                               "the change or the decorator")
+        if type(result) in _GENERATORS and batch is None:
+            _refuse_generator(name, binding, result)
         if isinstance(result, Rejected):
             raise result
         if batch is not None:
@@ -101,14 +100,22 @@ async def invoke(turn: Turn) -> None:
             turn.port.send(result)
         if turn.ports:
             _note_refused_tells(turn)
+        method = result = batch = None  # they would pass for background work
         result = turn.save()
         if result is not None and not isinstance(result, Failure):
             result = await result
     except BaseException as error:
         mismatch = binding.mismatch(error, arguments) if arguments else None
+        method = result = None
         turn.fail(error, _failed, mismatch, ran and (binding.decorated or not mismatch))
     else:
         turn.done(result)
+
+
+def _refuse_generator(name: str, binding: Binding, result: object) -> None:
+    code = getattr(result, _GENERATORS[type(result)])
+    if code is binding.code or code.co_name == name:
+        raise TypeError(f"{name} contains `yield`, so its body never runs; return a list instead")
 
 
 async def refuse_method(turn: Turn) -> None:
@@ -201,7 +208,7 @@ def _reply_to_batch(name: str, ports: list[ReplyPort], result: Any) -> None:
 
 def _rejection_in(error: Any) -> Rejected | None:
     """A TaskGroup wraps the rejections of its asks. Any other error among them is a failure."""
-    if isinstance(error, _GROUP):
+    if isinstance(error, GROUP):
         found = [_rejection_in(inner) for inner in error.exceptions]
         return found[0] if all(found) else None
     return error if isinstance(error, Rejected) else None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import threading
 from typing import Any
 
@@ -16,8 +17,9 @@ _IN_PATCHER = b"the patcher has the stored state"
 
 
 class Journal:
-    __slots__ = ("_kind", "_options", "_entity", "revision", "_state_revision", "_stored",
-                 "applier", "_patches", "_patcher", "_is_state")
+    __slots__ = ("_kind", "_options", "entity", "revision", "_state_revision", "_stored",
+                 "applier", "_patches", "_patcher", "_is_state", "has_events", "needs_start",
+                 "has_saved")
 
     def __init__(self, kind: EntityClass, revision: int, state_revision: int,
                  patches: bool = False) -> None:
@@ -26,7 +28,10 @@ class Journal:
         self._kind = kind
         self._options = kind.durability
         self._is_state = kind.durability.persistence == "state"
-        self._entity: Any = None  # once it is recovered
+        self.has_events = kind.has_events
+        self.needs_start = False  # its first events need a snapshot
+        self.has_saved = False  # this object has been compared with its stored state
+        self.entity: Any = None  # once it is recovered
         self.revision = revision
         self._state_revision = state_revision
         self._stored: bytes | None = None  # a state that need not be written again
@@ -39,7 +44,7 @@ class Journal:
             state = codec.pack(self._upgrade(entity, "state", version, state))
         elif self._is_state:
             self._stored = state
-        return codec.load(entity, state)
+        return self._kind.state.take_over(entity, state)
 
     def replay(self, entity: Any, events: list[tuple[int, bytes]]) -> None:
         self.revision -= len(events)
@@ -51,16 +56,16 @@ class Journal:
             else:
                 event = codec.upgraded(self._upgrade(entity, "event", version, data))
             self._apply(entity, event)
-        self._entity = entity
+        self.entity = entity
         if self._is_state:
             self._patcher = self._kind.state.patcher(entity)
 
     def record(self, event: object, changes: Changes) -> Any:
         """Returns the value for `apply`. If this raises, nothing has changed."""
-        if self._entity is None:
+        if self.entity is None:
             raise RuntimeError("cannot emit before the entity is recovered; emit from a handler "
                                "or an on_activate hook")
-        data, replayed = self._events(self._entity).encode(event)
+        data, replayed = self._events(self.entity).encode(event)
         if self._options.persistence == "events":
             changes.reserve(len(data))
             changes.events.append(data)
@@ -68,17 +73,18 @@ class Journal:
         return replayed
 
     def apply(self, event: object) -> None:
-        self._apply(self._entity, event)
+        self._apply(self.entity, event)
 
     def needs_state(self) -> bool:
         return (self._is_state
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
+        self.has_saved, self.needs_start = self._is_state, False
         if self._patcher:
             return self._save_maps(self._patcher, state, changes)
         # Equal bytes are checked too: what changed may be just what they leave out.
-        data = self._kind.state.codec(self._entity).encode(self._entity, state)
+        data = self._kind.state.codec(self.entity).encode(self.entity, state)
         if data == self._stored:
             return
         changes.reserve(len(data) - len(changes.state or b""))
@@ -107,13 +113,27 @@ class Journal:
         self._stored = None if changed else _IN_PATCHER
         return changed
 
+    def packed(self) -> bytes | None:
+        """Returns the state's bytes, unchecked, or None if they are not to be had at once."""
+        access, entity = self._kind.state, self.entity
+        try:
+            state = access.save(entity)
+            if inspect.iscoroutine(state):
+                state.close()
+                return None
+            # Packing a Map hands out its entries, all of which the next save would then examine.
+            if self._patcher and self._stored is _IN_PATCHER:
+                self._follow(self._patcher, state, False)
+                return self._patcher.whole()
+            return access.codec(entity).pack(state)
+        except Exception:  # it has no `save`, or cannot be saved yet
+            return None
+
     def matches_store(self) -> bool:
-        """False if in doubt. A state that is built from events changes only with an event."""
-        if self._options.persistence == "events":
-            return True
+        """False if in doubt, and so for a type with events."""
         if self._stored is None or self._kind.is_async("save"):
             return False
-        state, entity = self._kind.state, self._entity
+        state, entity = self._kind.state, self.entity
         try:
             if self._patcher:
                 return not self._follow(self._patcher, state.save(entity), False)
@@ -123,7 +143,7 @@ class Journal:
 
     def release(self) -> None:
         """The entity refers to its context, so it would otherwise wait for the cycle collector."""
-        self._entity = self._stored = self._patcher = None
+        self.entity = self._stored = self._patcher = None
 
     def _apply(self, entity: Any, event: object) -> None:
         self.applier = threading.get_ident()

@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import ast
 import copy
 import functools
 import inspect
 import logging
+import threading
 import types
 import typing
 from collections.abc import Mapping
 from typing import Any
 
 from ..error_table import InvalidArgument
-from ..values import hints
+from ..values import aliases, hints, sharing
 from ..values.codec import Declaration, Unwritable
-from ..values.packing import UNNAMED
+from ..values.compare import attributes_of
+from ..values.dict_style import source_nodes
+from ..values.packing import UNNAMED, unpack
 from ..values.patches import Patcher, adopt, layout_of
 from ..values.records import declared_record
 from ..values.stand_in import Place, empty_places
@@ -24,6 +28,7 @@ from .durability import Durability, state_owner
 LOG = logging.getLogger("shardbus")
 
 _UNSET = object()
+_LOCK = type(threading.Lock())
 
 
 def _takes_context(cls: Any) -> bool:
@@ -35,8 +40,26 @@ def _takes_context(cls: Any) -> bool:
         return True
 
 
+def _saved_attributes(cls: Any) -> list[str]:
+    """Returns the attributes that `save` evidently stores and `load` restores."""
+    methods: list[Any] = [getattr(cls, name, None) for name in ("save", "load")]
+    saved, loaded = (getattr(getattr(inspect.unwrap(method), "__code__", None), "co_names", ())
+                     for method in methods)
+    returned = {part.attr for node in source_nodes(methods[0]) if isinstance(node, ast.Return)
+                for part in ast.walk(node) if isinstance(part, ast.Attribute)}
+    return sorted((returned | aliases.assigned_by(methods[1])).intersection(saved, loaded))
+
+
+@functools.lru_cache(maxsize=1024)  # once for each class
+def _warn_of_copy(cls: Any) -> None:
+    LOG.warning("the initial state of %s has a mutable part that is also held elsewhere, so each "
+                "entity gets a copy; create that part in __init__ and keep it there", cls.__name__)
+
+
 class SavedState:
     """For a class with `save` and `load`, or with no state to keep."""
+
+    is_declared = has_maps = False
 
     def __init__(self, cls: type, scope: hints.Names, options: Durability) -> None:
         self._cls, self._scope, self._options = cls, scope, options
@@ -46,9 +69,12 @@ class SavedState:
         self.takes_context = custom or _takes_context(cls)
         self._codec: SavedStateCodec | None = None
         self._empty: set[Place] | None = None  # in a new entity
+        self.attributes = _saved_attributes(cls) if options.durable else []
 
     def construct(self, context: object) -> Any:
         entity = self._cls(*[context] * self.takes_context, **self.arguments)
+        if self.attributes and aliases.unshare(entity, self.attributes):
+            _warn_of_copy(self._cls)
         if self._empty is None:
             self._empty = empty_places(entity) if hasattr(self._cls, "load") else set()
         return entity
@@ -61,6 +87,16 @@ class SavedState:
 
     def save(self, entity: Any) -> Any:
         return entity.save() if hasattr(entity, "save") else NotImplemented
+
+    def save_may_wait(self, entity: Any) -> bool:
+        """True if `save` may need a lock that the calling thread holds."""
+        return self._save_locks or any(type(item) is _LOCK and item.locked()
+                                       for item in attributes_of(entity).values())
+
+    @functools.cached_property
+    def _save_locks(self) -> bool:
+        return any(isinstance(node, ast.With) or getattr(node, "attr", "") == "acquire"
+                   for node in source_nodes(getattr(self._cls, "save", None)))
 
     def codec(self, entity: Any) -> SavedStateCodec:
         if self._codec is None:
@@ -78,7 +114,20 @@ class SavedState:
         return self.codec(entity).encode(entity, state)
 
     def take_over(self, entity: Any, data: bytes) -> Any:
-        return self.codec(entity).load(entity, data) if hasattr(entity, "load") else None
+        """Returns the result of the entity's `load`, which may be awaitable."""
+        if not hasattr(entity, "load"):
+            return None
+        links = aliases.Links(entity)
+        result = entity.load(self.codec(entity).restore(unpack(data)))
+
+        async def finish() -> None:
+            await result
+            links.restore(entity)
+
+        if inspect.isawaitable(result):
+            return finish()
+        links.restore(entity)
+        return None
 
 
 class DeclaredState:
@@ -88,8 +137,11 @@ class DeclaredState:
     assigns `self.state` itself, and is then not `strict` unless it asks to be.
     """
 
-    def __init__(self, cls: Any, declared: Declaration, strict: bool) -> None:
-        self._cls, self._declared = cls, declared
+    is_declared = True
+    attributes = ("state",)
+
+    def __init__(self, cls: Any, declared: Declaration, strict: bool, durable: bool) -> None:
+        self._cls, self._declared, self._durable = cls, declared, durable
         self.strict = strict
         self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
         self.takes_context = _takes_context(cls)
@@ -102,12 +154,36 @@ class DeclaredState:
         entity = cls.__new__(cls) if cls.__new__ is object.__new__ else cls.__new__(cls, context)
         if initial is not _UNSET:
             entity.state = initial
+        own: set[int] = set()
+        if self._durable and len(own := set(sharing.mutable_parts(initial))) > 1:
+            self._unshare(entity, {id(initial)})  # before the constructor can change or keep a part
+            own = set(sharing.mutable_parts(initial))
         entity.__init__(*[context] * self.takes_context, **self.arguments)
         if self.strict and not hasattr(entity, "state"):
             raise TypeError(f"a new {cls.__name__} has no state; give each of its fields a "
                             "default, or set self.state in __init__")
         self._is_provided |= getattr(entity, "state", None) is initial
+        del initial  # it would count as a holder
+        if self._durable and cls.__init__ is not object.__init__:
+            self._unshare(entity, own)
         return entity
+
+    def _unshare(self, entity: object, own: set[int]) -> None:
+        if aliases.unshare(entity, self.attributes, own):
+            _warn_of_copy(self._cls)
+
+    def defaults_vary(self, entity: Any) -> bool:
+        try:
+            return len({self.codec(entity).pack(self._initial()) for _ in range(4)}) > 1
+        except Unwritable:  # only the constructor can make a state
+            return False
+
+    def save_may_wait(self, entity: Any) -> bool:
+        return False
+
+    @property
+    def has_maps(self) -> bool:
+        return bool(self._layout)
 
     def _initial(self) -> Any:
         if self._default is not _UNSET:
@@ -148,7 +224,16 @@ class DeclaredState:
             return None
 
     def take_over(self, entity: Any, data: bytes) -> Any:
-        self.codec(entity).load(entity, data)
+        """Loads into the objects that the constructor saw, if it has kept any of them."""
+        state = self.codec(entity).decode(entity, data)
+        parts = sharing.mutable_parts(getattr(entity, "state", None))
+        if sharing.has_second_holder(parts):
+            reusable = set(parts)
+            parts.clear()
+            if not self._durable:  # its initial state may have parts that others use
+                reusable &= sharing.owned_by([entity], reusable).keys()
+            state = aliases.refill(entity.state, state, reusable, {})
+        entity.state = state
 
 
 def _class_default(cls: type) -> Any:
@@ -167,5 +252,5 @@ def state_access(cls: type, scope: hints.Names, options: Durability) -> SavedSta
         if strict or (declared_record(hint) and _class_default(cls) is _UNSET
                       and not hasattr(cls, "__getattr__")):  # which may supply `save`
             place = f"the type of {cls.__name__}.state"
-            return DeclaredState(cls, Declaration(hint, names, place), strict)
+            return DeclaredState(cls, Declaration(hint, names, place), strict, options.durable)
     return SavedState(cls, scope, options)

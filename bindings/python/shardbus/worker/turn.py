@@ -93,7 +93,7 @@ class Turn(Scope):
     __slots__ = ("_owner", "slot", "subject", "size", "arrival", "received", "calls", "state",
                  "reason", "concurrent", "started", "outcome", "data", "earliest", "taken",
                  "dormancy", "state_limit", "place", "_work", "urgent", "paused", "ports", "reply",
-                 "aborted", "refused_tells", "method", "sealed")
+                 "aborted", "refused_tells", "method", "sealed", "checked", "awaited")
     place: Any
     method: str
 
@@ -127,6 +127,8 @@ class Turn(Scope):
         self.outcome = EXPIRED  # until then
         self.data: bytes | None = None
         self.reply: tuple[Any, ...] | None = None  # an envelope that leaves with the report
+        self.awaited: object = None  # the future or error that last woke it
+        self.checked = False  # its report need not have all that it changes
         self.sealed = False  # the entity's state is final for this run
         self.ports: Sequence[ReplyPort] = ()
         self.paused: tuple[Steps, contextvars.Context] | None = None  # on its way to `place`
@@ -260,9 +262,8 @@ class Turn(Scope):
             else:
                 self.open_ports()[0]._send(payload)
 
-    def guarded_state(self) -> bytes | None:
-        """On a testing node, returns the durable state that this turn must not change."""
-        return None
+    def begin(self) -> None:
+        """Called before the handler, if the turn is `checked`."""
 
     def save(self) -> Any:
         """Only a durable turn has something to do here, and in the next two methods."""
@@ -290,7 +291,7 @@ class Turn(Scope):
             raise error
 
     def done(self, result: Failure | bytes | None) -> None:
-        self.runner = self.port = self.state = None
+        self.runner = self.port = self.state = self.awaited = None
         self.calls = () if self.taken is self.calls else self.calls[len(self.taken):]
         self.started, self.taken, self.ports, self.earliest = True, None, (), -math.inf
         self.sealed = True
