@@ -1,5 +1,6 @@
 """The shop's tests. Run them with `python3 -m pytest examples/tickets`."""
 
+import asyncio
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -8,12 +9,12 @@ from decimal import Decimal
 from unittest.mock import Mock, patch
 
 import pytest
-from shardbus import Rejected
+from shardbus import Rejected, host
 from shardbus.testing import Cluster
 
 from . import payments
 from .cart import Cart
-from .order import Order, Status
+from .order import Line, Order, Status
 from .show import Show
 
 HOLD = timedelta(minutes=15)
@@ -84,3 +85,35 @@ def test_a_crash_in_mid_checkout_charges_once() -> None:
         assert first == second  # the service sees one idempotency key
         assert [row.id for row in cluster.client.query(Show, {"sold_out": True})] == ["carmen"]
         assert cluster.dead_letters() == []
+
+
+def test_a_rejected_order_of_several_lines_leaves_nothing_behind() -> None:
+    rejected, finished = threading.Event(), threading.Event()
+
+    @host("cart", persistence="state")
+    class GroupCart(Cart):
+        async def choose_all(self, shows: list[str]) -> None:
+            await asyncio.gather(*map(self._add_line, shows))
+
+        async def _add_line(self, name: str) -> None:
+            show = self.ctx.entity("show", name)
+            await show.ask_async("get")  # an unknown show rejects this
+            await self.ctx.blocking(rejected.wait, 60)  # the good line is the slower one
+            try:
+                self.state.lines[name] = Line(["A1"], PRICE)
+                show.tell("hold", {"cart": self.ctx.id, "seats": ["A1"]})
+            finally:
+                finished.set()
+
+    with Cluster([GroupCart, Show], recover=False) as cluster:
+        cluster.entity(Show, "carmen").call.open(cluster.now, {"A1": PRICE}, HOLD.total_seconds())
+        cart = cluster.entity(GroupCart, "ann")
+        cart.ask("choose_all", [])
+        with pytest.raises(Rejected, match="no_such_show"):
+            cart.ask("choose_all", ["carmen", "tosca"])
+        rejected.set()
+        assert finished.wait(60)
+        cluster.settle()
+        assert seat(cluster) == "free"
+        with pytest.raises(Rejected, match="no_seats"):
+            cart.ask("checkout", "card")
