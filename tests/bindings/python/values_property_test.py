@@ -16,7 +16,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from shardbus.values.codec import Declaration, Unstorable
 from shardbus.values.events import EventCodec
-from shardbus.values.packing import unpack
+from shardbus.values.packing import UNNAMED, unpack
 from shardbus.worker.durability import Durability
 from shardbus.worker.state_access import state_access
 from stored_entity import assigning, declaring, record
@@ -123,7 +123,7 @@ def through_state(cls, value):
     writer, reader = (state_access(cls, {}, Durability("state")) for _ in range(2))
     old, new = writer.construct(None), reader.construct(None)
     old.state = value
-    reader.codec(new).load(new, writer.codec(old).encode(old, writer.save(old)))
+    reader.take_over(new, writer.codec(old).encode(old, writer.save(old)))
     return new.state
 
 
@@ -140,13 +140,20 @@ ROUTES = {
 
 
 @pytest.mark.parametrize("seeds", [100, pytest.param(10_000, marks=pytest.mark.full)])
-def test_a_value_is_recovered_exactly_or_refused(seeds):
+def test_a_value_is_recovered_exactly_or_refused_or_converted_with_a_warning(seeds, caplog):
     for seed in range(seeds):
         chance, leaves = random.Random(seed), UNSUPPORTED if seed % 2 else SUPPORTED
         hint, make = draw(chance, leaves, chance.randint(0, 3))
         value = make()
         for name, route in ROUTES.items():
+            caplog.clear()
             try:
-                assert portrait(route(hint, value)) == portrait(value), (seed, name, value)
+                back = route(hint, value)
+                if portrait(back) == portrait(value):
+                    continue
+                assert name in ("annotated", "unannotated"), (seed, name, value)
+                assert "would come back as" in caplog.text, (seed, name, value)
+                assert UNNAMED.pack(back) == UNNAMED.pack(value), (seed, name, value)
             except Unstorable:
-                assert leaves is UNSUPPORTED or name == "unannotated", (seed, name, value)
+                pass
+            assert leaves is UNSUPPORTED or name == "unannotated", (seed, name, value)

@@ -8,7 +8,8 @@ import pytest
 from pypi import CACHE
 
 TESTS = ("binding", "durable_values", "exact_state", "message_values", "released_data",
-         "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls", "map")
+         "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls", "map",
+         "owned_turns", "recovered_equals_live")
 
 
 def interpreter(version):

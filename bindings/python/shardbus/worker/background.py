@@ -153,6 +153,7 @@ def drop_frames(error: object) -> None:
     if isinstance(error, asyncio.Future) and error.done() and not error.cancelled():
         error = error.exception() or error.result()
     if isinstance(error, BaseException) and error.__traceback__ is not None:
+        error.__traceback__.tb_next = None  # before Python 3.11, `except` holds the first entry
         error.__traceback__ = None
         grouped = error.exceptions if isinstance(error, GROUP) else ()
         for other in (error.__cause__, error.__context__, *grouped):
