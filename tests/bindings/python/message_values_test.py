@@ -73,6 +73,11 @@ def test_a_validated_parameter_takes_seconds_or_a_duration():
     assert seen == [values]
 
 
+@pytest.mark.parametrize("other", [Decimal, timedelta])
+def test_a_whole_number_in_a_reply_stays_one_where_a_float_is_allowed(other):
+    assert repr(reply_converter(Union[other, float])(90, "reply")) == "90"
+
+
 def test_a_variant_is_named_unless_0_2_sent_it_correctly_without():
     sale, alike = record(paid=Union[Card, Cash], price=object), record(paid=Union[Cash, Gift])
     marked = shardbus.variant("Coin")(record(n=int))

@@ -159,7 +159,7 @@ class _Builder(typing.NamedTuple):
             return read
         if member is timedelta:
             _warn_of_ambiguity(str(union))
-        if self.old_parameter:
+        if self.old_parameter or (member is Decimal and not self.rules.new_handler):
             return partial(readers.number_or, read, lambda count: True)
         if member is Decimal:
             return read
