@@ -5,6 +5,7 @@ import contextlib
 import gc
 import itertools
 import threading
+import types
 import uuid
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -120,7 +121,8 @@ class Stray:
         threading.Thread(target=self.run, args=[entity]).start()
 
     def executor(self, entity):
-        asyncio.get_running_loop().run_in_executor(None, self.run, entity)
+        only_the_context = types.SimpleNamespace(ctx=entity.ctx, state=Basket())
+        asyncio.get_running_loop().run_in_executor(None, self.run, only_the_context)
 
     def pool_with_a_field(self, entity):
         ThreadPoolExecutor(1).submit(self._append, entity.state.items)

@@ -1,6 +1,6 @@
 """Knows whether anything but a handler can still act on a durable entity.
 
-Tasks and `ctx.blocking` are followed exactly. Python reports no other thread or callback, but one
+Tasks and blocking calls are followed exactly. Python reports no other thread or callback, but one
 that can change the entity must refer to it, which its reference counts show.
 """
 
@@ -12,10 +12,11 @@ import functools
 import operator
 import types
 from collections.abc import Callable, Coroutine, Generator, Sequence
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
 from ..client.client import Entity
+from ..concurrency.scope import SCOPE
 from ..values.compare import attributes_of
 from ..values.records import record_of
 from ..values.sharing import is_mutable, owned_by, references
@@ -47,19 +48,29 @@ class Work:
         self._running.remove(future)
         del self._all.running[id(future)]
 
-    async def in_thread(self, call: Callable[[], Any]) -> Any:
-        """Like `asyncio.to_thread`. A call that has begun counts until it really ends."""
-        ended: Future[None] = Future()
+    def once(self, call: Callable[[], Any]) -> Callable[[], Any]:
+        """Wraps a call for a pool, whose thread would hold it for a moment after its result."""
         calls = [call]
-        del call  # the thread must not hold the entity once it has given its result
+
+        def run() -> Any:
+            try:
+                return calls.pop()()
+            finally:
+                self._all.steps += self.outlives
+
+        return run
+
+    async def in_thread(self, call: Callable[[], Any]) -> Any:
+        """Like `asyncio.to_thread`, on any loop. A call counts until it really ends."""
+        ended: Future[None] = Future()
+        call = self.once(call)
 
         def run() -> Any:
             if not ended.set_running_or_notify_cancel():
                 return None
             try:
-                return calls.pop()()
+                return call()
             finally:
-                self._all.steps += self.outlives
                 ended.set_result(None)
 
         self.add(ended)
@@ -87,6 +98,17 @@ class Work:
                 raise
             except BaseException as thrown:
                 error = thrown
+
+
+class FollowingExecutor(ThreadPoolExecutor):
+    """The default executor of a worker's own loop. It adds each call to the work of its turn."""
+
+    def submit(self, function: Any, /, *arguments: Any, **named: Any) -> Future[Any]:
+        call = functools.partial(function, *arguments, **named)
+        if not ((scope := SCOPE.get()) and (work := scope.own_work())):
+            return super().submit(call)
+        work.add(future := super().submit(work.once(call)))
+        return future
 
 
 class Background:

@@ -18,7 +18,7 @@ from ..concurrency.inbox import Inbox
 from ..concurrency.loop_relay import RELAYS, LoopRelay
 from ..concurrency.scope import CHILD_TASK, SCOPE, held_gate
 from ..error_table import HandlerFailed
-from .background import Work
+from .background import FollowingExecutor, Work
 
 LOG = logging.getLogger("shardbus")
 
@@ -87,6 +87,7 @@ class HandlerLoop(Inbox):
         self._closed: asyncio.Future[None] = self.loop.create_future()
         self._thread: threading.Thread | None = None
         if loop is None:
+            self.loop.set_default_executor(FollowingExecutor(thread_name_prefix="asyncio"))
             self._thread = threading.Thread(target=self._run, name="shardbus-loop", daemon=True)
             self._thread.start()
 
