@@ -323,3 +323,12 @@ class Sender:
     dev.expect("Serving")
     dev.ask("sender", "send")
     dev.expect(r"WARNING delivery.tell_dropped .*reason=no_such_type.*\n +It is lost")
+
+
+def test_every_read_is_checked_for_a_write(start, app):
+    save(app, APP.replace("    def die(", "    @shardbus.read_only\n"
+                          "    def peek(self, amount): return self.add(amount)\n    def die("))
+    dev = start(app)
+    dev.expect("Serving")
+    assert [dev.ask("counter", "peek", amount) for amount in [0] * 20 + [1]][-1] == 1
+    dev.expect("peek is read_only, but it changed state.total")
