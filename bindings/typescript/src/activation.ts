@@ -28,6 +28,8 @@ export class Activation {
     return `${this.type.name} ${JSON.stringify(this.id.toString())}`;
   }
 
+  readonly warn = (text: string): void => this.host.warn(`${this.label}: ${text}`);
+
   /** Names the handlers and hooks that have not returned. */
   get unfinished(): string[] {
     return this.#running.map(({ request }) =>

@@ -5,6 +5,7 @@ import { Builder } from "./builder.js";
 import type { AnyDefinition } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import { type Fields, kindOf } from "./kinds.js";
+import { Subjects, type Warn } from "./log.js";
 import { Patcher } from "./patcher.js";
 import { Path } from "./path.js";
 import { ANY, inferForm, tracks } from "./shape.js";
@@ -31,7 +32,7 @@ export class Codec {
   readonly #event: Rules;
   #infers: boolean;
   #tracks?: boolean;
-  #warned = false;
+  readonly #converted = new Subjects();
 
   constructor(private readonly definition: AnyDefinition, private readonly version: number,
               durable: boolean) {
@@ -57,7 +58,7 @@ export class Codec {
       ? new Patcher(this.#state, loaded) : undefined;
   }
 
-  packState(state: unknown): Uint8Array {
+  packState(state: unknown, warn?: Warn): Uint8Array {
     const { save, load, strictState } = this.definition;
     const saved = this.#save(state);
     const writer = new Writer(this.#state);
@@ -67,8 +68,10 @@ export class Codec {
     if (writer.loss || strictState && (save ?? load)) {
       const loaded = this.#load(read(data, this.#state));
       if (strictState) requireEqual(state, loaded);
-      requireEqual(saved, this.#save(loaded)); // this also covers private fields
+      const again = this.#save(loaded); // this also covers private fields
+      if (this.#state.strict || !this.#packsAlike(again, data, writer)) requireEqual(saved, again);
     }
+    if (writer.conversions && warn) this.#warnOf("state", writer.conversions, warn);
     return data;
   }
 
@@ -83,15 +86,29 @@ export class Codec {
     const data = writer.pack(event);
     // apply only ever gets an event as it is read back, and programs for 0.2.0 rely on that form.
     if (writer.loss && this.#event.strict) throw writer.loss;
-    if (writer.loss && !this.#warned) {
-      this.#warned = true;
+    if (writer.loss && this.#converted.isNew("a loss")) {
       warn(`an event was converted, which strictState would refuse: ${writer.loss.text}`);
     }
+    if (writer.conversions) this.#warnOf("event", writer.conversions, warn);
     return data;
   }
 
   unpackEvent(version: number, data: Uint8Array): unknown {
     return this.#read("upgradeEvent", this.#event, version, data);
+  }
+
+  /** Whether `load` has restored what was lost, although other parts were converted. */
+  #packsAlike(again: unknown, data: Uint8Array, first: Writer): boolean {
+    const writer = new Writer(this.#state);
+    return Buffer.compare(writer.pack(again), data) === 0 && writer.loss?.text === first.loss?.text;
+  }
+
+  #warnOf(root: string, conversions: Map<string, () => string>, warn: Warn): void {
+    for (const [field, describe] of conversions) {
+      if (!this.#converted.isNew(root + field)) continue;
+      warn(`${root === "event" ? "an event" : "a state"} was converted, which strictState would `
+        + `refuse: ${describe()}`);
+    }
   }
 
   #save(state: unknown): unknown {

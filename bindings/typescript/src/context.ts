@@ -101,8 +101,7 @@ export class Context<State = unknown, Event = never> {
   emit(event: Event): void {
     const turn = this.#turn;
     const { codec, version } = turn.activation.type;
-    const { host, label } = turn.activation;
-    const data = codec.packEvent(event, (text) => host.warn(`${label}: ${text}`));
+    const data = codec.packEvent(event, turn.activation.warn);
     if (turn.activation.type.durable) {
       const changes = turn.changesFor("emit", true);
       if (turn.activation.type.definition.persistence === "events") {

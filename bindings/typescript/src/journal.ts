@@ -2,6 +2,7 @@
 
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
+import type { Warn } from "./log.js";
 import type { Patcher } from "./patcher.js";
 import { unpack, write } from "./values.js";
 
@@ -15,7 +16,7 @@ export class Journal {
   #stored?: Uint8Array; // a state that need not be written again
   #patcher?: Patcher; // takes the place of #stored
 
-  constructor(private readonly type: EntityType) {
+  constructor(private readonly type: EntityType, private readonly warn: Warn) {
     this.state = type.codec.newState();
   }
 
@@ -41,7 +42,7 @@ export class Journal {
 
   /** Returns null for a type without state. */
   save(): Uint8Array | null {
-    return this.type.definition.state ? this.type.codec.packState(this.state) : null;
+    return this.type.definition.state ? this.type.codec.packState(this.state, this.warn) : null;
   }
 
   /**

@@ -54,3 +54,20 @@ export function hiddenKeyOf(value: object, kind: Kind): string | symbol | undefi
       return kind === "extension" || GUARDED.has(value) ? undefined : Reflect.ownKeys(value)[0];
   }
 }
+
+const MATCH_KEYS: unknown[] = ["index", "input", "groups", "indices"];
+
+/**
+ * Like `hiddenKeyOf`, but passes over what a program does not expect to be stored: data that it has
+ * hidden on purpose, such as a cache, and what a regular expression adds to its match.
+ */
+export function essentialKeyOf(value: object, kind: Kind): string | symbol | undefined {
+  const isMatch = kind === "list" && "input" in value && "groups" in value;
+  const indexed = Array.isArray(value) || value instanceof Uint8Array;
+  return Reflect.ownKeys(value).find((key) => {
+    const property = Object.getOwnPropertyDescriptor(value, key)!;
+    if (!("value" in property) || typeof property.value === "function") return true;
+    return kind !== "record" && property.enumerable && typeof key === "string"
+      && !(indexed && /^\d+$/.test(key)) && !(isMatch && MATCH_KEYS.includes(key));
+  });
+}

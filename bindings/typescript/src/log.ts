@@ -20,3 +20,16 @@ const warnOnConsole: Warn = (message, ...cause) => console.warn("shardbus: %s", 
 export function escaping(warn?: Warn): Warn {
   return (message, ...cause) => (warn ?? warnOnConsole)(printable(message), ...cause);
 }
+
+// The keys of an undeclared object count as fields, and there may be any number of those.
+const MAX_SUBJECTS = 256;
+
+/** Lets each subject be logged only once. */
+export class Subjects {
+  readonly #logged = new Set<string>();
+
+  isNew(subject: string): boolean {
+    const { size } = this.#logged;
+    return size < MAX_SUBJECTS && this.#logged.add(subject).size > size;
+  }
+}

@@ -39,7 +39,7 @@ export class Patcher {
     const [inStep, before] = [this.#inStep, this.#places];
     let previous = this.loaded;
     [this.#inStep, this.loaded] = [false, undefined];
-    const writer = new Writer(this.rules);
+    const writer = new Writer(this.rules, false);
     const { rest, gaps } = writer.outline(state);
     const named = new Map(gaps.map((gap) => [JSON.stringify(gap.path), gap]));
     // An ordinary Map may have changed places with an equal TrackedMap.

@@ -26,6 +26,18 @@ export class Path {
   }
 }
 
+/** Names the field that a path leads into, such as ".cart.lines", without positions within it. */
+export function fieldOf(keys: unknown[], root: Form): string {
+  let field = "";
+  let form: Form | undefined = root;
+  for (const key of keys) {
+    form = form.kind === "record" ? form.fields.get(key as string) : undefined;
+    if (form || !field && typeof key === "string") field += step(key);
+    if (!form) break;
+  }
+  return field;
+}
+
 export function declaredAs(form: Form): string {
   return "it is declared as " + (form.kind === "enum" ? `one of ${form.members.join(", ")}`
     : form.kind === "tuple" ? `a tuple of ${form.items.length}`

@@ -95,7 +95,7 @@ export class Turn {
     try {
       if (mode !== Mode.resume) {
         activation.journal = undefined;
-        this.journal = new Journal(activation.type);
+        this.journal = new Journal(activation.type, activation.warn);
         constructed = true;
         if (activation.unloaded) this.journal.restore(activation.unloaded);
         else if (durable) throw new Error("the node sent no stored data");

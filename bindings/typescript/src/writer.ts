@@ -6,9 +6,11 @@
 
 import type { ExtData } from "@msgpack/msgpack";
 import type { ShardbusError } from "./errors.js";
-import { baseKindOf, type Fields, hiddenKeyOf, type Kind, kindOf, UUID } from "./kinds.js";
+import {
+  baseKindOf, essentialKeyOf, type Fields, hiddenKeyOf, type Kind, kindOf, UUID,
+} from "./kinds.js";
 import { INT32_MIN, Output, WIDE_SIZE } from "./output.js";
-import { declaredAs, Path } from "./path.js";
+import { declaredAs, fieldOf, Path } from "./path.js";
 import { ANY, type Form, formOf, type RecordForm, UNDECLARED } from "./shape.js";
 import { sign } from "./signature.js";
 import { TrackedMap } from "./tracked-map.js";
@@ -17,6 +19,8 @@ import type { Rules } from "./values.js";
 const MAX_DEPTH = 90;
 const DECLARE = "declare it in stateShape or eventShape";
 const CONVERT = "convert it to plain data, for a state with save and load";
+const EXPOSE = "a getter or a hidden property is not stored, so make it an ordinary field of a "
+  + "plain object, or use save and load";
 
 /** The extension type of an edit in a patch. */
 export const EDIT = 80;
@@ -63,6 +67,8 @@ function isAlwaysWide(value: unknown): boolean {
 export class Writer {
   /** The first value that was written, but will be read as something else. */
   loss?: ShardbusError;
+  /** The first conversion in each field, where the rules allow one instead of a loss. */
+  conversions?: Map<string, () => string>;
   /** The node would take a part of the value for an edit. */
   wroteEdit = false;
   readonly #output = new Output();
@@ -70,9 +76,10 @@ export class Writer {
   readonly #exact: boolean;
   #sortedSets = 0; // around the current value
   #records = 0; // likewise
+  #collections = 0; // likewise
   #gaps?: Gap[];
 
-  constructor(private readonly rules: Rules) {
+  constructor(private readonly rules: Rules, private readonly converts = !rules.strict) {
     this.#path = new Path(rules.root, "invalid_argument");
     this.#exact = rules.use !== "sent";
   }
@@ -108,6 +115,17 @@ export class Writer {
     if (this.#exact) this.loss ??= this.#path.error(value, remedy, ...further);
   }
 
+  /** A loss that programs for 0.2.0 expect. They could not store a Set or a Map. */
+  #convert(value: unknown, remedy: string, ...further: unknown[]): void {
+    if (!this.#exact) return;
+    if (!this.converts || this.#collections) return this.#lose(value, remedy, ...further);
+    const keys = [...this.#path.keys, ...further];
+    const field = fieldOf(keys, this.rules.form);
+    if ((this.conversions ??= new Map()).has(field)) return;
+    this.conversions.set(field,
+      () => new Path(this.rules.root, "invalid_argument").error(value, remedy, ...keys).text);
+  }
+
   #child(key: unknown, value: unknown, form: Form): void {
     this.#path.keys.push(key);
     this.#write(value, form);
@@ -118,7 +136,7 @@ export class Writer {
     const output = this.#output;
     if (declared.kind === "optional") {
       if (value !== null && value !== undefined) return this.#write(value, declared.item);
-      if (value !== declared.none) this.#lose(value, `use ${declared.none}, as it is declared`);
+      if (value !== declared.none) this.#convert(value, `use ${declared.none}, as it is declared`);
       return output.nil();
     }
     const kind = typeof value === "object" && value ? this.#inspect(value) : kindOf(value);
@@ -135,17 +153,17 @@ export class Writer {
       case "bytes": return output.binary(value as Uint8Array, false);
       case "buffer":
         if ((value as Buffer).length >= WIDE_SIZE && form.kind !== kind) {
-          this.#lose(value, `it would come back as a Uint8Array, so ${DECLARE}`);
+          this.#convert(value, `it would come back as a Uint8Array, so ${DECLARE}`);
         }
         return output.binary(value as Buffer, this.#exact && form.kind !== kind);
       case "undefined":
-        this.#lose(value, "it would come back as null, so use null or shape.optional");
+        this.#convert(value, "it would come back as null, so use null or shape.optional");
         return output.nil();
       case "date":
         if (Number.isNaN(Number(value))) throw this.#path.error(value, "use a valid date");
         return output.extension(value);
       case "extension":
-        if ((value as ExtData).type === -1) this.#lose(value, "use a Date for a timestamp");
+        if ((value as ExtData).type === -1) this.#convert(value, "use a Date for a timestamp");
         this.wroteEdit ||= (value as ExtData).type === EDIT;
         return output.extension(value);
       default:
@@ -164,10 +182,10 @@ export class Writer {
       this.#lose(value, `it would lose its class, so ${CONVERT}`);
     } else if (this.#exact) {
       const key = hiddenKeyOf(value, kind);
-      if (key !== undefined) {
-        this.#lose(Reflect.get(value, key), "a getter or a hidden property is not stored, so make "
-          + "it an ordinary field of a plain object, or use save and load", key);
-      }
+      if (key === undefined) return kind;
+      const essential = essentialKeyOf(value, kind);
+      if (essential === undefined) this.#convert(Reflect.get(value, key), EXPOSE, key);
+      else this.#lose(Reflect.get(value, essential), EXPOSE, essential);
     }
     return kind;
   }
@@ -213,7 +231,7 @@ export class Writer {
     }
     const wide = this.#exact && form.kind !== "bigint" && Number.isSafeInteger(Number(value));
     if (wide && value < INT32_MIN) {
-      this.#lose(value, `it would come back as a number, so ${DECLARE}`);
+      this.#convert(value, `it would come back as a number, so ${DECLARE}`);
     }
     this.#output.integer(value, wide);
   }
@@ -224,7 +242,7 @@ export class Writer {
     for (let index = 0; index < items.length; index++) {
       const item = items[index];
       if (item === undefined && !(index in items)) {
-        this.#lose(item, "fill the holes of this array, or use a Map", index);
+        this.#convert(item, "fill the holes of this array, or use a Map", index);
       }
       this.#child(index, item, form.kind === "tuple" ? form.items[index]! : every);
     }
@@ -262,7 +280,7 @@ export class Writer {
     if (bare === !!form?.bare) return false;
     const signable = size > 0 || this.#path.keys.length > 0;
     if (bare ? size >= WIDE_SIZE || !signable : this.rules.strict) {
-      this.#lose(value, "it would come back with another prototype, so use a Map");
+      this.#convert(value, "it would come back with another prototype, so use a Map");
     }
     return bare;
   }
@@ -304,6 +322,7 @@ export class Writer {
     else output.map(value.size);
     const seen = new Set<string>();
     const unsorted: Written[] = [];
+    this.#collections++;
     if (sorts) this.#sortedSets++;
     for (const [key, item] of value.entries()) {
       const start = output.position;
@@ -318,6 +337,7 @@ export class Writer {
       unsorted.push({ key, bytes: Buffer.from(output.since(start)) });
       output.position = start;
     }
+    this.#collections--;
     if (sorts) this.#sortedSets--;
     for (const { bytes } of unsorted.sort(compare)) output.raw(bytes);
   }

@@ -71,7 +71,7 @@ export function modelType(spec: Spec): EntityType {
     persistence: spec.persistence,
     snapshotEvery: spec.snapshot_every,
     maxConcurrency: spec.max_concurrency,
-    state: (): State => ({ total: 0, items: spec.map ? new Tracked() : new Map<string, number>(),
+    state: (): State => ({ total: 0, items: new (spec.map ? Tracked : Map)<string, number>(),
       token: spec.random ? randomUUID() : "" }),
     stateShape: { total: 0, items: (spec.map ? shape.trackedMap : shape.map)("", 0), token: "" },
     eventShape: { key: "", amount: 0 },

@@ -1,4 +1,5 @@
-// Random nested values come back equal, or their write is refused.
+// Random nested values come back equal, or their write is refused. Only a type that is not strict
+// may convert one, with a warning.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -86,13 +87,15 @@ function container(a: Type, b: Type): Type {
 
 function check(state: unknown, options: Options, mayRefuse: boolean): void {
   let data: Uint8Array;
+  let warning: string | undefined;
   try {
-    data = codecOf(options).packState(state);
+    data = codecOf(options).packState(state, (text) => warning = text);
   } catch (error) {
     if (mayRefuse && error instanceof ShardbusError && /^state\.v.*; \w/s.test(error.text)) return;
     throw error;
   }
   const recovered = load(data, options);
+  if (warning && options.strictState === false) return assert.match(warning, /state\.v/);
   assert.deepEqual(recovered, state);
   assert.equal(fingerprint(recovered), fingerprint(state));
 }

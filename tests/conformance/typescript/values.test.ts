@@ -95,11 +95,33 @@ await test("times and texts are cut in a message, but not in stored data", () =>
 await test("save and load must restore what the stored form loses", () => {
   const debt = -(2n ** 40n);
   assert.equal(recover(debt, { load: BigInt }), debt);
-  refusesWrite({ debts: [debt] }, { load: (saved) => saved }, /state\.debts/);
+  refusesWrite({ debts: [debt] }, { ...strict({ debts: [] }), load: (saved) => saved },
+    /state\.debts/);
+  refusesWrite({ day: new class Day extends Date {}(0) }, { load: (saved) => saved }, /state\.day/);
   refusesWrite(new Set([1]), { save: (set) => [...set as Set<number>] }, /save and load/);
   refusesWrite({ a: 1, b: 2 }, { ...strict({ a: 0, b: 0 }),
     load: (saved: object) => ({ ...saved, b: 0 }) }, /state\.b/);
   assert.throws(() => recover({}, { load: () => undefined }), /load returned nothing/);
+});
+
+await test("a type without declarations converts plain data, and warns once per field", () => {
+  const hidden = Object.defineProperty({ [Symbol()]: 1 }, "cache", { value: new Map() });
+  for (const [v, back] of [[new Array(2), [null, null]], [[1, undefined], [1, null]],
+    [[-5_000_000_000n], [-5e9]], [[Buffer.alloc(65_536)], [new Uint8Array(65_536)]], [hidden, {}],
+    [/a/.exec("a"), ["a"]]]) {
+    for (const options of [{}, { load: (saved: unknown) => saved }, { persistence: "none" }]) {
+      const [codec, warnings] = [codecOf(options as Options), [] as string[]];
+      for (const w of [0, v, v]) {
+        const data = codec.packState({ v, w }, (text) => warnings.push(text));
+        assert.deepEqual(load(data, {}), { v: back, w: w && back });
+      }
+      assert.deepEqual(warnings.map((text) => /state\.\w/.exec(text)![0]), ["state.v", "state.w"]);
+    }
+    refusesWrite({ v }, { stateShape: { v: shape.any } }, /state\.v/);
+  }
+  const withGetter = { [Symbol()]: 1, holes: new Array(1), get total() { return 1; } };
+  refusesWrite(withGetter, {}, /state\.total/);
+  assert.equal(recover(withGetter, { load: () => withGetter }), withGetter);
 });
 
 await test("an event of an undeclared kind is neither written nor replayed", () => {
