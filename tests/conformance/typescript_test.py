@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import subprocess
 
+import pytest
 from daemons import BIN, environment
 from processes import Site
 from runners import language
@@ -11,8 +12,9 @@ from toolchain import run
 from waiting import wait_until
 
 
-def test_package(tmp_path):
-    tests = language("typescript").compiled() / "dist/conformance/package.test.js"
+@pytest.mark.parametrize("name", ["package", "turns"])
+def test_package(tmp_path, name):
+    tests = language("typescript").compiled() / f"dist/conformance/{name}.test.js"
     with Site(tmp_path) as site:
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 

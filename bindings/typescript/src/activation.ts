@@ -1,7 +1,9 @@
-import { Effect, type EffectBody } from "./changes.js";
+import { Effect, type EffectBody, PASSIVATE } from "./changes.js";
 import type { EntityType } from "./entity-type.js";
+import type { HeldMessages } from "./held-messages.js";
 import type { Host } from "./host.js";
 import type { Journal } from "./journal.js";
+import type { StateGuard } from "./state-guard.js";
 import { Mode, Outcome, type Report, type Turn } from "./turn.js";
 import { Kind } from "./wire.js";
 
@@ -9,6 +11,9 @@ import { Kind } from "./wire.js";
 export class Activation {
   /** Exists once the entity has started. */
   journal?: Journal;
+  /** Only a durable entity has these two. */
+  guard?: StateGuard;
+  held?: HeldMessages;
   /** A moved state that could not be loaded yet. */
   unloaded?: Uint8Array;
   interrupted = false;
@@ -36,6 +41,39 @@ export class Activation {
       `${request.kind === "invoke" ? request.calls[0]?.[1] : "a hook"} of ${this.label}`);
   }
 
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  get writing(): boolean {
+    return !this.#onlyReads && this.suspended;
+  }
+
+  get overlapping(): boolean {
+    return this.#running.length > 1;
+  }
+
+  /** To code outside a turn: a handler or hook has started, and has not returned. */
+  get suspended(): boolean {
+    return this.#running.some((turn) => turn.running);
+  }
+
+  /** A turn has ended, and the node has yet to be sent its changes. */
+  get reporting(): boolean {
+    return this.#running.some((turn) => !turn.running);
+  }
+
+  /** Fails the running turns, which may have seen a state that will not be stored. */
+  spoil(error: Error): void {
+    for (const turn of this.#running) if (!turn.abandoned) turn.spoiled ??= { error };
+  }
+
+  /** Gives up this instance where no failed write makes the node do so. */
+  replace(): void {
+    if (!this.writing) this.effect(PASSIVATE);
+    this.rolledBack = true;
+  }
+
   put(turn: Turn): void {
     const { request } = turn;
     if (request.kind === "activate" && request.mode === Mode.resume) this.interrupted = false;
@@ -54,7 +92,8 @@ export class Activation {
     this.discarded ||= discard;
     if (discard) {
       this.#end();
-      for (const turn of this.#running) turn.cancellation.request();
+      for (const turn of this.#running) turn.cancel();
+      this.held?.release(true);
     }
     this.advance();
   }
@@ -66,6 +105,7 @@ export class Activation {
   }
 
   advance(): void {
+    if (this.#queue.length) this.guard?.undoTasks();
     if (this.interrupted) this.#skipUnstarted();
     else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
     for (let turn; (turn = this.#queue[0]);) {
@@ -101,10 +141,14 @@ export class Activation {
   async #run(turn: Turn): Promise<void> {
     this.#running.push(turn);
     this.#onlyReads = turn.readOnly;
+    this.held?.turnStarted();
     const report = await turn.run();
     this.#running.splice(this.#running.indexOf(turn), 1);
     this.host.report(turn, report);
     this.#finished(turn, report);
+    if (this.held?.size && !this.reporting) {
+      this.held.release(this.rolledBack || this.#ended || !this.guard?.hasOutsideChange);
+    }
     this.advance();
   }
 

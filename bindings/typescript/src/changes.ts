@@ -3,9 +3,14 @@ import { ShardbusError } from "./errors.js";
 
 const MAX_BYTES = 256 << 20;
 
-export const Effect = { passivate: 0, set: 1, cancel: 2 } as const;
+export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
   method: string, payload: Uint8Array];
+
+export const NOTHING = new Uint8Array();
+export const PASSIVATE: EffectBody = [Effect.passivate, NOTHING, 0, 0, "", NOTHING];
+/** Has the node send `$save`, a turn without a handler. */
+export const SAVE: EffectBody = [Effect.save, NOTHING, 0, 0, "", NOTHING];
 
 /** A rejected promise that reports when it is awaited or gets a handler. */
 class Rejection extends Promise<never> {

@@ -4,11 +4,13 @@ import { isDeepStrictEqual } from "node:util";
 import { Builder } from "./builder.js";
 import type { AnyDefinition } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
+import { InitialStates } from "./initial-states.js";
 import { type Fields, kindOf } from "./kinds.js";
 import { Subjects, type Warn } from "./log.js";
 import { Patcher } from "./patcher.js";
-import { Path } from "./path.js";
+import { fieldOf, Path } from "./path.js";
 import { ANY, inferForm, tracks } from "./shape.js";
+import { copyOf, differenceOf } from "./trees.js";
 import { read, type Rules, rulesFor } from "./values.js";
 import { Writer } from "./writer.js";
 
@@ -28,6 +30,10 @@ function requireEqual(before: unknown, after: unknown): void {
 }
 
 export class Codec {
+  /** The state is stored as it is, without `save` or `load`. */
+  readonly isPlain: boolean;
+  /** Only a durable type has it. */
+  readonly initial?: InitialStates;
   readonly #state: Rules;
   readonly #event: Rules;
   #infers: boolean;
@@ -41,6 +47,12 @@ export class Codec {
     this.#event = rulesFor("event", "stored", eventShape, strictState);
     // A save that was written for 0.2.0 may not expect the initial state.
     this.#infers = stateShape === undefined && (strictState || !save);
+    this.isPlain = !save && !definition.load;
+    if (durable) this.initial = new InitialStates(this);
+  }
+
+  get hasTrackedMap(): boolean {
+    return !!this.#tracks;
   }
 
   newState(): unknown {
@@ -97,6 +109,44 @@ export class Codec {
     return this.#read("upgradeEvent", this.#event, version, data);
   }
 
+  /** Returns the state after an event. */
+  apply(state: unknown, event: unknown): unknown {
+    const { apply } = this.definition;
+    const next = synchronous("apply", apply?.(state, event));
+    return next === undefined ? state : next;
+  }
+
+  replay(state: unknown, event: Uint8Array): unknown {
+    return this.apply(state, this.unpackEvent(this.version, event));
+  }
+
+  /** Returns the stored part of a state as plain data, which for a plain state is that itself. */
+  imageOf(state: unknown): unknown {
+    return this.isPlain ? state
+      : read(new Writer(this.#state).pack(this.#save(state)), this.#state);
+  }
+
+  fromImage(image: unknown): unknown {
+    return this.isPlain ? image : this.#load(image);
+  }
+
+  fieldAt(path: unknown[]): string {
+    return `state${fieldOf(path, this.#state.form)}`;
+  }
+
+  /** Returns the first stored field that would differ after a recovery. */
+  lostByLoad(state: unknown): string | undefined {
+    if (this.isPlain) return undefined;
+    try {
+      const image = this.imageOf(state);
+      const path = differenceOf(image, this.imageOf(this.fromImage(copyOf(image))));
+      // The second look excuses a save that never returns the same twice.
+      return path && !differenceOf(image, this.imageOf(state)) ? this.fieldAt(path) : undefined;
+    } catch {
+      return undefined; // the write or the recovery reports that
+    }
+  }
+
   /** Whether `load` has restored what was lost, although other parts were converted. */
   #packsAlike(again: unknown, data: Uint8Array, first: Writer): boolean {
     const writer = new Writer(this.#state);
@@ -122,7 +172,7 @@ export class Codec {
     if (state === undefined && saved !== null && saved !== undefined) {
       throw new TypeError("load returned nothing; it must return the state");
     }
-    return state;
+    return this.initial ? this.initial.adopt(state) : state;
   }
 
   #read(hook: "upgradeState" | "upgradeEvent", rules: Rules, version: number, data: Uint8Array,

@@ -1,4 +1,4 @@
-import { Effect, type EffectBody } from "./changes.js";
+import { Effect, type EffectBody, NOTHING, PASSIVATE } from "./changes.js";
 import * as check from "./checks.js";
 import { type AnyMethods, type EntityId, EntityRef, packPayload } from "./entity-ref.js";
 import type { EntityType } from "./entity-type.js";
@@ -15,8 +15,6 @@ export interface Schedule {
   /** Repeats it. Ticks that a busy entity misses are not made up. */
   everyMs?: number;
 }
-
-const NOTHING = new Uint8Array();
 
 /**
  * What a handler or hook can see and do. For a durable entity, everything but its asks takes
@@ -48,11 +46,11 @@ export class Context<State = unknown, Event = never> {
 
   /** Change it in place or assign it. With `persistence: "events"`, only `apply` may change it. */
   get state(): State {
-    return this.#turn.journal.state as State;
+    return this.#turn.takeState().state as State;
   }
 
   set state(state: State) {
-    this.#turn.journal.state = state;
+    this.#turn.takeState().state = state;
   }
 
   /** The wall clock, or on a node that was started for testing the clock that the test moves. */
@@ -104,9 +102,17 @@ export class Context<State = unknown, Event = never> {
     const data = codec.packEvent(event, turn.activation.warn);
     if (turn.activation.type.durable) {
       const changes = turn.changesFor("emit", true);
+      if (changes.erase) {
+        const error = new TypeError(`${turn.activation.label} cannot emit after erase, which `
+          + "would delete the event; emit it in a later call");
+        turn.spoiled ??= { error };
+        throw error;
+      }
+      turn.activation.guard?.undoTasks();
       if (turn.activation.type.definition.persistence === "events") {
         changes.reserve(data.length);
         changes.events.push(data);
+        turn.journal.baseline?.add(data);
         turn.journal.revision++;
       }
     }
@@ -125,7 +131,7 @@ export class Context<State = unknown, Event = never> {
 
   /** Deactivates the entity after this handler. The next message starts it again. */
   passivate(): void {
-    this.#turn.effect([Effect.passivate, NOTHING, 0, 0, "", NOTHING]);
+    this.#turn.effect(PASSIVATE);
   }
 
   /** Replaces the timer of that name. Timers move with the shard, and end with passivation. */

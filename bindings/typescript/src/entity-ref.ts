@@ -8,6 +8,7 @@ import type { ValueOf } from "./shape.js";
 import { read, type Rules, rulesFor, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
+import { unowned } from "./work.js";
 
 /** A string stands for its UTF-8. At most 256 bytes. */
 export type EntityId = string | Uint8Array;
@@ -106,7 +107,7 @@ export class EntityRef<Methods = AnyMethods> {
     method: Name, ...rest: Arguments<Methods[Name], AskOptions & { replyShape?: Declared }>
   ): Promise<unknown extends Declared ? Reply<Methods[Name]> : NoInfer<ValueOf<Declared>>>;
   ask(method: string, payload?: unknown, options?: AskOptions): Promise<unknown> {
-    return this.#ask(method, payload, options);
+    return unowned(() => this.#ask(method, payload, options));
   }
 
   /**
@@ -117,6 +118,10 @@ export class EntityRef<Methods = AnyMethods> {
   tell<Name extends keyof Methods & string>(
     method: Name, ...rest: Arguments<Methods[Name], TellOptions>): Promise<void>;
   tell(method: string, payload?: unknown, options: TellOptions = {}): Promise<void> {
+    return unowned(() => this.#tell(method, payload, options));
+  }
+
+  #tell(method: string, payload: unknown, options: TellOptions): Promise<void> {
     const route = this.#route;
     let sent: Promise<void>;
     try {

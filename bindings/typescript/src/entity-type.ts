@@ -1,3 +1,4 @@
+import { Audit } from "./audit.js";
 import * as check from "./checks.js";
 import { Codec } from "./codec.js";
 import type { Context } from "./context.js";
@@ -25,7 +26,7 @@ export interface Definition<State, Event, Writes, Reads, View = unknown, StateSh
   handlers?: Writes;
   /** Handlers that change nothing. They may overlap with each other, and nothing is saved. */
   queries?: Reads;
-  /** Applies an event by changing the state or returning a new one. Runs again at recovery. */
+  /** Applies an event by changing the state or returning a new one. It may run again later. */
   apply?: (state: NoInfer<State>, event: Event) => NoInfer<State> | void;
   /** Convert the state to and from plain data, if it is not that already. */
   save?: (state: NoInfer<State>) => unknown;
@@ -118,6 +119,7 @@ export class EntityType<Methods = unknown, View = unknown> {
   readonly handlers = new Map<string, { run: AnyHandlers[string]; readOnly: boolean }>();
   readonly cancellable: ReadonlySet<string>;
   readonly codec: Codec;
+  readonly audit = new Audit();
   readonly payloads: ReadonlyMap<string, Rules>;
   readonly replies: ReadonlyMap<string, Rules>;
   readonly viewRules: Rules;

@@ -40,6 +40,12 @@ export function checkHooks(type: string, definition: AnyDefinition): void {
   }
 }
 
+/** Calling a generator function runs none of its body. */
+export function requireRun(name: string, result: unknown): void {
+  if (typeof result !== "object" || !types.isGeneratorObject(result)) return;
+  throw new TypeError(`${name} returned a generator, which never runs; remove its * and yield`);
+}
+
 export function synchronous(name: string, result: unknown): unknown {
   if (!(result instanceof Promise)) return result;
   result.catch(() => undefined); // reported below

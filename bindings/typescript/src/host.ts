@@ -10,6 +10,7 @@ import type { Session } from "./session.js";
 import { Slice } from "./slice.js";
 import { type Call, Mode, Outcome, type Report, type Request, Turn } from "./turn.js";
 import { type Credit, type Envelope, Kind } from "./wire.js";
+import { Work } from "./work.js";
 
 /** What the node may send ahead, and what may be received and unfinished. */
 export const WINDOW: Credit = [256, 4 << 20];
@@ -37,12 +38,14 @@ export class Host {
   readonly #received: Credit = [0, 0];
   readonly #unfinished: Credit = [0, 0];
   #granted = WINDOW;
+  readonly #unfollow?: () => void;
 
   constructor(readonly session: Session, calls: Calls,
               private readonly types: ReadonlyMap<string, EntityType>, readonly warn: Warn) {
     this.answers = new Answers(session);
     this.parts = new Parts(session);
     this.sender = new Sender(session, calls);
+    if ([...types.values()].some(({ durable }) => durable)) this.#unfollow = Work.follow();
   }
 
   received([kind, , , ...body]: Envelope, size: number): void {
@@ -61,7 +64,7 @@ export class Host {
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
       case Kind.abort:
-        return this.#unreported.get(first as number)?.cancellation.request();
+        return this.#unreported.get(first as number)?.cancel();
       case Kind.clock:
         this.testTime = Number(first);
         if (second) this.sender.confirmTells(second);
@@ -86,6 +89,7 @@ export class Host {
   closed(): void {
     for (const activation of this.#activations.values()) activation.cancel(true);
     this.sender.wake();
+    this.#unfollow?.();
   }
 
   get unfinished(): string[] {

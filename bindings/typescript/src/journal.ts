@@ -1,10 +1,14 @@
 // An entity's state, and what the store knows of it (lib/wire/DURABLE.md).
 
+import { Baseline } from "./baseline.js";
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import type { Warn } from "./log.js";
 import type { Patcher } from "./patcher.js";
+import { copyOf, differenceOf } from "./trees.js";
 import { unpack, write } from "./values.js";
+
+const SMALL_BYTES = 512;
 
 type Stored = [revision: number, stateRevision: number, stateVersion: number,
   state: Uint8Array | null, events: [version: number, event: Uint8Array][]];
@@ -12,18 +16,49 @@ type Stored = [revision: number, stateRevision: number, stateVersion: number,
 export class Journal {
   state: unknown;
   revision = 0;
+  /** A type with events always has one. Another has one only while nothing may change it. */
+  baseline?: Baseline;
+  /** This activation has saved a plain state, so packing it again gives the stored bytes. */
+  wasSaved = false;
   #stateRevision = 0;
+  #needsSnapshot = false; // with its first events
   #stored?: Uint8Array; // a state that need not be written again
   #patcher?: Patcher; // takes the place of #stored
 
   constructor(private readonly type: EntityType, private readonly warn: Warn) {
-    this.state = type.codec.newState();
+    this.state = type.codec.initial ? type.codec.initial.make() : type.codec.newState();
+  }
+
+  /** Comparing such a state costs little beside the rest of a call. */
+  get isSmall(): boolean {
+    return this.wasSaved && !!this.#stored && this.#stored.length <= SMALL_BYTES;
+  }
+
+  takeBaseline(): void {
+    this.baseline = new Baseline(this.type.codec, this.state);
+  }
+
+  /** Returns false if only a recovery can make an equal state. */
+  exchangeForCopy(): boolean {
+    if (!this.type.codec.isPlain) return false;
+    const copies = new Map<object, unknown>();
+    try {
+      this.state = copyOf(this.state, copies);
+    } catch {
+      return false;
+    }
+    this.#patcher?.moveTo(copies);
+    if (this.baseline) this.takeBaseline();
+    return true;
   }
 
   /** Takes the state element of an activate. */
   restore(data: Uint8Array): void {
     if (!this.type.durable) return this.#load(this.type.version, data);
     const [revision, stateRevision, version, state, events] = unpack(data) as Stored;
+    const { codec, definition: { persistence }, snapshotEvery } = this.type;
+    this.#needsSnapshot = persistence === "events" && !state && !events.length
+      && codec.initial!.needsSnapshot(this.state, snapshotEvery > 0);
     if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;
     for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
@@ -31,13 +66,13 @@ export class Journal {
     this.#stateRevision = stateRevision;
     this.#patcher = this.type.codec.patcher(this.#stored);
     if (this.#patcher) this.#stored = undefined;
+    if (persistence === "events") this.takeBaseline();
   }
 
   apply(event: unknown): void {
     const { apply } = this.type.definition;
     if (!apply) throw new TypeError(`${this.type.name} has an event but no apply; define it`);
-    const next = synchronous("apply", apply(this.state, event));
-    if (next !== undefined) this.state = next;
+    this.state = this.type.codec.apply(this.state, event);
   }
 
   /** Returns null for a type without state. */
@@ -52,10 +87,15 @@ export class Journal {
   saveIfNeeded(events: Uint8Array[], features?: string[]): Uint8Array | null {
     const { snapshotEvery, definition } = this.type;
     if (definition.persistence === "events") {
-      if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) return null;
+      if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) {
+        return this.#needsSnapshot && events.length ? this.#firstSnapshot() : null;
+      }
       this.#stateRevision = this.revision;
+      this.#needsSnapshot = false;
+      this.takeBaseline();
       return this.save();
     }
+    this.wasSaved = this.type.codec.isPlain;
     if (this.#patcher) {
       if (!this.#patcher.follow(this.state)) return null;
       this.revision++;
@@ -80,9 +120,8 @@ export class Journal {
     return view === null ? write(null) : write(view, viewRules);
   }
 
-  /** Whether the state is known to be the stored one, after a turn without events. */
+  /** Whether the state is known to be the stored one. It is not for a type with events. */
   isUnchanged(): boolean {
-    if (this.type.definition.persistence === "events") return true;
     try {
       if (this.#patcher) return !this.#patcher.follow(this.state);
       return !!this.#stored && Buffer.compare(this.save()!, this.#stored) === 0;
@@ -91,22 +130,27 @@ export class Journal {
     }
   }
 
-  /** Returns a check that throws if the state has changed since this call. */
-  guard(query: string): () => void {
-    const look = () => {
-      try {
-        return Buffer.from(this.save() ?? []);
-      } catch {
-        return Buffer.of(); // an initial state need not be storable
-      }
-    };
-    const before = look();
-    return () => {
-      const after = look();
-      // The second look excuses a save that never returns the same twice.
-      if (after.equals(before) || !after.equals(look())) return;
-      throw new TypeError(`the query ${query} changed the state; move it to handlers`);
-    };
+  /** Unlike `isUnchanged`, this does not make the next write of a changed Map a whole one. */
+  mayDiffer(): boolean {
+    try {
+      return this.#patcher ? this.#patcher.mayDiffer(this.state) : !this.isUnchanged();
+    } catch {
+      return true;
+    }
+  }
+
+  /** The program has not asked for this snapshot, so it must neither fail nor lose anything. */
+  #firstSnapshot(): Uint8Array | null {
+    const { codec, version } = this.type;
+    this.#needsSnapshot = false;
+    try {
+      const data = codec.packState(this.state);
+      const loaded = codec.unpackState(version, data, this.state);
+      if (!differenceOf(codec.imageOf(loaded), codec.imageOf(this.state))) return data;
+    } catch {
+      // Its events recover it as far as they can.
+    }
+    return null;
   }
 
   #load(version: number, data: Uint8Array): void {

@@ -68,6 +68,19 @@ export class Patcher {
     return changed;
   }
 
+  /** Unlike `follow`, this changes nothing, and an entry that was set counts even if equal. */
+  mayDiffer(state: unknown): boolean {
+    const { rest, gaps } = new Writer(this.rules).outline(state);
+    return !this.#inStep || rest !== this.#rest || gaps.some((gap) => {
+      const stored = this.#places.get(JSON.stringify(gap.path))?.stored;
+      return !stored?.follows(gap) || stored.hasNotes;
+    });
+  }
+
+  moveTo(copies: ReadonlyMap<object, unknown>): void {
+    for (const { stored } of this.#places.values()) stored.moveTo(copies);
+  }
+
   /** Returns the state that `follow` found, and takes it for stored. */
   report(mayPatch: boolean): { data: Uint8Array; isPatch: boolean } {
     const edits = [...this.#places.values()].filter((place) => place.changes).length;

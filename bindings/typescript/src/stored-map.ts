@@ -2,7 +2,7 @@
 // strings, which take far less memory than a Buffer each.
 
 import { Output } from "./output.js";
-import { freeze, NOTES, Notes } from "./tracked-map.js";
+import { freeze, LOOSE, NOTES, Notes } from "./tracked-map.js";
 import type { Gap, Writer } from "./writer.js";
 
 /** Rows are linked because a Map cannot be read from its end. */
@@ -22,13 +22,27 @@ export class StoredMap {
   #last?: Row;
   #keysAreFixed = true;
 
-  constructor(private readonly gap: Gap, writer: Writer) {
+  constructor(private gap: Gap, writer: Writer) {
     NOTES.set(gap.map, this.#notes); // any other place that holds it now has to look at it all
     for (const key of gap.map.keys()) this.#take(key, writer);
   }
 
   follows({ map, form }: Gap): boolean {
     return NOTES.get(map) === this.#notes && form === this.gap.form && this.#keysAreFixed;
+  }
+
+  get hasNotes(): boolean {
+    return this.#notes.written.size + this.#notes.removed.size > 0;
+  }
+
+  /** Goes on with the copy of its map, if there is one. */
+  moveTo(copies: ReadonlyMap<object, unknown>): void {
+    const map = copies.get(this.gap.map) as Gap["map"] | undefined;
+    // The copy of a loose map has other objects as its keys.
+    if (!map || !this.follows(this.gap) || LOOSE.has(map)) return;
+    NOTES.delete(this.gap.map);
+    NOTES.set(map, this.#notes);
+    this.gap = { ...this.gap, map };
   }
 
   whole(): string {

@@ -11,6 +11,8 @@ export class Notes {
 export const NOTES = new WeakMap<object, Notes>();
 /** The dates, sets and maps whose only own properties are those that `freeze` gave them. */
 export const GUARDED = new WeakSet<object>();
+/** The maps that have had an entry which could not be frozen. */
+export const LOOSE = new WeakSet<object>();
 
 /**
  * A `Map` of which a state writes only the changed entries. Its keys and values are frozen, so
@@ -21,8 +23,8 @@ export class TrackedMap<Key, Item> extends Map<Key, Readonly<Item>> {
   declare private readonly tracked: never;
 
   override set(key: Key, item: Readonly<Item>): this {
-    freeze(key);
-    freeze(item);
+    const keyIsFixed = freeze(key);
+    if (!freeze(item) || !keyIsFixed) LOOSE.add(this);
     NOTES.get(this)?.written.add(key);
     return super.set(key, item);
   }

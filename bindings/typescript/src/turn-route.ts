@@ -3,6 +3,7 @@ import { Cancellation } from "./cancellation.js";
 import type { Changes } from "./changes.js";
 import { type Route, type Trace, traceOf } from "./entity-ref.js";
 import { describe, ShardbusError } from "./errors.js";
+import { HeldMessages } from "./held-messages.js";
 import type { Turn } from "./turn.js";
 import type { Headers } from "./wire.js";
 
@@ -42,18 +43,28 @@ export class TurnRoute implements Route {
   }
 
   ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    if (this.#isVoid()) throw this.#undone();
+    const held = this.#queue();
+    if (!held) return this.#ask(message, timeoutMs, signal);
+    const deadline = performance.now() + timeoutMs;
+    return held.add(message.payload.length, () => undefined, timeoutMs, signal).then(() => {
+      if (this.#isVoid()) throw this.#undone();
+      const left = Math.floor(deadline - performance.now());
+      if (left > 1) return this.#ask(message, left, signal);
+      throw new ShardbusError("expired", "the state was not saved in time; raise the timeout");
+    });
+  }
+
+  #ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined> {
     const $chain = this.turn.running ? this.#chain() : undefined;
     return this.turn.activation.host.sender.ask(
       this.#stamped(message, { $chain }), $chain?.length ?? 0, timeoutMs, signal);
   }
 
   tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    const { activation } = this.turn;
     signal?.throwIfAborted();
     const changes = this.#outboxFor(message.type);
-    if (!changes) {
-      return activation.host.sender.tell(activation, this.#stamped(message), timeoutMs, signal);
-    }
+    if (!changes) return this.#tellDirectly(message, timeoutMs, signal);
     const { type, id, method, headers, payload } = message;
     changes.reserve(id.length + payload.length);
     changes.tells.push([type, id, method, headers, payload]);
@@ -62,6 +73,46 @@ export class TurnRoute implements Route {
 
   tellRefused(type: string, error: unknown): Promise<never> | undefined {
     return this.#outboxFor(type)?.refuseTell(error);
+  }
+
+  #tellDirectly(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const { activation } = this.turn;
+    const send = async () => {
+      const stamped = this.#stamped(message);
+      // It resolves, as the turn's earlier tells did. An unhandled rejection would end the process.
+      if (this.#isVoid()) this.tellFailed(this.#undone());
+      else await activation.host.sender.tell(activation, stamped, timeoutMs, signal);
+    };
+    return this.#queue()?.add(message.payload.length, () => void send().catch(this.tellFailed),
+      timeoutMs, signal) ?? send();
+  }
+
+  /** Whether the message belongs to, or may show, something that will never be committed. */
+  #isVoid(): boolean {
+    const { turn } = this;
+    const { guard, ended } = turn.activation;
+    if (turn.isCutOff) return true;
+    if (turn.running || !guard?.isHeldBy(turn)) return false;
+    const undone = guard.undoTasks();
+    guard.taskResumes(turn);
+    return undone || ended && guard.hasOutsideChange;
+  }
+
+  #undone(): ShardbusError {
+    const { activation, name } = this.turn;
+    return new ShardbusError("stale_owner",
+      `the work that ${name} of ${activation.label} started was rolled back; stop it`);
+  }
+
+  /** Returns where a task's message has to wait, if the node lacks a change that it may show. */
+  #queue(): HeldMessages | undefined {
+    const { turn } = this;
+    const { activation } = turn;
+    const { guard, held, ended, rolledBack } = activation;
+    if (!guard || turn.running || turn.isCutOff || ended || rolledBack) return undefined;
+    const waits = !!held?.size || activation.reporting
+      || guard.isHeldBy(turn) && guard.hasOutsideChange;
+    return waits ? activation.held ??= new HeldMessages(activation) : undefined;
   }
 
   /** Returns the changes that a tell to this type is committed with, if it is not sent directly. */

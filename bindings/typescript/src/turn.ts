@@ -1,14 +1,19 @@
+import { setImmediate } from "node:timers/promises";
 import type { Activation } from "./activation.js";
+import { Baseline } from "./baseline.js";
 import { Cancellation } from "./cancellation.js";
 import { Changes, Effect, type EffectBody } from "./changes.js";
 import { Context } from "./context.js";
 import { REASONS } from "./entity-type.js";
 import { describe, Refusal, ShardbusError } from "./errors.js";
+import { requireRun } from "./hooks.js";
 import { Journal } from "./journal.js";
 import { bodyOfError, Rejected } from "./rejected.js";
+import { StateGuard } from "./state-guard.js";
 import { TurnRoute } from "./turn-route.js";
 import { read, write } from "./values.js";
 import { encode, type Headers, Kind } from "./wire.js";
+import { Work } from "./work.js";
 
 export const Outcome = {
   done: 0, failed: 1, skipped: 2, inactive: 3, expired: 4, refused: 5,
@@ -27,7 +32,7 @@ const DONE: Report = [Outcome.done, null];
 
 /** Runs the application's code for one request of the node (lib/wire/LIFECYCLE.md). */
 export class Turn {
-  readonly changes?: Changes;
+  changes?: Changes;
   readonly readOnly: boolean;
   readonly cancellation: Cancellation;
   /** Until its handlers and hooks have returned. */
@@ -35,6 +40,15 @@ export class Turn {
   /** A failure that must undo a durable turn even if nothing is thrown. */
   spoiled?: { error: unknown };
   journal!: Journal;
+  /** Its method or hook. */
+  name = "";
+  /** It is durable, and has failed or refused its call. */
+  abandoned = false;
+  /** The guard's count of copies when its code last took the state. */
+  copyTaken?: number;
+  readonly #work?: Work;
+  #detached?: { state: unknown };
+  #checked = false;
   #reindexes = false;
   readonly #received = performance.now();
   readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
@@ -43,6 +57,7 @@ export class Turn {
   constructor(readonly activation: Activation, readonly number: number, readonly request: Request) {
     const { durable, handlers, cancellable } = activation.type;
     if (durable) this.changes = new Changes();
+    if (durable) this.#work = new Work(this);
     this.readOnly = request.kind === "invoke"
       && request.calls.every(([, method]) => handlers.get(method)?.readOnly);
     this.cancellation = new Cancellation(request.kind === "invoke"
@@ -51,6 +66,35 @@ export class Turn {
 
   get expired(): boolean {
     return this.request.kind === "invoke" && this.request.calls.every((call) => this.#late(call));
+  }
+
+  get hasTasks(): boolean {
+    return !!this.#work?.pending;
+  }
+
+  /** Nothing that its tasks send may leave: it is abandoned, or its state is no longer in use. */
+  get isCutOff(): boolean {
+    return this.abandoned || !this.running && this.copyTaken !== undefined
+      && this.copyTaken !== this.activation.guard?.copies;
+  }
+
+  resuming(): void {
+    if (this.running) this.activation.guard?.undoTasks();
+    else this.activation.guard?.taskResumes(this);
+  }
+
+  cancel(): void {
+    this.#own(() => this.cancellation.request()); // the signal's listeners may start tasks
+  }
+
+  /** The tasks of an abandoned turn get a state of their own, which nobody else sees. */
+  takeState(): { state: unknown } {
+    const { guard, rolledBack } = this.activation;
+    if (!guard || rolledBack) return this.journal;
+    if (this.abandoned && !this.running) return this.#detached ??= this.#copyState();
+    this.copyTaken = guard.copies;
+    this.resuming();
+    return this.journal;
   }
 
   /** Never rejects. */
@@ -64,6 +108,8 @@ export class Turn {
       if (request.kind === "activate" || refused) return refused ?? this.#started();
       return await this.#invoke(request.calls);
     } catch (error) {
+      // Otherwise every later query would meet the same change that cannot be saved.
+      if (this.readOnly && activation.guard?.unsaved && !this.spoiled) activation.replace();
       return this.#failure(Outcome.failed, "saving", error);
     } finally {
       this.running = false;
@@ -81,9 +127,34 @@ export class Turn {
     if (this.changes && this.running) {
       this.changes.reserve(body[1].length + body[5].length);
       this.changes.effects.push(body);
-    } else if (!this.activation.rolledBack) {
+    } else if (!this.activation.rolledBack && !this.isCutOff) {
       this.activation.effect(body);
     }
+  }
+
+  #copyState(): { state: unknown } {
+    const { type, label } = this.activation;
+    const copy = new Baseline(type.codec, this.journal.state).expected();
+    if (copy) return { state: copy.value };
+    throw new ShardbusError("stale_owner",
+      `${this.name} of ${label} was rolled back; stop its work`);
+  }
+
+  #own(body: () => unknown): unknown {
+    return this.#work ? this.#work.run(body) : body();
+  }
+
+  /** Starts a handler or hook. Pass its awaited result to `#returned`. */
+  #call(name: string, body: () => unknown): unknown {
+    const { guard, rolledBack } = this.activation;
+    this.name = name;
+    this.#checked = !rolledBack && !!guard?.begin(this);
+    return this.#own(body);
+  }
+
+  #returned(result: unknown): void {
+    requireRun(this.name, result);
+    this.activation.guard?.succeeded(this, this.#checked);
   }
 
   /** Returns a report if the entity could not start. */
@@ -99,10 +170,14 @@ export class Turn {
         constructed = true;
         if (activation.unloaded) this.journal.restore(activation.unloaded);
         else if (durable) throw new Error("the node sent no stored data");
+        if (durable) activation.guard = new StateGuard(activation, this.journal);
       } else if (!activation.journal) {
         throw new Error("the worker no longer has its state");
       }
-      if (mode !== Mode.load) await definition.onActivate?.(this.#context());
+      if (mode !== Mode.load && definition.onActivate) {
+        const context = this.#context();
+        this.#returned(await this.#call("onActivate", () => definition.onActivate?.(context)));
+      }
       if (durable && this.spoiled) throw this.spoiled.error;
     } catch (error) {
       const skip = mode === Mode.load && !constructed;
@@ -131,8 +206,8 @@ export class Turn {
     let ran = false;
     for (const call of calls) {
       const [correlation, method, timeLeftMs, headers] = call;
-      if (method === "$view" && definition.storedView) {
-        this.#reindexes = true;
+      if (method === "$view" && definition.storedView || method === "$save" && durable) {
+        this.#reindexes ||= method === "$view";
         this.#answer(correlation, write(null));
         continue;
       }
@@ -141,21 +216,24 @@ export class Turn {
       try {
         ran = true;
         const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
-        const check = durable && this.readOnly && this.activation.host.testTime !== undefined
-          ? this.journal.guard(method) : undefined;
-        const result = await handlers.get(method)?.run(
-          this.#context(headers, deadline, this.cancellation), argument.value as never);
-        check?.();
+        const context = this.#context(headers, deadline, this.cancellation);
+        const result = await this.#call(method,
+          () => handlers.get(method)?.run(context, argument.value as never));
         if (result instanceof Rejected) throw result;
+        this.#returned(result);
         if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
       } catch (error) {
         if (argument.value !== undefined) this.#suggestShape(method, error);
         const refusal = this.#asRefusal(error);
         this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
+        this.abandoned = durable;
         if (refusal) refused ??= refusal;
         else report = this.#failure(Outcome.failed, method, error);
       }
     }
+    // What the handler has only just set off may end by itself, and then needs no new object.
+    if (refused && this.hasTasks) await setImmediate();
+    if (this.abandoned && this.readOnly) this.activation.guard?.queryFailed(this, this.#checked);
     if (report !== DONE) this.#releaseAnswers(String(report[1]));
     else report = refused && durable ? this.#undo(refused) : this.#commit(ran && !this.readOnly);
     if (report[0] !== Outcome.failed) this.#reportRefusedTells();
@@ -177,10 +255,18 @@ export class Turn {
 
   /** Ends a durable turn without its changes. Rejections are common, so they avoid a recovery. */
   #undo(refusal: ShardbusError): Report {
+    const { activation } = this;
+    const { guard, type } = activation;
+    // Programs for 0.2.0 get a new object after a Refusal. None of them has a shardbus.Map.
+    const mayStay = refusal instanceof Rejected || type.codec.hasTrackedMap;
+    const stays = this.readOnly || mayStay && !this.spoiled && !this.changes?.events.length
+      && guard!.survives(this) && !activation.rolledBack;
     this.running = false;
     this.#releaseAnswers(describe(refusal));
-    if (this.readOnly || refusal instanceof Rejected && !this.spoiled
-        && !this.changes?.events.length && this.journal.isUnchanged()) return DONE;
+    if (stays) {
+      this.changes = new Changes(); // the refusal may show a task's change, so that is committed
+      return guard!.unsaved ? this.#commit(false) : DONE;
+    }
     const outcome = this.activation.host.session.hasCalls ? Outcome.refused : Outcome.failed;
     return [outcome, Buffer.from(describe(refusal))];
   }
@@ -216,7 +302,9 @@ export class Turn {
     const { host, type: { durable, definition: { onDeactivate } } } = activation;
     const name = REASONS[reason] ?? "requested";
     try {
-      if (activation.journal) await onDeactivate?.(this.#context(), name);
+      if (activation.journal && onDeactivate) {
+        this.#returned(await this.#call("onDeactivate", () => onDeactivate(this.#context(), name)));
+      }
     } catch (error) {
       const report = this.#failure(Outcome.failed, "onDeactivate", error);
       if (durable) return report; // otherwise its state is still worth moving
@@ -225,8 +313,9 @@ export class Turn {
     await host.sender.tellsSent(activation);
     if (name === "moved") await host.answers.sent();
     if (durable) {
-      const saves = activation.journal && onDeactivate && !activation.rolledBack;
-      return saves ? this.#commit(true) : DONE;
+      activation.guard?.undoTasks();
+      const saves = activation.journal && !activation.rolledBack;
+      return saves ? this.#commit(!!onDeactivate) : DONE;
     }
     if (name !== "moved") return DONE;
     const state = activation.journal ? activation.journal.save() : activation.unloaded ?? null;
@@ -238,18 +327,21 @@ export class Turn {
   }
 
   /** Ends a turn that has succeeded so far. Throws if its state cannot be saved. */
-  #commit(saves: boolean): Report {
+  #commit(wrote: boolean): Report {
     const { changes, activation } = this;
     this.running = false;
     if (!changes) return DONE;
     if (this.spoiled) throw this.spoiled.error;
     changes.checkTells();
+    const saves = wrote || activation.guard!.unsaved && !activation.rolledBack;
     const state = saves && !changes.erase
       ? this.journal.saveIfNeeded(changes.events, activation.host.session.welcome.features) : null;
     if (!changes.erase && (state || changes.events.length || this.#reindexes)) {
       changes.view = this.journal.packView();
     }
     const data = changes.encode(activation.type.version, state);
+    activation.guard!.unsaved = false;
+    activation.held?.stateSaved();
     for (const body of changes.effects) {
       if (body[0] !== Effect.passivate || !changes.erase) activation.effect(body);
     }
@@ -260,6 +352,7 @@ export class Turn {
 
   #failure(outcome: number, what: string, error: unknown): Report {
     const { host, label } = this.activation;
+    this.abandoned = this.activation.type.durable;
     if (!(error instanceof Refusal)) host.warn(`${label}: ${what} failed`, error);
     this.#releaseAnswers(describe(error));
     return [outcome, Buffer.from(describe(error))];

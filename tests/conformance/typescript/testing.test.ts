@@ -97,3 +97,31 @@ await test("common mistakes are reported", async (t) => {
   await cluster.close();
   assert.match(String(warnings), /1 dead letter.*wirte/);
 });
+
+await test("a change that would not be recovered fails, with its method and field", async () => {
+  let draws = 0;
+  const purse = defineEntity("purse", {
+    persistence: "events",
+    state: () => ({ inner: { total: 0 }, drawn: 0 }),
+    apply(state, amount: number) {
+      state.inner.total += amount;
+      if (!amount) state.drawn = ++draws;
+    },
+    handlers: {
+      add(self, [direct, amount]: [number, number]) {
+        self.state.inner.total += direct;
+        self.emit(amount);
+      },
+    },
+    queries: { peek: ({ state }, direct: number) => state.inner.total += direct },
+  });
+  for (const recover of [true, false]) {
+    await using cluster = await Cluster.start([purse], { recover, warn: () => undefined });
+    const ann = cluster.entity(purse, "ann");
+    for (let count = 0; count < 20; count++) await ann.ask("add", [0, 1]);
+    await assert.rejects(ann.ask("add", [5, 1]), /add .*state\.inner\.total/);
+    await assert.rejects(ann.ask("add", [0, 0]), /add .*state\.drawn/);
+    await assert.rejects(ann.ask("peek", 5), /peek .*state\.inner\.total/);
+    assert.equal(await ann.ask("peek", 0), 20);
+  }
+});
