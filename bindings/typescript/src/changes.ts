@@ -1,7 +1,11 @@
-import { encode } from "@msgpack/msgpack";
+import { Encoder } from "@msgpack/msgpack";
 import { ShardbusError } from "./errors.js";
 
 const MAX_BYTES = 256 << 20;
+const LARGE_BYTES = 1 << 20;
+
+const newEncoder = () => new Encoder({ ignoreUndefined: true });
+let encoder = newEncoder();
 
 export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
@@ -39,7 +43,7 @@ export class Changes {
   erase = false;
   view?: Uint8Array;
   #bytes = 0;
-  readonly #ignored = new Set<{ error: unknown }>();
+  #ignored?: Set<{ error: unknown }>;
 
   /** Call this before adding an item, so that the handler gets the error. */
   reserve(bytes: number): void {
@@ -50,13 +54,13 @@ export class Changes {
   /** Unless the handler looks at the result, `checkTells` fails its turn. */
   refuseTell(error: unknown): Promise<never> {
     const refusal = { error };
-    this.#ignored.add(refusal);
-    return new Rejection(error, () => this.#ignored.delete(refusal));
+    (this.#ignored ??= new Set()).add(refusal);
+    return new Rejection(error, () => this.#ignored?.delete(refusal));
   }
 
   /** Throws if the turn would commit without a tell that its handler takes for sent. */
   checkTells(): void {
-    for (const { error } of this.#ignored) throw error;
+    if (this.#ignored) for (const { error } of this.#ignored) throw error;
   }
 
   encode(version: number, state: Uint8Array | null): Uint8Array | null {
@@ -65,8 +69,8 @@ export class Changes {
       return null;
     }
     const fields = [version, state, events, erase, tells, reminders, []];
-    const data = encode(view ? [...fields, view] : fields,
-      { ignoreUndefined: true, initialBufferSize: 256 });
+    const data = encoder.encode(view ? [...fields, view] : fields);
+    if (data.length > LARGE_BYTES) encoder = newEncoder(); // its buffer never shrinks
     if (data.length > MAX_BYTES) throw tooLarge(data.length);
     return data;
   }

@@ -217,8 +217,10 @@ export class Turn {
         ran = true;
         const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
         const context = this.#context(headers, deadline, this.cancellation);
-        const result = await this.#call(method,
+        let result = this.#call(method,
           () => handlers.get(method)?.run(context, argument.value as never));
+        // Each promise has a price while tasks are followed.
+        if (!durable || Object(result) === result || this.hasTasks) result = await result;
         if (result instanceof Rejected) throw result;
         this.#returned(result);
         if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
