@@ -13,6 +13,13 @@ export const NOTES = new WeakMap<object, Notes>();
 export const GUARDED = new WeakSet<object>();
 /** The maps that have had an entry which could not be frozen. */
 export const LOOSE = new WeakSet<object>();
+/** The keys that were set or deleted since a map was equal to the other one of its `pair`. */
+export const EDITS = new WeakMap<object, { pair: object; edits: [key: unknown, set: boolean][] }>();
+const MAX_EDITS = 1024;
+
+function noteEdit(map: object, key: unknown, set: boolean): void {
+  if ((EDITS.get(map)?.edits.push([key, set]) ?? 0) > MAX_EDITS) EDITS.delete(map);
+}
 
 /**
  * A `Map` of which a state writes only the changed entries. Its keys and values are frozen, so
@@ -26,11 +33,13 @@ export class TrackedMap<Key, Item> extends Map<Key, Readonly<Item>> {
     const keyIsFixed = freeze(key);
     if (!freeze(item) || !keyIsFixed) LOOSE.add(this);
     NOTES.get(this)?.written.add(key);
+    noteEdit(this, key, true);
     return super.set(key, item);
   }
 
   override delete(key: Key): boolean {
     if (!super.delete(key)) return false;
+    noteEdit(this, key, false);
     const notes = NOTES.get(this);
     notes?.written.delete(key);
     // A map that has left its state is never saved, so its notes need a limit.
@@ -40,6 +49,7 @@ export class TrackedMap<Key, Item> extends Map<Key, Readonly<Item>> {
 
   override clear(): void {
     NOTES.delete(this);
+    EDITS.delete(this);
     super.clear();
   }
 

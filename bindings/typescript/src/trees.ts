@@ -1,9 +1,9 @@
 // Copies and compares plain data without packing it. The entries of a TrackedMap are frozen, so a
-// copy shares them, and comparing them costs next to nothing.
+// copy shares them, and a comparison needs only those that were set since.
 
 import { isDeepStrictEqual } from "node:util";
 import { type Fields, kindOf } from "./kinds.js";
-import { LOOSE, TrackedMap } from "./tracked-map.js";
+import { EDITS, LOOSE, TrackedMap } from "./tracked-map.js";
 
 const MAX_DEPTH = 100;
 
@@ -41,6 +41,7 @@ function copyObject(value: object, copy: (part: unknown) => unknown): unknown {
       const frozen = value instanceof TrackedMap && !LOOSE.has(value);
       (value as Entries).forEach(frozen ? (item, key) => Map.prototype.set.call(map, key, item)
         : (item, key) => map.set(copy(key), copy(item)));
+      pairUp(value as Entries, map);
       return map;
     }
     case "date": return new Date(value as Date);
@@ -49,6 +50,19 @@ function copyObject(value: object, copy: (part: unknown) => unknown): unknown {
     case "extension": return value;
     default: throw new TypeError("the state is not plain data");
   }
+}
+
+function pairUp(...equal: Entries[]): void {
+  const pair = {};
+  for (const map of equal) if (map instanceof TrackedMap) EDITS.set(map, { pair, edits: [] });
+}
+
+function hadEqualEdits(a: Entries, b: Entries): boolean {
+  const [x, y] = [EDITS.get(a), EDITS.get(b)];
+  return !!x && x.pair === y?.pair && !LOOSE.has(a) && !LOOSE.has(b)
+    && x.edits.length === y.edits.length
+    && x.edits.every(([key, set], at) => key === y.edits[at]![0] && set === y.edits[at]![1]
+      && !differenceOf(a.get(key), b.get(key)));
 }
 
 /** Returns the path to the first difference. One of the two must be free of cycles. */
@@ -74,8 +88,10 @@ export function differenceOf(a: unknown, b: unknown): unknown[] | undefined {
     case "set": return differenceOf([...a as Set<unknown>], [...b as Set<unknown>]);
     case "map": {
       const [x, y] = [a as Entries, b as Entries];
-      return differenceOf([...x.keys()], [...y.keys()])
+      const path = hadEqualEdits(x, y) ? undefined : differenceOf([...x.keys()], [...y.keys()])
         ?? differenceOf([...x.values()], [...y.values()]);
+      if (!path) pairUp(x, y);
+      return path;
     }
     default: return isDeepStrictEqual(a, b) ? undefined : [];
   }

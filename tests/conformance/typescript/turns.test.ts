@@ -211,6 +211,22 @@ await test("a refusal before any change keeps a Map, and rebuilds other states",
   }
 });
 
+await test("a rejection compares only the changed entries of a Map, and misses none", async (t) => {
+  type Seats = Map<string, unknown>;
+  const { write, read } = await host(t, { persistence: "events", snapshotEvery: 100, state: withMap,
+    apply: ({ token }: State, key: string) => void (token as Seats).set(key, 1) });
+  for (const change of [(map) => map.set("b", 2), (map) => map.delete("a") && map.set("a", 1),
+    (map) => map.clear()] as ((map: Seats) => unknown)[]) {
+    await write(add("b"));
+    const { mock } = t.mock.method(Tracked.prototype, "keys");
+    await assert.rejects(write(({ state }) => state && NO), NO);
+    assert.equal(mock.callCount(), 0);
+    mock.restore();
+    await assert.rejects(write(({ state }) => (change(state.token as Seats), NO)), NO);
+    assert.deepEqual(await read(({ state }) => [...state.token as Seats]), [["a", 1], ["b", 1]]);
+  }
+});
+
 await test("an initial state that cannot be made again is recovered", async (t) => {
   let skew = 0;
   const start = Date.now();
