@@ -146,11 +146,12 @@ export class Journal {
     try {
       const data = codec.packState(this.state);
       const loaded = codec.unpackState(version, data, this.state);
-      if (!differenceOf(codec.imageOf(loaded), codec.imageOf(this.state))) return data;
+      if (differenceOf(codec.imageOf(loaded), codec.imageOf(this.state))) return null;
+      this.takeBaseline();
+      return data;
     } catch {
-      // Its events recover it as far as they can.
+      return null;
     }
-    return null;
   }
 
   #load(version: number, data: Uint8Array): void {
