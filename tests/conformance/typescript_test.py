@@ -12,9 +12,9 @@ from toolchain import run
 from waiting import wait_until
 
 
-@pytest.mark.parametrize("name", ["package", "turns"])
-def test_package(tmp_path, name):
-    tests = language("typescript").compiled() / f"dist/conformance/{name}.test.js"
+@pytest.mark.parametrize("suite", ["package", "turns"])
+def test_package(tmp_path, suite):
+    tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     with Site(tmp_path) as site:
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 
