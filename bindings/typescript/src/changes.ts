@@ -1,11 +1,20 @@
-import { encode } from "@msgpack/msgpack";
+import { Encoder } from "@msgpack/msgpack";
 import { ShardbusError } from "./errors.js";
 
 const MAX_BYTES = 256 << 20;
+const LARGE_BYTES = 1 << 20;
 
-export const Effect = { passivate: 0, set: 1, cancel: 2 } as const;
+const newEncoder = () => new Encoder({ ignoreUndefined: true });
+let encoder = newEncoder();
+
+export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
   method: string, payload: Uint8Array];
+
+export const NOTHING = new Uint8Array();
+export const PASSIVATE: EffectBody = [Effect.passivate, NOTHING, 0, 0, "", NOTHING];
+/** Has the node send `$save`, a turn without a handler. */
+export const SAVE: EffectBody = [Effect.save, NOTHING, 0, 0, "", NOTHING];
 
 /** A rejected promise that reports when it is awaited or gets a handler. */
 class Rejection extends Promise<never> {
@@ -34,7 +43,7 @@ export class Changes {
   erase = false;
   view?: Uint8Array;
   #bytes = 0;
-  readonly #ignored = new Set<{ error: unknown }>();
+  #ignored?: Set<{ error: unknown }>;
 
   /** Call this before adding an item, so that the handler gets the error. */
   reserve(bytes: number): void {
@@ -45,13 +54,13 @@ export class Changes {
   /** Unless the handler looks at the result, `checkTells` fails its turn. */
   refuseTell(error: unknown): Promise<never> {
     const refusal = { error };
-    this.#ignored.add(refusal);
-    return new Rejection(error, () => this.#ignored.delete(refusal));
+    (this.#ignored ??= new Set()).add(refusal);
+    return new Rejection(error, () => this.#ignored?.delete(refusal));
   }
 
   /** Throws if the turn would commit without a tell that its handler takes for sent. */
   checkTells(): void {
-    for (const { error } of this.#ignored) throw error;
+    if (this.#ignored) for (const { error } of this.#ignored) throw error;
   }
 
   encode(version: number, state: Uint8Array | null): Uint8Array | null {
@@ -60,8 +69,8 @@ export class Changes {
       return null;
     }
     const fields = [version, state, events, erase, tells, reminders, []];
-    const data = encode(view ? [...fields, view] : fields,
-      { ignoreUndefined: true, initialBufferSize: 256 });
+    const data = encoder.encode(view ? [...fields, view] : fields);
+    if (data.length > LARGE_BYTES) encoder = newEncoder(); // its buffer never shrinks
     if (data.length > MAX_BYTES) throw tooLarge(data.length);
     return data;
   }

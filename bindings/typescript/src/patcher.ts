@@ -39,7 +39,7 @@ export class Patcher {
     const [inStep, before] = [this.#inStep, this.#places];
     let previous = this.loaded;
     [this.#inStep, this.loaded] = [false, undefined];
-    const writer = new Writer(this.rules);
+    const writer = new Writer(this.rules, false);
     const { rest, gaps } = writer.outline(state);
     const named = new Map(gaps.map((gap) => [JSON.stringify(gap.path), gap]));
     // An ordinary Map may have changed places with an equal TrackedMap.
@@ -66,6 +66,19 @@ export class Patcher {
     if (previous) changed = !this.#fill(false).equals(previous);
     this.#inStep = !changed;
     return changed;
+  }
+
+  /** Unlike `follow`, this changes nothing, and an entry that was set counts even if equal. */
+  mayDiffer(state: unknown): boolean {
+    const { rest, gaps } = new Writer(this.rules).outline(state);
+    return !this.#inStep || rest !== this.#rest || gaps.some((gap) => {
+      const stored = this.#places.get(JSON.stringify(gap.path))?.stored;
+      return !stored?.follows(gap) || stored.hasNotes;
+    });
+  }
+
+  moveTo(copies: ReadonlyMap<object, unknown>): void {
+    for (const { stored } of this.#places.values()) stored.moveTo(copies);
   }
 
   /** Returns the state that `follow` found, and takes it for stored. */
