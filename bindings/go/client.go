@@ -31,8 +31,8 @@ type Config struct {
 	ServerKey string
 	// Timeout applies to a context without a deadline. The default is 5 s.
 	Timeout time.Duration
-	// Logf gets lost sessions and failed handlers. It must not block or call this package.
-	// The default is log.Printf.
+	// Logf gets lost sessions, failed handlers and warnings about types. It must not block or call
+	// this package. The default is log.Printf.
 	Logf func(format string, args ...any)
 	// PortableValues sends and stores sets, decimals, UUIDs and types with MarshalText as the other
 	// languages do, which Go programs built with 0.2.0 may not read. The tag option "portable" does
@@ -69,13 +69,18 @@ func (c *Client) Flush(ctx context.Context) error { return c.peer.flush(ctx) }
 // Close flushes and disconnects, even if it returns the error of Flush. Open asks fail.
 func (c *Client) Close(ctx context.Context) error { return c.peer.close(ctx) }
 
+func (c Config) logger() func(format string, args ...any) {
+	if c.Logf == nil {
+		return log.Printf
+	}
+	return c.Logf
+}
+
 func start(ctx context.Context, config Config, hosted catalog) (*peer, *Error) {
 	if config.Timeout <= 0 {
 		config.Timeout = 5 * time.Second
 	}
-	if config.Logf == nil {
-		config.Logf = log.Printf
-	}
+	config.Logf = config.logger()
 	p := &peer{config: config, hosted: hosted, wake: make(chan struct{}, 1),
 		asks: map[uint64]*message{}}
 	d, err := newDriver(p)

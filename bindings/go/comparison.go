@@ -2,14 +2,28 @@ package shardbus
 
 import (
 	"math"
+	"net/url"
 	"reflect"
 	"sync"
 	"time"
 )
 
 // comparison checks what a type's own methods have loaded. Unlike reflect.DeepEqual, it lets a type
-// define equality, and ignores what such methods are free to drop. It holds the pointers seen.
-type comparison map[[2]any]bool
+// define equality, and ignores what such methods are free to drop.
+type comparison struct {
+	pairs map[[2]any]bool // the pointers seen
+	loose bool
+}
+
+// looselyEqual also ignores unexported and `json:"-"` fields, zones, and the spelling of a URL.
+func looselyEqual(a, b reflect.Value) bool {
+	return comparison{map[[2]any]bool{}, true}.equal(a, b)
+}
+
+func (seen comparison) ignores(f reflect.StructField) bool {
+	return f.Tag.Get("msgpack") == "-" || holdsNoData(f.Type) ||
+		seen.loose && (!f.IsExported() && !f.Anonymous || f.Tag.Get("json") == "-")
+}
 
 var equalityMethods sync.Map // by type; an invalid value if there is none
 
@@ -35,7 +49,7 @@ func (seen comparison) equal(a, b reflect.Value) bool {
 		return false
 	}
 	// Time.Equal ignores the zone, whose rules for summer time a wrapper's MarshalBinary drops.
-	if at, ok := a.Addr().Interface().(*time.Time); ok && !isInstant(*at) &&
+	if at, ok := a.Addr().Interface().(*time.Time); ok && !seen.loose && !isInstant(*at) &&
 		at.Location().String() != "" {
 		return formatZoned(*at) == formatZoned(b.Interface().(time.Time))
 	}
@@ -56,8 +70,12 @@ func (seen comparison) equal(a, b reflect.Value) bool {
 		if t := typeOf[time.Time](); a.CanConvert(t) { // its fields differ for one instant
 			return seen.equal(copyOf(a.Convert(t)), copyOf(b.Convert(t)))
 		}
+		if t := typeOf[url.URL](); seen.loose && a.CanConvert(t) {
+			first, second := a.Convert(t).Interface().(url.URL), b.Convert(t).Interface().(url.URL)
+			return first.String() == second.String()
+		}
 		for i := 0; i < a.NumField(); i++ {
-			if f := a.Type().Field(i); f.Tag.Get("msgpack") != "-" && !holdsNoData(f.Type) &&
+			if !seen.ignores(a.Type().Field(i)) &&
 				!seen.equal(exposed(a.Field(i)), exposed(b.Field(i))) {
 				return false
 			}
@@ -82,10 +100,10 @@ func (seen comparison) equalTargets(a, b reflect.Value) bool {
 		return seen.equal(copyOf(a.Elem()), copyOf(b.Elem()))
 	}
 	pair := [2]any{a.Interface(), b.Interface()}
-	if pair[0] == pair[1] || seen[pair] {
+	if pair[0] == pair[1] || seen.pairs[pair] {
 		return true
 	}
-	seen[pair] = true
+	seen.pairs[pair] = true
 	return seen.equal(a.Elem(), b.Elem())
 }
 

@@ -73,8 +73,15 @@ func (w *writer) dynamic(v reflect.Value) error {
 	if formOf(w.since(start)[0]) == formExtension && checkReload(v, w.since(start)) == nil {
 		return nil // a type from msgpack.RegisterExt
 	}
-	return fmt.Errorf("a %v in an interface would come back as another type; declare the field "+
+	refusal := fmt.Errorf("a %v in an interface would come back as another type; declare the field "+
 		"with that type, or with an interface that is given to Variant", t)
+	if w.lenient == nil || declaredVariants().names[pointee(t)] != "" {
+		return refusal
+	}
+	if err := w.plainCopy(content, start); err != nil {
+		return err
+	}
+	return w.converted(refusal)
 }
 
 // isPlain is true if an `any` loads the value's plain form as the same type.

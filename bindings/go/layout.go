@@ -11,6 +11,8 @@ import (
 
 const orSkip = "or tag it `msgpack:\"-\"`"
 
+var errUnexported = errors.New("it would not be saved; export it " + orSkip)
+
 // field is a field of a struct, or of a struct that is embedded in it.
 type field struct {
 	reflect.StructField
@@ -19,6 +21,7 @@ type field struct {
 
 	omitEmpty, intern, portable bool
 	behindPointer               bool
+	notInJSON                   bool // it is tagged `json:"-"`
 
 	cached *atomic.Pointer[shape] // filled on first use, because a type may contain itself
 }
@@ -84,10 +87,10 @@ func layoutOf(t reflect.Type) layout {
 		case tag.Name == "-" && (!forJSON || holdsNoData(f.Type)):
 		case f.Name == "_msgpack":
 			l.asArray, omitAll = tag.HasOption("as_array") || tag.HasOption("asArray"), f.omitEmpty
-		case !f.IsExported() && !f.Anonymous:
-			l.unsaved = within("."+f.Name, errors.New("it would not be saved; export it "+orSkip))
 		case tag.Name == "-":
-			l.hidden = append(l.hidden, f)
+			f.notInJSON, l.hidden = true, append(l.hidden, f)
+		case !f.IsExported() && !f.Anonymous:
+			l.unsaved = within("."+f.Name, errUnexported)
 		case !f.Anonymous || tag.HasOption("noinline") || !l.inline(f, tag.HasOption("inline")):
 			l.send(f)
 		}

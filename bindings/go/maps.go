@@ -77,7 +77,7 @@ func (w *writer) mapOrSet(v reflect.Value, s *shape) error {
 		key.SetIterKey(items)
 		err := w.value(key, keys)
 		if err == nil && checked {
-			err = checkKey(key, w.since(start))
+			err = w.checkKey(key, w.since(start))
 		}
 		if err != nil {
 			return within("[key]", err)
@@ -95,7 +95,7 @@ func (w *writer) mapOrSet(v reflect.Value, s *shape) error {
 	}
 	own := w.entries[outer:]
 	w.entries = w.entries[:outer]
-	return w.sort(own, checked)
+	return w.sort(own, checked && (w.lenient == nil || keys.Kind() != reflect.Pointer))
 }
 
 func (w *writer) sort(items []entry, unique bool) error {
@@ -135,7 +135,7 @@ func isPlainKey(s *shape) bool {
 	return s.form != "" && s.form != formFloat
 }
 
-func checkKey(key reflect.Value, encoded []byte) error {
+func (w *writer) checkKey(key reflect.Value, encoded []byte) error {
 	loaded, original := reflect.New(key.Type()), key.Interface()
 	if at, ok := original.(time.Time); ok {
 		original = at.Round(0) // a monotonic reading means nothing to another process
@@ -144,11 +144,16 @@ func checkKey(key reflect.Value, encoded []byte) error {
 	if s := shapeOf(pointee(key.Type())); s.trusted && s.textual && s.Kind() == reflect.Struct {
 		return nil
 	}
-	if storing.decode(encoded, loaded.Interface()) != nil || loaded.Elem().Interface() != original {
-		return fmt.Errorf("this %T would not be found after loading; use keys without "+
-			"pointers or NaN, and times in UTC", original)
+	err := storing.decode(encoded, loaded.Interface())
+	if err == nil && loaded.Elem().Interface() == original {
+		return nil
 	}
-	return nil
+	refusal := fmt.Errorf("this %T would not be found after loading; use keys without "+
+		"pointers or NaN, and times in UTC", original)
+	if err == nil && looselyEqual(key, loaded.Elem()) { // a loop over the map still finds it
+		return w.converted(refusal)
+	}
+	return refusal
 }
 
 func (r *reader) mapOrSet(v reflect.Value, s *shape, found form, size int) error {

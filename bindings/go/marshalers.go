@@ -70,6 +70,9 @@ func (w *writer) custom(v reflect.Value, s *shape) (err error) {
 	}
 	if err == nil && (w.exact || v.IsZero()) {
 		err = checkReload(v, w.since(start))
+		if err != nil && w.lenient != nil && !v.IsZero() && keepsItsData(v, w.since(start)) {
+			err = w.converted(err)
+		}
 	}
 	if err != nil && v.IsZero() { // an unset date or enum often has no text that it can parse
 		w.out.Truncate(start)
@@ -84,7 +87,7 @@ func checkReload(v reflect.Value, encoded []byte) error {
 		return fmt.Errorf("this %v could not be loaded (%s); store a valid value, or correct "+
 			"its Marshal and Unmarshal methods", v.Type(), strings.TrimSuffix(err.Error(), orUpgrade))
 	}
-	if !(comparison{}).equal(v, loaded.Elem()) {
+	if !(comparison{pairs: map[[2]any]bool{}}).equal(v, loaded.Elem()) {
 		return fmt.Errorf("this %v would come back changed; correct its Marshal and Unmarshal "+
 			"methods, or give it an Equal method that ignores the difference", v.Type())
 	}

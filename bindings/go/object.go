@@ -110,7 +110,9 @@ func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byt
 	if err != nil {
 		return nil, err
 	}
-	return upgrading.encode(reflect.ValueOf(&value).Elem())
+	how := upgrading
+	how.lenient = o.kind.saving.lenient
+	return how.encode(reflect.ValueOf(&value).Elem())
 }
 
 // unchanged reports whether the state is known to be the stored one, after a turn without events.

@@ -140,7 +140,7 @@ func TestRandomValuesComeBackOrAreRefused(t *testing.T) {
 		how := storing
 		how.strict, how.portable = seed%2 == 0, seed%3 == 0
 		var data []byte
-		err := checkStorable(v.Type())
+		err := checkStorable(v.Type(), nil, true)
 		if err == nil {
 			data, err = how.encode(v)
 		}

@@ -159,7 +159,7 @@ func fitsFloat(magnitude uint64) bool {
 func (r *reader) setFloat(v reflect.Value, number float64, unrounded bool) bool {
 	v.SetFloat(number)
 	unrounded = unrounded && (v.Float() == number || math.IsNaN(number))
-	return !v.OverflowFloat(number) && (unrounded || !r.exact)
+	return !v.OverflowFloat(number) && (unrounded || !r.exact || r.upgraded && !r.strict)
 }
 
 // bytes reads a str or bin. The result may point into the data.

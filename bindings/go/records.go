@@ -25,7 +25,7 @@ func (w *writer) record(v reflect.Value, s *shape, name string) error {
 	var fields []*field
 	if !w.stored {
 		fields = sentFields(v, s, !s.asArray)
-	} else if fields, err = savedFields(v, s); err != nil {
+	} else if fields, err = w.savedFields(v, s); err != nil {
 		return err
 	}
 	switch {
@@ -43,7 +43,7 @@ func (w *writer) record(v reflect.Value, s *shape, name string) error {
 	default:
 		w.EncodeMapLen(len(fields))
 	}
-	portable := w.portable
+	portable, outer := w.portable, w.field
 	for _, f := range fields {
 		if !s.asArray {
 			w.EncodeString(f.key)
@@ -51,23 +51,34 @@ func (w *writer) record(v reflect.Value, s *shape, name string) error {
 		w.portable = portable || f.portable || name != ""
 		w.interns = w.interns || f.intern
 		w.wasPortable = w.wasPortable || w.portable
-		if value := f.in(v, false); !value.IsValid() {
+		w.field = f
+		switch value := f.in(v, false); {
+		case !value.IsValid() || w.omits(f):
 			w.EncodeNil()
-		} else if err := w.value(value, f.shape()); err != nil {
+		case f.notInJSON && w.lenient != nil:
+			err = w.hiddenField(value, f)
+		default:
+			err = w.value(value, f.shape())
+		}
+		if err != nil {
 			return within("."+f.Name, err)
 		}
 	}
-	w.portable = portable
+	w.portable, w.field = portable, outer
 	return nil
 }
 
+func (w *writer) omits(f *field) bool {
+	return f.notInJSON && w.lenient != nil && f.omission() != nil
+}
+
 // savedFields lists an embedded pointer by itself if none of its fields shows whether it is nil.
-func savedFields(v reflect.Value, s *shape) (fields []*field, err error) {
-	if len(s.pointers) == 0 {
+func (w *writer) savedFields(v reflect.Value, s *shape) (fields []*field, err error) {
+	if len(s.pointers)+len(s.hidden) == 0 {
 		return s.saved, s.unsaved
 	}
 	for _, f := range s.saved {
-		if f.in(v, false).IsValid() {
+		if f.in(v, false).IsValid() && (s.asArray || !w.omits(f)) {
 			fields = append(fields, f)
 		}
 	}
@@ -165,6 +176,9 @@ func (r *reader) record(v reflect.Value, s *shape, found form, size int) error {
 
 func (r *reader) field(v reflect.Value, f *field) error {
 	found, _ := r.peek()
+	if found == formNil && f.omission() != nil { // it only holds a place in an array
+		return r.decoder.DecodeNil()
+	}
 	if found == formNil && f.behindPointer && r.mayOmit { // how 0.2.0 wrote a nil embedded pointer
 		setZero(f.in(v, true))
 		return r.decoder.DecodeNil()

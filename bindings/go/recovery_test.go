@@ -13,7 +13,7 @@ import (
 type record = map[string]any
 
 func stored[S any](state S) ([]byte, error) {
-	k, err := (&Type[S]{Name: "t", Persistence: PersistState}).compile()
+	k, err := (&Type[S]{Name: "t", Persistence: PersistState, StrictState: true}).compile(Config{})
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +23,7 @@ func stored[S any](state S) ([]byte, error) {
 // recovered loads data of version 1.
 func recovered[S any](hosted Type[S], state []byte, events ...[]byte) (none S, _ error) {
 	hosted.Name, hosted.Persistence = "t", PersistState
-	k, problem := hosted.compile()
+	k, problem := hosted.compile(Config{})
 	if problem != nil {
 		return none, problem
 	}
@@ -192,7 +192,7 @@ func TestRetypedFieldsNeedAnUpgrade(t *testing.T) {
 
 func TestStrictStateRefusesConversions(t *testing.T) {
 	for _, strict := range []bool{false, true} {
-		k, _ := (&Type[struct{}]{Name: "t", StrictState: strict}).compile()
+		k, _ := (&Type[struct{}]{Name: "t", StrictState: strict}).compile(Config{})
 		for i, err := range []error{retyped[[]byte]("a", strict), retyped[[2]int]([1]int{}, strict),
 			retyped[struct{ A int }]([]int{1}, strict),
 			retyped[link](record{"$type": "other"}, strict),
@@ -219,6 +219,11 @@ func TestUpgradesMayUsePlainValues(t *testing.T) {
 	loadsAs(t, hosted, first{[]int{1}}, second{New: []int{1}, Lines: map[int]string{1: "a"}})
 }
 
+func TestTheResultOfAnUpgradeIsRoundedForAFloat32(t *testing.T) {
+	loadsAs(t, Type[float32]{Version: 2,
+		UpgradeState: func(int, func(any) error) (any, error) { return 0.1, nil }}, 0, 0.1)
+}
+
 func TestEventKindsOfOneShapeAreToldApart(t *testing.T) {
 	var hosted, deposits Type[[]movement]
 	Apply(&hosted, func(all *[]movement, event movement) { *all = append(*all, event) })
@@ -234,6 +239,7 @@ func TestEventKindsOfOneShapeAreToldApart(t *testing.T) {
 	Apply(&deposits, func(*[]movement, deposited) {})
 	refused(t, errorOf(recovered(deposits, nil, out)), "Withdrawn")
 	Apply(&deposits, func(*[]movement, withdrawn) {})
+	deposits.StrictState = true
 	refused(t, errorOf(recovered(deposits, nil)), "call Apply once")
 }
 
@@ -264,7 +270,7 @@ func TestEqualMapsAndSetsHaveEqualBytes(t *testing.T) {
 }
 
 func TestLoadingAnotherOrderIsNoChange(t *testing.T) {
-	k, _ := (&Type[struct{ B, A int }]{Name: "t", Persistence: PersistState}).compile()
+	k, _ := (&Type[struct{ B, A int }]{Name: "t", Persistence: PersistState}).compile(Config{})
 	o, c := object{kind: k}, changes{}
 	err := o.recover(pack(1, 1, 1, valid(marshal(struct{ A, B int }{1, 2})), []any{}))
 	if err != nil || o.commit(&c) != nil || c.state != nil {
@@ -291,7 +297,7 @@ func BenchmarkCommit(b *testing.B) {
 		Name  string
 		Seats map[string]seat
 	}
-	k, _ := (&Type[hall]{Name: "t", Persistence: PersistState}).compile()
+	k, _ := (&Type[hall]{Name: "t", Persistence: PersistState}).compile(Config{})
 	for _, size := range []int{0, 10, 20000} {
 		state := hall{Seats: map[string]seat{}}
 		for i := 0; i < size; i++ {

@@ -65,6 +65,9 @@ type shape struct {
 	isSet, isTime    bool
 	textual          bool // its portable form is that of MarshalText
 	trusted          bool // its methods are known to lose nothing
+
+	check      sync.Once
+	unstorable error // set by the first field.omission
 }
 
 var shapes sync.Map // by type

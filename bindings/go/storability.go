@@ -6,18 +6,56 @@ import (
 	"reflect"
 )
 
-// checkStorable finds what would be lost from every value of a type. The writer checks the rest.
-func checkStorable(t reflect.Type) error {
-	return within(t.String(), visitedTypes{}.check(t))
+// typeCheck finds what would be lost from every value of a type. The writer checks the rest.
+type typeCheck struct {
+	lenient bool // `json:"-"` fields are collected instead of checked
+	hidden  []*field
+	visited map[reflect.Type]bool
 }
 
-type visitedTypes map[reflect.Type]bool
+// checkStorable is strict unless it is given a place for warnings.
+func checkStorable(t reflect.Type, lenient *notices, durable bool) error {
+	seen := typeCheck{lenient: lenient != nil}
+	err := seen.check(t)
+	for i := 0; err == nil && i < len(seen.hidden); i++ {
+		f := seen.hidden[i]
+		if reason := f.omission(); reason != nil {
+			lenient.once(f.String(), leftOut, reason)
+		} else if err = seen.check(f.Type); durable {
+			lenient.once(f.String(), "is stored although it is tagged `json:\"-\"`; add "+
+				"`msgpack:\"-\"` to leave it out, or `msgpack:%q` to store it and also send it in "+
+				"messages (StrictState stores it without sending it or warning)", f.key)
+		}
+	}
+	return within(t.String(), err)
+}
 
-func (seen visitedTypes) check(t reflect.Type) error {
-	if seen[t] {
+// omission says why a `json:"-"` field is never stored, or returns nil for a field that is.
+func (f *field) omission() error {
+	if !f.notInJSON {
 		return nil
 	}
-	seen[t] = true
+	if !f.IsExported() && !f.Anonymous {
+		return errUnexported
+	}
+	s := f.shape()
+	s.check.Do(func() {
+		s.unstorable = (&typeCheck{lenient: true}).check(s.Type)
+		if s.unstorable == nil && !s.hasMethods() && s.form == "" {
+			_, s.unstorable = rules{}.encode(reflect.New(s.Type).Elem()) // such as a complex number
+		}
+	})
+	return s.unstorable
+}
+
+func (seen *typeCheck) check(t reflect.Type) error {
+	if seen.visited[t] {
+		return nil
+	}
+	if seen.visited == nil {
+		seen.visited = map[reflect.Type]bool{}
+	}
+	seen.visited[t] = true
 	s := shapeOf(t)
 	if err := checkMethods(s); err != nil || s.encoder != byReflection {
 		return err
@@ -45,7 +83,11 @@ func (seen visitedTypes) check(t reflect.Type) error {
 		return seen.check(t.Elem())
 	case reflect.Struct:
 		for _, f := range s.saved {
-			if err := seen.check(f.Type); err != nil {
+			if f.notInJSON && seen.lenient {
+				seen.hidden = append(seen.hidden, f)
+			} else if !f.IsExported() && !f.Anonymous {
+				return within("."+f.Name, errUnexported)
+			} else if err := seen.check(f.Type); err != nil {
 				return within("."+f.Name, err)
 			}
 		}

@@ -31,7 +31,9 @@ func (w *writer) time(at time.Time) error {
 	case !isInstant(at):
 		text := formatZoned(at)
 		if loaded, err := parseZoned(text); err != nil || formatZoned(loaded) != text {
-			return fmt.Errorf("the time %s could not be loaded; convert it with UTC()", text)
+			w.EncodeTime(at)
+			return w.converted(
+				fmt.Errorf("the time %s could not be loaded; convert it with UTC()", text))
 		}
 		return w.EncodeString(text)
 	case needs96Bits(at):

@@ -84,7 +84,8 @@ type Type[S any] struct {
 	UpgradeEvent  Upgrade // needed to replay an older event
 	// StrictState also refuses stored data that would load after a conversion: text as bytes or the
 	// reverse, an array as a struct or a longer array, a record whose "$type" is not the name of its
-	// struct, and a moved state with a key that its struct lacks.
+	// struct, and a moved state with a key that its struct lacks. It refuses to store what is
+	// otherwise converted or left out with a warning, such as a struct in an `any`.
 	StrictState bool
 	// View returns the small struct or map that Query finds for a durable entity, or nil for none.
 	// It is committed with each change, and must change nothing itself.
@@ -96,7 +97,9 @@ type Type[S any] struct {
 }
 
 // Hosted is a *Type of any state.
-type Hosted interface{ compile() (*kind, *Error) }
+type Hosted interface {
+	compile(config Config) (*kind, *Error)
+}
 
 // Handle sets the handler of a method. An entity runs one at a time, on a goroutine that may block.
 //
@@ -166,7 +169,8 @@ type eventCodec struct {
 
 // kind is a validated Type without its type parameter. Its states are pointers.
 type kind struct {
-	source Hosted // the *Type that it was compiled from
+	source  Hosted // the *Type that it was compiled from
+	notices *notices
 
 	name                           string
 	shards, version, snapshotEvery int
@@ -202,15 +206,19 @@ func listed(names []string, name string) bool {
 	return false
 }
 
-func (t *Type[S]) compile() (*kind, *Error) {
+func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	own := *t
-	if err := t.validate(t.checkStorable()); err != nil {
+	notes, saving := &notices{typeName: t.Name, logf: config.logger()}, storing
+	if saving.portable = config.PortableValues; !t.StrictState {
+		saving.lenient = notes
+	}
+	if err := t.validate(t.checkStorable(saving.lenient)); err != nil {
 		return nil, err
 	}
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		source: t, saving: storing, loading: storing, behaviour: t.behaviour(),
+		source: t, notices: notes, saving: saving, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
 		stateless: typeOf[S]().Size() == 0}
@@ -246,15 +254,20 @@ func (t *Type[S]) compile() (*kind, *Error) {
 	return k, nil
 }
 
-func (t *Type[S]) checkStorable() error {
-	if err := checkStorable(typeOf[S]()); err != nil || t.events == nil {
+func (t *Type[S]) checkStorable(lenient *notices) error {
+	durable := t.Persistence != PersistNone
+	if err := checkStorable(typeOf[S](), lenient, durable); err != nil || t.events == nil {
 		return err
 	}
 	if t.replacedEvents != nil { // the stored events of one would be replayed as the other
-		return fmt.Errorf("its events are both %v and %v; call Apply once, for an interface "+
+		err := fmt.Errorf("its events are both %v and %v; call Apply once, for an interface "+
 			"whose members are declared with Variant", t.replacedEvents, t.events.declared)
+		if lenient == nil {
+			return err
+		}
+		lenient.once("the last Apply", "replaces the others: %v", err)
 	}
-	return checkStorable(t.events.declared)
+	return checkStorable(t.events.declared, lenient, t.Persistence == PersistEvents)
 }
 
 func (t *Type[S]) validate(problem error) *Error {

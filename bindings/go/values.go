@@ -22,6 +22,9 @@ type rules struct {
 	allKeys  bool // a key without a field is refused, since the next save would drop it for good
 	strict   bool // Type.StrictState
 	upgraded bool // the data is the result of an Upgrade
+
+	lenient      *notices        // allows conversions when writing, and gets their warnings
+	backPointers map[*field]bool // written as zero
 }
 
 var (
@@ -38,7 +41,7 @@ func encode(value any, portable bool) ([]byte, error) {
 func (how rules) encode(v reflect.Value) ([]byte, error) {
 	w := newWriter(how)
 	if err := w.value(v, shapeOf(v.Type())); err != nil {
-		return nil, within(v.Type().Name(), err)
+		return how.withoutBackPointer(v, err)
 	}
 	if w.interns && !w.wasPortable && !w.stored { // only the library writes these bytes
 		return marshal(v.Interface())

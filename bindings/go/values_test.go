@@ -136,7 +136,7 @@ func TestStoredFieldsAreNeverDropped(t *testing.T) {
 		ID    int `msgpack:"id,alias:number"`
 		Lines []struct{ Price int }
 	}
-	k, _ := (&Type[account]{Name: "t", Persistence: PersistState}).compile()
+	k, _ := (&Type[account]{Name: "t", Persistence: PersistState}).compile(Config{})
 	load := func(state map[string]any) error {
 		data, _ := encode(state, false)
 		return (&object{kind: k}).recover(pack(1, 1, 1, data, []any{}))
@@ -161,13 +161,13 @@ func TestStatesThatWouldLoseDataAreRejected(t *testing.T) {
 		cache hidden `msgpack:"-"`
 	}
 	_ = good{}.cache.count
-	if _, err := (&Type[good]{Name: "t"}).compile(); err != nil {
+	if _, err := (&Type[good]{Name: "t"}).compile(Config{}); err != nil {
 		t.Error(err)
 	}
 	for _, bad := range []Hosted{&Type[map[string][]hidden]{Name: "t"},
 		&Type[map[hidden]int]{Name: "t"}, &Type[stamped]{Name: "t"}, &Type[[]oneWay]{Name: "t"},
 		&Type[struct{ Shape fmt.Stringer }]{Name: "t"}} {
-		if _, err := bad.compile(); err == nil || !strings.Contains(err.Text, `msgpack:"-"`) {
+		if _, err := bad.compile(Config{}); err == nil || !strings.Contains(err.Text, `msgpack:"-"`) {
 			t.Errorf("%T: %v", bad, err)
 		}
 	}

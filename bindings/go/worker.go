@@ -34,14 +34,13 @@ func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, 
 	}
 	hosted := catalog{}
 	for _, t := range types {
-		k, err := t.compile()
+		k, err := t.compile(config)
 		if err != nil {
 			return nil, err
 		}
 		if first := hosted[k.name]; first != nil && first.source != k.source {
 			return nil, fail(ErrInvalidArgument, "two types are named %s; rename one", k.name)
 		}
-		k.saving.portable = config.PortableValues
 		hosted[k.name] = k
 	}
 	p, err := start(ctx, config, hosted)

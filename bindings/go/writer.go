@@ -21,6 +21,7 @@ type writer struct {
 	scratch []byte
 	entries []entry // of the maps that are being written
 	depth   int
+	field   *field // the innermost one that is being written
 	open    map[container]bool
 	interns bool // a field has the tag option "intern"
 
