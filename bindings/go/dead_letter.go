@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 )
 
 // deadLetterMethod is the method under which Type.OnDeadLetter gets its messages.
@@ -33,7 +34,7 @@ func (d DeadLetter) Payload(target any) error {
 }
 
 func deadLetterHandler[S any](hook func(context.Context, *Entity[S], DeadLetter) error) handler {
-	return handler{bind: func(data []byte) (boundHandler, error) {
+	return handler{calls: new(atomic.Uint64), bind: func(data []byte) (boundHandler, error) {
 		letter, err := readDeadLetter(data)
 		return func(ctx context.Context, turn *turn) (any, error) {
 			return nil, hook(ctx, entityOf[S](turn), letter)

@@ -7,6 +7,7 @@ const (
 	effectPassivate = iota
 	effectSet
 	effectCancel
+	effectSave
 )
 
 const (
@@ -36,8 +37,18 @@ func entityOf[S any](t *turn) *Entity[S] { return &Entity[S]{t, t.owner.state.(*
 // ID returns the entity's id.
 func (e *Entity[S]) ID() string { return e.turn.id }
 
-// State returns the state. Under PersistEvents, change it only through Emit.
-func (e *Entity[S]) State() *S { return e.state }
+// State returns the state. Under PersistEvents, change it only through Emit. Do not keep the
+// pointer after the handler has returned, because a durable entity may continue with a copy.
+func (e *Entity[S]) State() *S {
+	t := e.turn
+	if !t.borrowed.Load() { // first, so that the end of the turn sees this or is seen below
+		t.borrowed.Store(true)
+	}
+	if t.closed.Load() && t.owner.kind.durable() {
+		return t.lateState(e.state).(*S)
+	}
+	return e.state
+}
 
 // Ref returns a reference for messages from this entity to another.
 func (e *Entity[S]) Ref(typeName, id string) Ref {
@@ -55,12 +66,16 @@ func (e *Entity[S]) Revision() uint64 { return e.turn.owner.revision }
 func (e *Entity[S]) Emit(event any) error {
 	t, a := e.turn, e.turn.owner
 	return t.change("emit", needsWrite, func() error {
+		if t.changes.erase {
+			return fail(ErrInvalidArgument, "%v cannot emit a %T after Erase, which would delete "+
+				"it; emit it in a later message", a, event)
+		}
 		if a.kind.events == nil || !a.kind.events.accepts(event) {
 			return fail(ErrInvalidArgument, "no function given to Apply takes a %T", event)
 		}
 		data, err := a.kind.events.encode(event, a.kind.saving)
 		if err == nil {
-			err = a.kind.events.apply(e.state, data, storing)
+			err = t.applyChecked(data)
 		}
 		if err != nil {
 			return fail(ErrInvalidArgument, "cannot store a %T: %v", event, err).because(err)
@@ -77,7 +92,7 @@ func (e *Entity[S]) Emit(event any) error {
 }
 
 // Erase deletes a durable entity's state, events and reminders after this handler, and passivates
-// the entity.
+// the entity. Emit fails after it.
 func (e *Entity[S]) Erase() error {
 	return e.turn.change("erase", needsWrite|needsStore, func() error {
 		e.turn.changes.erase = true
@@ -117,7 +132,7 @@ func (t *turn) change(action string, needs int, apply func() error) (err error) 
 	defer t.mu.Unlock()
 	problem := ""
 	switch {
-	case !t.open:
+	case t.closed.Load():
 		problem = "its handler has returned; send it a message that does so"
 	case needs&needsWrite != 0 && t.readOnly:
 		problem = "the handler is read-only; add it with Handle"
@@ -129,7 +144,7 @@ func (t *turn) change(action string, needs int, apply func() error) (err error) 
 	} else {
 		err = fail(ErrInvalidArgument, "%v cannot %s: %s", t.owner, action, problem)
 	}
-	if t.open && t.spoiled == nil {
+	if !t.closed.Load() && t.spoiled == nil {
 		t.spoiled = err
 	}
 	return err

@@ -13,6 +13,7 @@ type message struct {
 	headers              map[string]any
 	payload              []byte
 	sender               *activation // if the node should check that it still exists
+	origin               *turn       // of the sender
 	report               []byte
 
 	// For asks only.
@@ -69,6 +70,9 @@ func (m *message) setHeader(name string, value any) {
 func (m *message) objection(s *session) *Error {
 	if a := m.sender; a != nil && a.kind.durable() && (a.discarded || a.session != s) {
 		return a.staleError()
+	}
+	if m.done != nil && m.origin != nil && m.origin.undone.Load() { // it was queued, or is retried
+		return m.origin.undoneError()
 	}
 	if m.repeat && !s.welcome.lifecycle {
 		return errCannotDeduplicate()

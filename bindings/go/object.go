@@ -18,15 +18,28 @@ type object struct {
 	saved                   []byte
 	revision, stateRevision uint64
 	startError              error
+	isNew                   bool // nothing was stored when it was recovered
+	firstSnapshot           bool // its next events are stored with a snapshot
 }
 
 func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id) }
 
 // load makes the state from its encoding, or a new one from nil.
 func (o *object) load(data []byte, how rules) error {
-	state := o.kind.newState(o.id)
+	k := o.kind
+	var state any
+	var initial reflect.Value
+	if k.durable() && k.hasNew {
+		own := k.initialState(o.id)
+		state, initial = own.Interface(), copyOf(own.Elem())
+	} else {
+		state = k.newState(o.id)
+	}
 	if err := how.decode(data, state); err != nil {
 		return fmt.Errorf("cannot load the state: %w", err)
+	}
+	if k.traits.unsaved && data != nil {
+		refilled{}.refill(reflect.ValueOf(state).Elem(), initial)
 	}
 	o.state = state
 	return nil
@@ -62,7 +75,7 @@ func (o *object) recover(record []byte) error {
 	if err != nil || p.bad {
 		return errors.New("the node sent no readable stored data")
 	}
-	if state != nil {
+	if o.isNew = state == nil && len(events) == 0; state != nil {
 		state, err = o.upgrade("State", o.kind.upgradeState, version, state)
 	}
 	if err == nil {
@@ -115,25 +128,22 @@ func (o *object) upgrade(what string, convert Upgrade, stored uint64, data []byt
 	return how.encode(reflect.ValueOf(&value).Elem())
 }
 
-// unchanged reports whether the state is known to be the stored one, after a turn without events.
-func (o *object) unchanged() (same bool) {
-	if o.kind.persistence == PersistEvents {
-		return true
-	}
-	defer func() { same = recover() == nil && same }() // a marshaler may meet a half-made state
-	data, err := o.save()
-	return err == nil && bytes.Equal(data, o.saved)
-}
-
 // commit adds the state to a writing turn's changes if it has to be stored.
 func (o *object) commit(c *changes) error {
 	k := o.kind
 	snapshot := k.snapshotEvery > 0 && o.revision-o.stateRevision >= uint64(k.snapshotEvery)
+	first := o.firstSnapshot && len(c.events) > 0
+	o.firstSnapshot = o.firstSnapshot && !first
 	if c.erase {
 		o.revision++
 		return nil
 	}
 	if k.persistence == PersistEvents && !snapshot {
+		if first { // the write does not depend on it
+			if data := k.tryPack(o.state); data != nil && c.reserve(len(data)) == nil {
+				c.state, o.stateRevision = data, o.revision
+			}
+		}
 		return nil
 	}
 	data, err := o.save()

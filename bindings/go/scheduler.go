@@ -35,7 +35,8 @@ const (
 
 // activation is one object of an entity, with its unreported turns.
 type activation struct {
-	object // belongs to the running turns; the peer's mutex guards the rest
+	object  // belongs to the running turns; the peer's mutex guards the rest
+	custody // of a durable object, with a mutex of its own
 
 	number  uint64
 	session *session
@@ -47,7 +48,8 @@ type activation struct {
 	shared                          bool // only reads are running, and the object exists
 	interrupted, discarded, dormant bool
 	stalled                         bool
-	rolledBack                      bool // a durable turn has failed
+	rolledBack                      bool     // a durable turn has failed
+	owed                            *changes // made outside a turn, and not yet reported
 }
 
 func (a *activation) staleError() *Error {
@@ -171,7 +173,7 @@ func (s *scheduler) enqueue(r request, size int) {
 	if r.mode == modeResume {
 		a.dormant, a.interrupted = false, false
 	}
-	t := &turn{request: r, peer: p, owner: a, size: size, received: time.Now(), open: true}
+	t := &turn{request: r, peer: p, owner: a, size: size, received: time.Now()}
 	t.ctx, t.cancel = a.ctx, func() {}
 	if len(r.calls) > 0 {
 		handler := a.kind.handlers[r.calls[0].method]
@@ -315,6 +317,14 @@ func (s *scheduler) skip(a *activation, stays func(*turn) bool) {
 func (s *scheduler) finish(t *turn) {
 	a, durable := t.owner, t.owner.kind.durable()
 	a.running--
+	if a.owed != nil && (t.outcome == outcomeDone || t.outcome == outcomeFailed && t.readOnly) {
+		t.carry(a.owed)
+		a.owed = nil
+	}
+	if t.outcome == outcomeSkipped { // custody has condemned it; the node delivers the calls again
+		s.session.send(control(kindEffect, a.number, effectPassivate, []byte{}, 0, 0, "", []byte{}))
+		a.interrupted, a.rolledBack = true, true
+	}
 	if !a.discarded {
 		// Answers overdraw the credit if necessary. The node holds those of a durable turn until
 		// its report, and may be withholding credit until a mailbox drains.
@@ -353,6 +363,9 @@ func (s *scheduler) finish(t *turn) {
 func (s *scheduler) report(t *turn) {
 	delete(s.unreported, t.turn)
 	t.cancel()
+	if t.awaited != nil { // whoever waits needs the mutex to send
+		close(t.awaited)
+	}
 	send := func(data []byte) {
 		envelope := packReport(t.turn, t.outcome, data)
 		if t.handsOver() { // behind its tells, or those of its next host could overtake them

@@ -71,15 +71,19 @@ func (s *scope) extendedChain() []any {
 
 // stamp marks a message as the entity's, so that the node can hold or refuse it.
 func (t *turn) stamp(m *message) *Error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	a, open := t.owner, !t.closed.Load()
+	if !open && a.kind.durable() {
+		if err := t.admitLate(); err != nil {
+			return err
+		}
+	}
 	t.peer.mu.Lock()
 	defer t.peer.mu.Unlock()
-	if a := t.owner; t.open || a.kind.durable() {
-		if a.discarded || !t.open && a.rolledBack {
+	if open || a.kind.durable() {
+		if a.discarded || !open && a.rolledBack {
 			return a.staleError()
 		}
-		m.sender = a
+		m.sender, m.origin = a, t
 	}
 	return nil
 }
@@ -89,7 +93,7 @@ func (t *turn) stamp(m *message) *Error {
 func (t *turn) addTell(typeName string, m *message, problem *Error) (bool, *Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.open || !t.owner.kind.durable() || strings.HasPrefix(typeName, "$") {
+	if t.closed.Load() || !t.owner.kind.durable() || strings.HasPrefix(typeName, "$") {
 		return false, problem
 	}
 	if problem == nil {

@@ -4,12 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// Methods that the node calls.
+const (
+	saveMethod = "$save"
+	viewMethod = "$view"
 )
 
 var goexitText = []byte("the handler called runtime.Goexit")
@@ -30,11 +37,14 @@ type turn struct {
 
 	// The application adds to these while the turn is open. Lock this mutex before the peer's.
 	mu         sync.Mutex
-	open       bool
+	closed     atomic.Bool
+	emitted    bool
 	changes    changes
 	effects    [][]byte
 	passivates bool
 	spoiled    error // fails the turn even if the handler ignores it
+
+	loan // of a durable state
 
 	outcome int
 	data    []byte
@@ -46,11 +56,17 @@ func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason ==
 func (t *turn) run() {
 	t.outcome, t.data = outcomeFailed, goexitText
 	defer func() {
-		t.close()
+		if t.outcome != outcomeDone && t.owner.kind.durable() {
+			t.undone.Store(true)
+		}
+		if t.close(); t.entered {
+			t.leave()
+		}
 		t.peer.mu.Lock()
 		defer t.peer.mu.Unlock()
 		t.owner.session.turns.finish(t)
 		t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
+		t.packed, t.owed = nil, nil
 	}()
 	switch t.kind {
 	case kindInvoke:
@@ -65,7 +81,7 @@ func (t *turn) run() {
 func (t *turn) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.open = false
+	t.closed.Store(true)
 }
 
 func (t *turn) end(outcome int, err error) {
@@ -104,15 +120,26 @@ func (t *turn) hook(what string, run func(context.Context, *turn) error) error {
 func (t *turn) seal(saves bool) error {
 	t.close()
 	err := t.spoiled
-	if err == nil && saves {
-		err = t.guard("saving", func() error { return t.owner.commit(&t.changes) })
+	if err == nil {
+		err = t.audit()
 	}
-	if err == nil && t.owner.kind.view != nil && t.changes.needView() {
-		err = t.guard("View", func() error { return t.owner.addView(&t.changes) })
+	if err == nil {
+		t.saved, err = saves, t.collect(&t.changes, saves)
 	}
 	if err == nil {
 		t.outcome = outcomeDone
 		t.data, err = t.changes.pack(t.owner.kind.version)
+	}
+	return err
+}
+
+// collect adds the state and the view to changes that need them.
+func (t *turn) collect(c *changes, saves bool) (err error) {
+	if saves {
+		err = t.guard("saving", func() error { return t.owner.commit(c) })
+	}
+	if err == nil && t.owner.kind.view != nil && c.needView() {
+		err = t.guard("View", func() error { return t.owner.addView(c) })
 	}
 	return err
 }
@@ -143,10 +170,11 @@ func (t *turn) activate() {
 	o := &t.owner.object
 	var err error
 	if o.kind.durable() {
-		if err = t.guard("recovery", func() error { return o.recover(t.state) }); err == nil {
+		if err = t.guard("recovery", t.recover); err == nil {
 			err = t.hook("OnActivate", o.kind.onActivate)
 		}
 		if err == nil {
+			t.pin()
 			err = t.seal(o.kind.onActivate != nil)
 		}
 		o.active, o.startError = err == nil, err
@@ -169,6 +197,9 @@ func (t *turn) deactivate() {
 	var err error
 	wasActive := o.active
 	if o.active = false; wasActive {
+		if o.kind.durable() && o.kind.onDeactivate != nil && !t.owner.rolledBack {
+			wasActive = t.enter()
+		}
 		err = t.hook("OnDeactivate", o.kind.onDeactivate)
 	}
 	t.end(outcomeDone, nil)
@@ -223,10 +254,16 @@ func (t *turn) prepare() bool {
 		t.end(outcomeInactive, err)
 		return false
 	}
-	if t.readOnly {
+	if a.kind.durable() && !t.enter() {
+		t.end(outcomeSkipped, nil)
+		return false
+	}
+	if t.readOnly || t.owed != nil {
 		t.peer.mu.Lock()
 		defer t.peer.mu.Unlock()
-		a.shared = true
+		if a.shared = t.readOnly; t.owed != nil {
+			a.owed = t.owed
+		}
 		a.session.turns.advance(a)
 	}
 	return true
@@ -248,7 +285,7 @@ func (t *turn) invoke() {
 			if answers[i], started, err = t.call(call); err != nil {
 				failure = err
 			}
-			if !started && call.correlation == nil {
+			if !started && call.correlation == nil && answers[i].err != nil {
 				t.peer.logf("shardbus: %v dropped a tell: %v", t.owner, answers[i].err)
 			}
 			ran = ran || started
@@ -256,7 +293,9 @@ func (t *turn) invoke() {
 	}
 	t.end(outcomeDone, nil)
 	if failure != nil {
-		t.undo(failure)
+		if fault := t.undo(failure); fault != nil {
+			failure, answers = fault, make([]answer, len(answers))
+		}
 	} else if durable {
 		if failure = t.seal(ran && !t.readOnly); failure != nil {
 			t.end(outcomeFailed, failure)
@@ -275,25 +314,32 @@ func (t *turn) invoke() {
 }
 
 // undo ends a turn whose handler has failed, or a durable one whose handler has refused its call.
-// Rejections are common, so they avoid a recovery if they can.
-func (t *turn) undo(cause error) {
-	t.close()
+// Refusals are common, so they avoid a recovery if they can. The result is the error of audit.
+func (t *turn) undo(cause error) (fault error) {
+	t.undone.Store(t.owner.kind.durable())
+	if t.close(); t.readOnly {
+		fault = t.audit()
+	}
+	k := t.owner.kind
+	// After any other refusal, a program may rely on its hooks or on fresh unsaved fields.
+	unnoticed := k.onActivate == nil && k.onDeactivate == nil && t.owner.copyable()
 	switch reason, refusal := forCaller(cause); {
-	case refusal && t.readOnly, reason.Code == ErrRejected && t.spoiled == nil &&
-		len(t.changes.events) == 0 && t.owner.unchanged():
+	case refusal && t.readOnly, refusal && (reason.Code == ErrRejected || unnoticed) &&
+		t.spoiled == nil && len(t.changes.events) == 0 && t.reclaim():
 		t.changes, t.effects, t.passivates = changes{}, nil, false
 	case refusal && t.owner.session.welcome.calls:
 		t.end(outcomeRefused, cause)
 	default:
 		t.end(outcomeFailed, cause)
 	}
+	return fault
 }
 
 // call returns the answer, whether the handler ran, and the error that undoes the turn.
 func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	k := t.owner.kind
-	if k.view != nil && call.method == "$view" {
-		t.changes.reindex = true
+	if k.view != nil && call.method == viewMethod || k.durable() && call.method == saveMethod {
+		t.changes.reindex = call.method == viewMethod
 		return answer{payload: []byte{msgpcode.Nil}}, false, nil
 	}
 	handler, known := k.handlers[call.method]
@@ -320,6 +366,9 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 		}
 		if err == nil && call.correlation != nil {
 			result.payload, err = t.encodeReply(reply)
+		} else if v := reflect.ValueOf(reply); v.Kind() == reflect.Func && !v.IsNil() {
+			k.notices.once(call.method, "returned a function or iterator, which is never called; "+
+				"do its work in the handler")
 		}
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,7 +52,8 @@ type Type[S any] struct {
 	Shards int // fixed for the life of a cluster; default 256
 
 	// New returns the state of an entity that has none. The default is the zero S. It also runs
-	// before a state is loaded, to give their values to the fields that are not stored.
+	// before a state is loaded, to give their values to the fields that are not stored. For a
+	// durable type it may run more often, so acquire resources in OnActivate.
 	New func(id string) S
 	// OnActivate runs before the first message. An error fails that message.
 	OnActivate func(ctx context.Context, e *Entity[S]) error
@@ -129,7 +131,8 @@ func HandleRead[S, P, R any](t *Type[S], method string,
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
-// It must be deterministic. For several kinds of events, make E an interface: see Variant.
+// It must be deterministic, which the worker checks by applying some events to a copy as well.
+// For several kinds of events, make E an interface: see Variant.
 func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	if t.events != nil && t.events.declared != typeOf[E]() {
 		t.replacedEvents = t.events.declared
@@ -158,6 +161,7 @@ type handler struct {
 	bind        func(payload []byte) (boundHandler, error)
 	readOnly    bool
 	cancellable bool
+	calls       *atomic.Uint64 // counted for the sample
 }
 
 type eventCodec struct {
@@ -186,6 +190,12 @@ type kind struct {
 	newState                       func(id string) any
 	view                           func(state any) any
 	onActivate, onDeactivate       func(context.Context, *turn) error
+
+	stateType reflect.Type
+	traits    traits
+	hasNew    bool
+	varies    atomic.Bool // an initial state was not known to be constant
+	strays    atomic.Bool // a goroutine has used a state after its handler
 }
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }
@@ -221,10 +231,11 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		source: t, notices: notes, saving: saving, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
-		stateless: typeOf[S]().Size() == 0}
+		stateless: typeOf[S]().Size() == 0, stateType: typeOf[S](),
+		traits: traitsOf(typeOf[S]()), hasNew: t.New != nil}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
-		handler.cancellable = listed(t.Cancellable, name)
+		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
 		k.handlers[name] = handler
 	}
 	if err := t.declare(k); err != nil {

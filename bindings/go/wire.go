@@ -75,6 +75,7 @@ type answer struct {
 }
 
 type welcome struct {
+	testing                      bool
 	session                      uint64
 	node                         string
 	credit                       amount
@@ -343,6 +344,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		calls:     features["calls"],
 		workers:   features["workers"],
 		views:     features["views"],
+		testing:   features["clock"],
 	}
 }
 

@@ -1,4 +1,4 @@
-"""Runs the Go tests of values and stored data. go_test.py repeats them under the race detector."""
+"""Runs the Go tests of values and durable turns. go_test.py adds the race detector."""
 
 import pathlib
 
@@ -10,8 +10,9 @@ from toolchain import ROOT, run
 @pytest.mark.parametrize(("module", "prefix"), [
     # tests/tidy also runs these whenever the package has changed.
     pytest.param(ROOT / "bindings/go", "Test", marks=pytest.mark.full),
-    (pathlib.Path(__file__).parent / "go", "TestValues")],
-    ids=["units", "applications"])
+    (pathlib.Path(__file__).parent / "go", "TestValues"),
+    (pathlib.Path(__file__).parent / "go", "TestTurns")],
+    ids=["units", "applications", "turns"])
 def test_go_values_come_back_or_are_refused(module: pathlib.Path, prefix: str) -> None:
     go = language("go")
     go.build()  # fills Go's cache, so that two tests never compile the package at once
