@@ -17,9 +17,10 @@ func (f *field) String() string {
 	return "the field " + f.owner + "." + f.Name
 }
 
-// converted returns the refusal, or nil after a warning if the type allows conversions.
+// converted returns the refusal, or nil after a warning if the type allows conversions. A
+// `json:"-"` field may be a secret, so it is left out instead of converted.
 func (w *writer) converted(refusal error) error {
-	if w.lenient == nil {
+	if w.lenient == nil || w.hiddenDepth > 0 {
 		return refusal
 	}
 	w.lenient.once(w.field.String(), "is stored with a conversion: %v", refusal)
@@ -54,7 +55,9 @@ func (backPointer) Error() string { return errCyclic.Error() }
 func (w *writer) hiddenField(v reflect.Value, f *field) error {
 	if !w.backPointers[f] {
 		start, entries := w.out.Len(), len(w.entries)
+		w.hiddenDepth++
 		err := w.value(v, f.shape())
+		w.hiddenDepth--
 		if err == nil || errors.As(err, new(backPointer)) {
 			return err
 		}

@@ -26,6 +26,7 @@ type writer struct {
 	interns bool // a field has the tag option "intern"
 
 	wasPortable bool // for some field or record
+	hiddenDepth int  // the `json:"-"` fields around the value
 }
 
 type container struct {

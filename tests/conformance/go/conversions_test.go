@@ -28,6 +28,7 @@ func TestValuesHiddenFromJSONAreLeftOutIfTheyCannotBeStored(t *testing.T) {
 		Out   io.Writer   `json:"-"`
 		Any   any         `json:"-"`
 		cache int         `json:"-"`
+		Card  any         `json:"-"`
 		Root  *branch
 		Row   *row
 	}
@@ -38,11 +39,13 @@ func TestValuesHiddenFromJSONAreLeftOutIfTheyCannotBeStored(t *testing.T) {
 		s.write(func(v *service) {
 			v.Out, v.cache, v.Root = io.Discard, 1, &branch{}
 			v.Root.Children = []*branch{{Parent: v.Root}, {Parent: v.Root}}
+			v.Card = box[string]{"4111"}
 			v.Row = &row{_msgpack: nothing, Count: 3}
 		})
 	}
 	got := s.recovered()
 	same(t, got.Log, log.Default())
+	same(t, got.Card == nil, true)
 	same(t, fmt.Sprint(got.Out, got.cache, len(got.Root.Children), got.Row.Count), "<nil> 0 2 3")
 	for _, name := range []string{"service.Log", ".Out", ".Any", ".cache", ".Parent"} {
 		s.logged(1, name, "is left out")
