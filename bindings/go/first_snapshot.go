@@ -27,7 +27,7 @@ func (o *object) needsFirstSnapshot(initial []byte) bool {
 	return k.varies.Load()
 }
 
-// holdsTime finds a time, also as text or a number, which may be too coarse for two calls to differ.
+// holdsTime finds a time, also as text or a number. It may be too coarse for two calls to differ.
 func holdsTime(tree any, now time.Time) (found bool) {
 	switch x := tree.(type) {
 	case extension:

@@ -26,7 +26,9 @@ func holdsReferences(v reflect.Value) (found bool) {
 	return mayRefer(v.Type()) && !v.IsZero()
 }
 
-func mayRefer(t reflect.Type) bool { return t.Kind() >= reflect.Array && t.Kind() != reflect.String }
+func mayRefer(t reflect.Type) bool {
+	return t.Kind() >= reflect.Array && t.Kind() != reflect.String
+}
 
 // eachPart visits the stored parts of v as settable values, each with the same part of `other` or
 // an invalid value.

@@ -13,7 +13,7 @@ from toolchain import ROOT, run
     (pathlib.Path(__file__).parent / "go", "TestValues"),
     (pathlib.Path(__file__).parent / "go", "TestTurns")],
     ids=["units", "applications", "turns"])
-def test_go_values_come_back_or_are_refused(module: pathlib.Path, prefix: str) -> None:
+def test_go_stores_what_it_acknowledges(module: pathlib.Path, prefix: str) -> None:
     go = language("go")
     go.build()  # fills Go's cache, so that two tests never compile the package at once
     output = run("go", "test", *go.QUICK_FLAGS, "-vet=off", "-count=1", "-v", f"-run=^{prefix}",
