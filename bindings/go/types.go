@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,7 +52,8 @@ type Type[S any] struct {
 	Shards int // fixed for the life of a cluster; default 256
 
 	// New returns the state of an entity that has none. The default is the zero S. It also runs
-	// before a state is loaded, to give their values to the fields that are not stored.
+	// before a state is loaded, to give their values to the fields that are not stored. For a
+	// durable type it may run more often, so acquire resources in OnActivate.
 	New func(id string) S
 	// OnActivate runs before the first message. An error fails that message.
 	OnActivate func(ctx context.Context, e *Entity[S]) error
@@ -84,7 +86,8 @@ type Type[S any] struct {
 	UpgradeEvent  Upgrade // needed to replay an older event
 	// StrictState also refuses stored data that would load after a conversion: text as bytes or the
 	// reverse, an array as a struct or a longer array, a record whose "$type" is not the name of its
-	// struct, and a moved state with a key that its struct lacks.
+	// struct, and a moved state with a key that its struct lacks. It refuses to store what is
+	// otherwise converted or left out with a warning, such as a struct in an `any`.
 	StrictState bool
 	// View returns the small struct or map that Query finds for a durable entity, or nil for none.
 	// It is committed with each change, and must change nothing itself.
@@ -96,7 +99,9 @@ type Type[S any] struct {
 }
 
 // Hosted is a *Type of any state.
-type Hosted interface{ compile() (*kind, *Error) }
+type Hosted interface {
+	compile(config Config) (*kind, *Error)
+}
 
 // Handle sets the handler of a method. An entity runs one at a time, on a goroutine that may block.
 //
@@ -126,7 +131,8 @@ func HandleRead[S, P, R any](t *Type[S], method string,
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
-// It must be deterministic. For several kinds of events, make E an interface: see Variant.
+// It must be deterministic, which the worker checks by applying some events to a copy as well.
+// For several kinds of events, make E an interface: see Variant.
 func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	if t.events != nil && t.events.declared != typeOf[E]() {
 		t.replacedEvents = t.events.declared
@@ -155,6 +161,7 @@ type handler struct {
 	bind        func(payload []byte) (boundHandler, error)
 	readOnly    bool
 	cancellable bool
+	calls       *atomic.Uint64 // counted for the sample
 }
 
 type eventCodec struct {
@@ -166,7 +173,8 @@ type eventCodec struct {
 
 // kind is a validated Type without its type parameter. Its states are pointers.
 type kind struct {
-	source Hosted // the *Type that it was compiled from
+	source  Hosted // the *Type that it was compiled from
+	notices *notices
 
 	name                           string
 	shards, version, snapshotEvery int
@@ -182,6 +190,12 @@ type kind struct {
 	newState                       func(id string) any
 	view                           func(state any) any
 	onActivate, onDeactivate       func(context.Context, *turn) error
+
+	stateType reflect.Type
+	traits    traits
+	hasNew    bool
+	varies    atomic.Bool // an initial state was not known to be constant
+	strays    atomic.Bool // a goroutine has used a state after its handler
 }
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }
@@ -202,21 +216,26 @@ func listed(names []string, name string) bool {
 	return false
 }
 
-func (t *Type[S]) compile() (*kind, *Error) {
+func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	own := *t
-	if err := t.validate(t.checkStorable()); err != nil {
+	notes, saving := &notices{typeName: t.Name, logf: config.logger()}, storing
+	if saving.portable = config.PortableValues; !t.StrictState {
+		saving.lenient = notes
+	}
+	if err := t.validate(t.checkStorable(saving.lenient)); err != nil {
 		return nil, err
 	}
 	k := &kind{name: t.Name, shards: orDefault(t.Shards, 256), version: orDefault(t.Version, 1),
 		snapshotEvery: orDefault(t.SnapshotEvery, 100), persistence: t.Persistence,
 		restarts: t.RestartOnFailure, needsStore: t.Remember || t.Persistence != PersistNone,
-		source: t, saving: storing, loading: storing, behaviour: t.behaviour(),
+		source: t, notices: notes, saving: saving, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
-		stateless: typeOf[S]().Size() == 0}
+		stateless: typeOf[S]().Size() == 0, stateType: typeOf[S](),
+		traits: traitsOf(typeOf[S]()), hasNew: t.New != nil}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
-		handler.cancellable = listed(t.Cancellable, name)
+		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
 		k.handlers[name] = handler
 	}
 	if err := t.declare(k); err != nil {
@@ -246,15 +265,20 @@ func (t *Type[S]) compile() (*kind, *Error) {
 	return k, nil
 }
 
-func (t *Type[S]) checkStorable() error {
-	if err := checkStorable(typeOf[S]()); err != nil || t.events == nil {
+func (t *Type[S]) checkStorable(lenient *notices) error {
+	durable := t.Persistence != PersistNone
+	if err := checkStorable(typeOf[S](), lenient, durable); err != nil || t.events == nil {
 		return err
 	}
 	if t.replacedEvents != nil { // the stored events of one would be replayed as the other
-		return fmt.Errorf("its events are both %v and %v; call Apply once, for an interface "+
+		err := fmt.Errorf("its events are both %v and %v; call Apply once, for an interface "+
 			"whose members are declared with Variant", t.replacedEvents, t.events.declared)
+		if lenient == nil {
+			return err
+		}
+		lenient.once("the last Apply", "replaces the others: %v", err)
 	}
-	return checkStorable(t.events.declared)
+	return checkStorable(t.events.declared, lenient, t.Persistence == PersistEvents)
 }
 
 func (t *Type[S]) validate(problem error) *Error {

@@ -21,10 +21,12 @@ type writer struct {
 	scratch []byte
 	entries []entry // of the maps that are being written
 	depth   int
+	field   *field // the innermost one that is being written
 	open    map[container]bool
 	interns bool // a field has the tag option "intern"
 
 	wasPortable bool // for some field or record
+	hiddenDepth int  // the `json:"-"` fields around the value
 }
 
 type container struct {
