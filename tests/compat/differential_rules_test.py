@@ -16,7 +16,7 @@ TUPLE, LIST, SET = (["tuple", [ONE]], ["list", [ONE]], ["set", [ONE]])
     (["list", []], [], REFUSED, Verdict.WRONG),
     (LIST, [TUPLE], TUPLE, Verdict.SUPERSEDED),
     (LIST, [SET], SET, Verdict.SUPERSEDED),
-    (LIST, [LIST], SET, Verdict.CHANGED),
+    (TUPLE, [SET], SET, Verdict.CHANGED),
     (LIST, [LIST], TUPLE, Verdict.CHANGED),
     (LIST, [REFUSED], REFUSED, Verdict.CHANGED),
     (TUPLE, [LIST], LIST, Verdict.CHANGED),

@@ -56,8 +56,8 @@ def _verdicts(language: ModuleType, program: Program,
               results: Results) -> Iterator[tuple[str, Verdict, str]]:
     releases = _releases(language, program)
     for index, release in enumerate(releases):
-        conversions = [one for one in language.CONVERSIONS if release in one.releases.split()
-                       and program.style.place in one.places.split()]
+        conversions, adopted = ([one for one in table if one.applies(release, program.style)]
+                                for table in (language.CONVERSIONS, language.ADOPTED))
         steps = dict(results[release, release])
         given = steps.pop("given")
         assert given == results[TODAY, TODAY]["given"], f"{program} has a value that varies"
@@ -70,7 +70,7 @@ def _verdicts(language: ModuleType, program: Program,
             inherits = step in ("forwarded", "recovered", "rewritten")
             for writer in (TODAY, release) if inherits else (TODAY,):
                 now = results[TODAY, writer].get(step, NOT_REACHED)
-                verdict = rules.verdict(given, then, now, later, conversions, language.ADOPTED)
+                verdict = rules.verdict(given, then, now, later, conversions, adopted)
                 yield release, verdict, (
                     f"  {step} on {release}: {rules.text(then)}\n"
                     f"  today{'' if writer == TODAY else ', from its data'}: {rules.text(now)}")

@@ -39,7 +39,7 @@ CONVERSIONS = (
     Conversion("omitted", "omitted", keeps_content=False),
 )
 # 0.3.0: "A field that is not stored keeps its value from New".
-ADOPTED = (Conversion("hidden", "hidden", keeps_content=False),)
+ADOPTED = (Conversion("hidden", "hidden", "0.2.0", "stateWithNew", keeps_content=False),)
 LEAVES = (
     shape("uint64", "uint64(math.MaxUint64)"),
     shape("float64", "2.0", "math.NaN()", "math.Copysign(0, -1)"),

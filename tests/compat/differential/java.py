@@ -32,7 +32,7 @@ CONVERSIONS = (
     Conversion("sortedMap", "map", places="message event"),
 )
 # Since 0.3.0, a member of a sealed type has its `$type` also where Object is declared.
-ADOPTED = (Conversion("map", "variant"),)
+ADOPTED = (Conversion("map", "variant", "0.2.0", "message"),)
 LEAVES = (
     shape("Integer", "0", "Integer.MIN_VALUE", "(Integer) null"),
     shape("Short", "(short) 5"),

@@ -45,7 +45,7 @@ CONVERSIONS = (
     Conversion("record", "variant", "0.3.0"),
 )
 # 0.3.0 adds `$type` to a record in a union "if the members could be confused".
-ADOPTED = (Conversion("dict", "variant"),)
+ADOPTED = (Conversion("dict", "variant", "0.2.0"),)
 # A union of one of each has two members that may share a form on the wire.
 PLAIN = (
     shape("int", "0", "90"),

@@ -8,6 +8,8 @@ import enum
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+from .generator import Style
+
 Tree = list[Any]
 
 
@@ -17,8 +19,12 @@ class Conversion(NamedTuple):
     kinds: str
     becomes: str
     releases: str = "0.1.0 0.2.0 0.3.0"
-    places: str = "message state event"
+    places: str = "message state event"  # or the names of styles
     keeps_content: bool = True
+
+    def applies(self, release: str, style: Style) -> bool:
+        places = self.places.split()
+        return release in self.releases.split() and (style.place in places or style.name in places)
 
 
 class Verdict(str, enum.Enum):
@@ -74,7 +80,7 @@ def verdict(given: Tree, then: Tree, now: Tree, later: Sequence[Tree],
         return Verdict.SAME
     if any(other != then for other in later) and _loses_no_more(given, then, now):
         return Verdict.SUPERSEDED
-    if now in later and is_right(then, now, adopted):
+    if is_right(then, now, adopted):
         return Verdict.SUPERSEDED
     return Verdict.CHANGED
 

@@ -41,8 +41,8 @@ CONVERSIONS = (
 )
 # 0.3.0: "A field that starts as a bigint, a Buffer or an object without a prototype may come back
 # as that type after it was given the same content in another".
-ADOPTED = (Conversion("number", "bigint"), Conversion("Uint8Array", "Buffer"),
-           Conversion("Object", "bare"))
+ADOPTED = [Conversion(*kinds, "0.2.0", "initialField")
+           for kinds in (("number", "bigint"), ("Uint8Array", "Buffer"), ("Object", "bare"))]
 LEAVES = (
     shape("false", "true"),
     shape("0", "0", "-0", "0.1", "2 ** 53", "1e300"),

@@ -12,6 +12,7 @@
 
 template <class T>
 struct Named {
+  static constexpr std::string_view kTypeName = "Named";
   T inner{};
   bool operator==(const Named&) const = default;
   MSGPACK_DEFINE_MAP(inner)
