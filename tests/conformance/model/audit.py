@@ -50,7 +50,8 @@ class Audit:
         expect("answer", value_of(reply), expected)
         stored = self._oracle.stored
         if is_current and stored.value:
-            expect("token", reply["token"], self._tokens.setdefault(stored.erasures, reply["token"]))
+            first = self._tokens.setdefault(stored.erasures, reply["token"])
+            expect("token", reply["token"], first)
 
     def check_store(self, after_tick=False):
         stored = self._oracle.stored

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from .audit import Audit, expect
 from .encoding import gate_name, payload, value_of
 from .history import DISRUPTIONS, Action, Step
-from .oracle import Oracle, Outcome, write_step
+from .oracle import ERRORS, Oracle, Outcome, write_step
 
 INTERRUPTIONS = {"cancel": "Cancelled", "kill": "UnknownOutcome"}
 
@@ -135,8 +135,11 @@ class Playback:
         if self._last is None:
             return
         name, method, action, outcome = self._last
+        if outcome.answer == ERRORS["refuse"] and action.has("task", "wait"):
+            return  # a refusal is not stored, so it would run again with gates that are used up
         if outcome.answer not in INTERRUPTIONS.values():
-            self._audit.check_answer(self._start(method, action.script, name), outcome.answer, False)
+            answer = self._start(method, action.script, name)
+            self._audit.check_answer(answer, outcome.answer, is_current=False)
         elif not action.has("task", "change" if "events" in self.history.options else ""):
             self._ask(Action("ask", action.script), name, method)
 

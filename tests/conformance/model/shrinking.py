@@ -34,7 +34,8 @@ def shrink(failed, play):
 
     while True:
         failed.history = cut(failed)
-        ordered = sorted(_smaller(failed.history), key=lambda h: (len(h.disruptions), h.disruptions))
+        ordered = sorted(_smaller(failed.history),
+                         key=lambda one: (len(one.disruptions), one.disruptions))
         for _, group in itertools.groupby(ordered, lambda history: history.disruptions):
             if same := [one for one in play(list(group))
                         if subject(one.failure) == subject(failed.failure)]:
