@@ -44,9 +44,10 @@ class SHARDBUS_EXPORT Context {
   [[nodiscard]] std::string_view sender() const;
   // The wall clock, or on a testing node the clock that the test moves.
   [[nodiscard]] std::chrono::system_clock::time_point now() const;
-  // Address of another entity. A Task handler awaits its `ask_async`.
+  // Address of another entity. A Task handler awaits its `ask_async`. If this is a durable handler
+  // and it is rolled back, its callbacks and threads get `stopped` from the address.
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const {
-    return {via_, std::move(type), std::move(id)};
+    return {messenger_of_turn(), std::move(type), std::move(id)};
   }
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const { return via_; }
   // --- for `co_await` in a Task ---
@@ -108,7 +109,8 @@ class SHARDBUS_EXPORT Context {
   // and hooks. What they change is committed when the handler ends, and discarded if it fails ---
 
   // Passes `event` to the entity's `apply`, and stores it under Persistence::events. Not in a
-  // read-only handler. Throws ResultError for an event that the entity cannot apply.
+  // read-only handler, or after `erase`. Throws ResultError for an event that the entity cannot
+  // apply.
   template <class E>
   void emit(const E& event) const {
     constexpr EmittedType kType{detail::cpp_name<E>(), detail::Named<E> || std::is_enum_v<E>,
@@ -143,6 +145,7 @@ class SHARDBUS_EXPORT Context {
   }
 
  private:
+  [[nodiscard]] std::shared_ptr<Messenger> messenger_of_turn() const;
   void emit_typed(EmittedType type, std::string event) const;
   void add_reminder(std::string_view name, milliseconds delay, bool periodic,
                     std::string_view method, std::string_view payload) const;

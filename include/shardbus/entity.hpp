@@ -137,6 +137,12 @@ class TypedEntity : public Entity {
     }
     return type_->saves;
   }
+  SavedAs save_as_patch(std::string& out) override {
+    if constexpr (DeclaresState<T>) {
+      if (!type_->saves) out = pack_stored(entity_.state);
+    }
+    return out.empty() ? SavedAs::unsupported : SavedAs::part;
+  }
   Status load(std::string_view state) override {
     if constexpr (HasSave<T> || DeclaresState<T>) {
       if (type_->saves) {
@@ -248,7 +254,8 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
   type.create = [shared](const Context& context) -> std::unique_ptr<Entity> {
     if constexpr (detail::DeclaresState<T>) {
       static const bool kPatched = detail::has_map_field(detail::shape_of<decltype(T::state)>());
-      if (kPatched) return std::make_unique<detail::PatchedEntity<T>>(shared, context);
+      if (kPatched && shared->saves)
+        return std::make_unique<detail::PatchedEntity<T>>(shared, context);
     }
     return std::make_unique<detail::TypedEntity<T>>(shared, context);
   };

@@ -5,6 +5,7 @@
 
 #include "runtime/entity/entity_messenger.hpp"
 #include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/turn_work.hpp"
 #include "transport/validate.hpp"
 #include "wire/headers.hpp"
 
@@ -94,6 +95,13 @@ std::chrono::system_clock::time_point Context::now() const {
   return hosted != nullptr ? hosted->node().app_time() : std::chrono::system_clock::now();
 }
 
+std::shared_ptr<Messenger> Context::messenger_of_turn() const {
+  const runtime::HandlerEnvironment* const running = runtime::HandlerScope::current();
+  if (running != nullptr && running->durable != nullptr && running->context.via_ == via_)
+    return runtime::TurnWork::of(*running);
+  return via_;
+}
+
 std::string Context::traceparent() const {
   const runtime::MessageTrace* const trace = environment_of(*this).trace;
   return trace == nullptr ? std::string() : trace->traceparent;
@@ -160,10 +168,16 @@ void Context::emit_typed(EmittedType type, std::string event) const {
 // It is applied from its bytes, so that a replay gives the same state.
 void Context::emit_bytes(std::string event) const {
   runtime::DurableTurn& turn = writing_turn_of(*this, "emit()");
+  if (environment_of(*this).result.changes.erase) {
+    throw std::logic_error(
+        "emit() after erase() would be lost; to start again, tell the entity a message");
+  }
   const detail::StoredScope stored;
   turn.applying = true;
+  turn.guard.before_apply(*turn.entity);
   turn.entity->apply_stored_event(event).check();
   turn.applying = false;
+  turn.guard.after_apply(*turn.entity);
   if (turn.stores_events) environment_of(*this).result.changes.events.push_back(std::move(event));
 }
 

@@ -6,7 +6,8 @@
 
 namespace shardbus::detail {
 
-enum class SavedAs : std::uint8_t { unsupported, whole, patch, unchanged };
+// `part`: a member `state` that is not stored, because it may not be the whole state.
+enum class SavedAs : std::uint8_t { unsupported, whole, patch, unchanged, part };
 
 // Whether it is a Map, or reaches one through fields alone.
 SHARDBUS_EXPORT bool has_map_field(const Shape& shape);

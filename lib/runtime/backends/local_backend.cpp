@@ -1,6 +1,8 @@
 #include "runtime/backends/local_backend.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/backends/local_storage.hpp"
+#include "runtime/entity/turn_work.hpp"
 
 namespace shardbus::runtime {
 
@@ -8,6 +10,31 @@ namespace {
 
 LocalTurn& as_local(Turn& turn) {
   return static_cast<LocalTurn&>(turn);
+}
+
+void choose_scrutiny(const DataContext& context, Turn& turn) {
+  DurableTurn& durable = *turn.durable;
+  if (turn.kind != Turn::Kind::invoke || (!durable.stores_events && !durable.read_only)) return;
+  const auto& state = durable.before.state.data;
+  durable.guard.scrutiny =
+      context.config.test != nullptr
+          ? Scrutiny::fail
+          : turn.shard->kind.sampler.next(turn.method(), state ? state->size() : 0);
+}
+
+// Before the turn is recorded, so that whatever its work sends later waits for its commit.
+void end_durable_turn(DataContext& context, Turn& turn, TurnResult& result) {
+  const DurableTurn& durable = *turn.durable;
+  if (durable.work) {
+    if (result.outcome != TurnOutcome::done) durable.work->undo();
+    durable.work->collect(result.changes, true);
+  }
+  MethodSampler& sampler = turn.shard->kind.sampler;
+  if (result.outcome == TurnOutcome::refused && durable.stores_events && !durable.read_only)
+    sampler.on_refused(turn.method());
+  if (durable.guard.finding.empty() || !sampler.on_finding(turn.method())) return;
+  context.listener->log(LogLevel::error, "entity.unstored_change",
+                        describe(*turn.shard, *turn.cell) + " error=" + durable.guard.finding);
 }
 
 }  // namespace
@@ -19,6 +46,7 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
 void LocalBackend::start(const std::shared_ptr<Turn>& turn) {
   if (!turn->letters.empty() && turn->letters.front()->traits.cancellable)
     as_local(*turn).cancellation() = std::stop_source();
+  if (turn->durable) choose_scrutiny(context_, *turn);
   resume(turn, {});
 }
 
@@ -85,6 +113,7 @@ void LocalBackend::after_step(LocalTurn& turn) {
         LogLevel::warn, "entity.handler_failed",
         describe(shard, *turn.cell) + " method=(deactivation) error=" + report.hook_error);
   }
+  if (turn.durable && turn.result().outcome) end_durable_turn(context_, turn, turn.result());
   entities_.turns.submit(turn, turn.result());
   if (!turn.closed && (!work.wakes.empty() || (shard.kind.overlaps && !work.mailbox.empty())))
     entities_.table.schedule(work);

@@ -2,6 +2,9 @@
 
 #include <stdexcept>
 
+#include "runtime/shared/user_code.hpp"
+#include "wire/limits.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
@@ -19,6 +22,17 @@ std::string_view upgraded(const TypeOptions& options, StoredKind kind, std::uint
 }
 
 }  // namespace
+
+std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state) {
+  return failure_of([&] {
+    std::string saved;
+    const detail::StoredScope stored;
+    if (!entity.save(saved)) return;
+    // The thread would keep a buffer of that size for good.
+    if (saved.size() > wire::kPayloadBytesMax) detail::pack_buffer() = msgpack::sbuffer();
+    state = std::make_shared<const std::string>(std::move(saved));
+  });
+}
 
 void recover_entity(Entity& entity, const TypeOptions& options, const Recovery& stored) {
   std::string buffer;
@@ -40,7 +54,16 @@ void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn
   const std::uint64_t behind = turn.before.revision + changes.events.size() - last.revision;
   const std::uint32_t every = options.durability.snapshot_every;
   if (changes.erase) return;
-  if (turn.stores_events && (changes.events.empty() || every == 0 || behind < every)) return;
+  if (turn.stores_events) {
+    if (changes.events.empty()) return;
+    const bool first = std::exchange(turn.guard.object->needs_snapshot, false);
+    if (every == 0 || behind < every) {
+      // The type does not ask for this snapshot, so a write does not fail for it.
+      std::shared_ptr<const std::string> state;
+      if (first && save_entity(entity, state).empty() && state) changes.state = std::move(state);
+      return;
+    }
+  }
   std::string saved;
   const detail::StoredScope stored;
   using detail::SavedAs;

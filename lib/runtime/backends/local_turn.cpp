@@ -4,6 +4,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/backends/local_storage.hpp"
+#include "runtime/entity/turn_work.hpp"
 #include "runtime/shared/user_code.hpp"
 #include "wire/headers.hpp"
 
@@ -17,17 +18,6 @@ std::string caught_text() {
 }
 
 }  // namespace
-
-std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state) {
-  return failure_of([&] {
-    std::string saved;
-    const detail::StoredScope stored;
-    if (!entity.save(saved)) return;
-    // The thread would keep a buffer of that size for good.
-    if (saved.size() > wire::kPayloadBytesMax) detail::pack_buffer() = msgpack::sbuffer();
-    state = std::make_shared<const std::string>(std::move(saved));
-  });
-}
 
 // A Delivery cannot be moved into a container.
 struct LocalTurn::OwnedDelivery : Delivery {
@@ -72,6 +62,7 @@ void LocalTurn::step(std::coroutine_handle<> task) {
   const HandlerScope scope(environment_);
   const detail::OwnPackBuffer own;
   if (task) {
+    if (durable && durable->work) durable->work->collect(result().changes, false);
     task.resume();
   } else {
     environment_.context.serve(cell->id(), letters.empty() ? 0 : letters.front()->kept.sender());
@@ -97,6 +88,33 @@ void LocalTurn::step(std::coroutine_handle<> task) {
     // The constructor may need something that the old owner's object still holds.
     if (inactive && keeps && !constructed_) result().outcome = TurnOutcome::skipped;
   }
+  if (durable && durable->entity != nullptr && kind == Kind::invoke &&
+      result().outcome != TurnOutcome::done)
+    examine_rollback();
+}
+
+// The object may stay only if nothing of the turn is left in it, or can still run.
+void LocalTurn::examine_rollback() {
+  const StateGuard& guard = durable->guard;
+  durable->tainted = durable->work.use_count() > 1 || !guard.finding.empty() ||
+                     (durable->stores_events && !durable->read_only && result().intact &&
+                      !guard.proves_untouched(*durable->entity));
+}
+
+// A recovery replays the events on a new object, so they need a snapshot if that may differ.
+void LocalTurn::examine_initial_state(std::unique_ptr<Entity>& entity) {
+  std::shared_ptr<const std::string> first;
+  if (!save_entity(*entity, first).empty() || !first) return;
+  bool& needed = durable->guard.object->needs_snapshot;
+  needed = !is_blank_state(*first);
+  if (!needed || type_->definition.options.durability.snapshot_every > 0 || may_hold_time(*first))
+    return;
+  // The type wants no snapshots, so it gets one only if a second object shows the need.
+  entity.reset();
+  result().changes.tells.clear();
+  entity = create_entity(type_->definition, *factory_context_);
+  std::shared_ptr<const std::string> second;
+  needed = save_entity(*entity, second).empty() && second && *second != *first;
 }
 
 // The object becomes the entity only when it is complete.
@@ -104,6 +122,9 @@ bool LocalTurn::construct() {
   result().error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
     constructed_ = true;
+    if (durable && durable->stores_events && !durable->before.state.data &&
+        durable->before.events.empty())
+      examine_initial_state(entity);
     const detail::StoredScope stored;  // for `unpack` in `load` and in an upgrade
     if (state) entity->load(*state).check();
     if (durable) {
@@ -118,8 +139,14 @@ bool LocalTurn::construct() {
 
 // Throws what `save` and `view` do.
 void LocalTurn::capture() {
-  if (!durable || durable->read_only) return;
+  if (!durable || (kind == Kind::deactivate && reason == StopReason::failed)) return;
   if (durable->applying) throw std::runtime_error("an emitted event could not be applied");
+  if (durable->read_only || !durable->stores_events || !refused())
+    durable->guard.on_handled(*cell->entity);
+  // A read may show what a callback has changed, so it commits that.
+  std::atomic<bool>& disturbed = durable->guard.object->disturbed;
+  const bool unsaved = !durable->stores_events && disturbed && disturbed.exchange(false);
+  if (durable->read_only && !unsaved) return;
   capture_state(*cell->entity, type_->definition.options, *durable, result().changes);
   Changes& changes = result().changes;
   changes.has_view = type_->definition.options.view;
@@ -141,10 +168,15 @@ bool LocalTurn::refused() const {
 Task<> LocalTurn::activate() {
   // `save` may have moved the data out, so the dormant object serves only if its state won't load.
   if (resumes && state && !construct()) result().error.clear();
-  if ((!resumes && !construct()) || keeps || !type_->definition.hooks) co_return;
+  if ((!resumes && !construct()) || keeps) co_return;
   try {
-    co_await cell->entity->run_activation_hook(environment_.context);
-    capture();
+    if (type_->definition.hooks) {
+      co_await cell->entity->run_activation_hook(environment_.context);
+      capture();
+    }
+    if (durable && durable->replaced && !durable->before.events.empty() &&
+        !result().changes.alters_entity())
+      StateGuard::compare_with_live(*cell->entity, *durable->replaced);
   } catch (...) {
     result().error = caught_text();
     if (!resumes) cell->entity.reset();
@@ -153,6 +185,10 @@ Task<> LocalTurn::activate() {
 
 Task<> LocalTurn::invoke() {
   if (cell->entity == nullptr && !construct()) co_return;
+  if (durable && !durable->guard.begin(*cell->entity, method())) {
+    durable->stale = true;
+    co_return;
+  }
   OwnedDelivery first(*this, *letters.front());
   const LetterTraits& traits = letters.front()->traits;
   if (durable && traits.outbox && traits.batch == 0)
@@ -242,12 +278,16 @@ void LocalTurn::wake_after(std::chrono::nanoseconds delay, std::coroutine_handle
 }
 
 void LocalTurn::run_blocking(UniqueFunction<void()> work, std::coroutine_handle<> task) {
-  report_.waits.push_back({task, {}, std::move(work)});
+  report_.waits.push_back(
+      {task, {}, std::move(work), durable ? TurnWork::of(environment_).get() : nullptr});
 }
 
 void LocalTurn::start_blocking(Wait wait) {
   gate_.node().run_blocking([self = shared_from_this(), wait = std::move(wait)]() mutable {
-    if ((self->blocking_++ & kWithdrawn) == 0) wait.blocking();
+    if ((self->blocking_++ & kWithdrawn) == 0) {
+      const TurnWork::Acting acts(wait.owner);
+      wait.blocking();
+    }
     --self->blocking_;
     self->wake(wait.task);
   });

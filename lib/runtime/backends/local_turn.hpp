@@ -14,9 +14,6 @@
 
 namespace shardbus::runtime {
 
-// Returns why it failed, or nothing. `state` stays null if the entity has none.
-std::string save_entity(Entity& entity, std::shared_ptr<const std::string>& state);
-
 class LocalTurn final : public Turn,
                         public std::enable_shared_from_this<LocalTurn>,
                         public detail::TaskHost,
@@ -27,6 +24,7 @@ class LocalTurn final : public Turn,
     std::coroutine_handle<> task;
     Time until{};
     UniqueFunction<void()> blocking{};
+    TurnWork* owner = nullptr;
   };
   struct Report {
     std::string hook_error;
@@ -74,6 +72,8 @@ class LocalTurn final : public Turn,
   [[nodiscard]] bool abandoned() const override { return (blocking_ & kWithdrawn) != 0; }
   void step(std::coroutine_handle<> task);
   bool construct();
+  void examine_initial_state(std::unique_ptr<Entity>& entity);
+  void examine_rollback();
   void capture();
   [[nodiscard]] bool refused() const;
   void refuse(Deliveries all, const ResultError& error);

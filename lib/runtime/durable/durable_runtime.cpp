@@ -18,6 +18,11 @@ bool wakes_for_view(const Turn& turn) {
          std::ranges::count(behaviour.lifecycle.singletons, turn.cell->id()) == 0;
 }
 
+bool starts_as_draft(const Record& record, const Turn& turn) {
+  if (turn.reloads) return record.draft != nullptr;
+  return !record.is_stored() && !turn.shard->kind.is_singleton(record.id);
+}
+
 }  // namespace
 
 DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links,
@@ -154,7 +159,12 @@ DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
 void DurableRuntime::open(Turn& turn) {
   Record& record = record_of(*turn.cell->work);
   const Behaviour& behaviour = turn.shard->kind.behaviour;
+  turn.durable = std::make_unique<DurableTurn>();
+  DurableTurn& durable = *turn.durable;
   if (turn.activates) {
+    record.draft = starts_as_draft(record, turn) ? std::make_unique<Draft>() : nullptr;
+    if (turn.reloads) durable.replaced = std::move(record.object);
+    record.object = turn.shard->local() ? std::make_shared<GuardedObject>() : nullptr;
     record.spoiled = false;
     record.activation = turn.number;
     if (record.patches) record.patches->merge(record.stored.state);
@@ -163,17 +173,21 @@ void DurableRuntime::open(Turn& turn) {
     record.reindexing = turn.method() == kViewMethod;
   }
   turn.state.reset();
-  turn.durable = std::make_unique<DurableTurn>();
-  turn.durable->before = {record.stored.revision, record.stored.state,
-                          std::exchange(record.stored.events, {})};
-  turn.durable->activation = record.activation;
-  turn.durable->stores_events = behaviour.persistence == Persistence::events;
-  turn.durable->read_only = turn.access == MethodAccess::read_only;
-  if (turn.durable->read_only) return;
+  durable.activation = record.activation;
+  durable.is_draft = record.draft != nullptr;
+  durable.stores_events = behaviour.persistence == Persistence::events;
+  durable.read_only = turn.access == MethodAccess::read_only;
+  durable.before = record.draft ? record.draft->over(record.stored, durable.stores_events)
+                                : Recovery{record.stored.revision, record.stored.state,
+                                           std::exchange(record.stored.events, {})};
+  durable.guard.object = record.object;
+  durable.guard.stores_events = durable.stores_events;
+  durable.guard.read_only = durable.read_only;
+  if (durable.read_only) return;
   auto late = record.shard.late_replies.extract(record.id);
   if (late.empty()) return;
   if (turn.activates) return entities_.outputs.fail_unsaved(late.mapped());
-  turn.durable->late_replies = std::move(late.mapped());
+  durable.late_replies = std::move(late.mapped());
 }
 
 void DurableRuntime::commit(Turn& turn, TurnResult& result) {
@@ -189,7 +203,10 @@ void DurableRuntime::commit(Turn& turn, TurnResult& result) {
 
 void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {
   const auto found = shard.durable->records.find(id);
-  if (found != shard.durable->records.end()) table_.may_evict(*found->second);
+  if (found == shard.durable->records.end()) return;
+  found->second->draft.reset();
+  found->second->object.reset();
+  table_.may_evict(*found->second);
 }
 
 }  // namespace shardbus::runtime

@@ -53,6 +53,9 @@ class DurableRuntime final : public DurablePort {
   CallHistory& history(Work& work) override { return table_.history(record_of(work)); }
   void open(Turn& turn) override;
   void commit(Turn& turn, TurnResult& result) override;
+  void on_activate_request(Work& work, const Letter& request) override {
+    recorder_.on_activate_request(record_of(work), *work.cell, request);
+  }
   void on_removed(EntityShard& shard, std::string_view id) override;
 
  private:

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/durable/draft.hpp"
 #include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
@@ -88,6 +89,8 @@ struct Record : std::enable_shared_from_this<Record> {
   bool shed = false;        // it stays for its mail, without its state
   bool spoiled = false;     // the active object has changes that must not be stored
   bool reindexing = false;  // it was activated for `$view`, and has had no other message
+  std::unique_ptr<Draft> draft;
+  std::shared_ptr<GuardedObject> object;  // if it is active in this process
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<PatchLog> patches;

@@ -1,4 +1,5 @@
 #include "runtime/durable/turn_recorder.hpp"
+#include "runtime/entity/turn_work.hpp"
 #include "runtime/views/view_json.hpp"
 #include "wire/patch.hpp"
 
@@ -23,6 +24,13 @@ bool has_patch(const Changes& changes) {
   return std::ranges::any_of(changes.events, wire::is_patch);
 }
 
+// A timer that only reads creates nothing, so it need not wait for a write.
+bool starts_read(const EntityKind& kind, const Effect& change) {
+  return std::ranges::any_of(kind.behaviour.methods, [&](const MethodOptions& method) {
+    return method.name == change.timer.method && method.access == MethodAccess::read_only;
+  });
+}
+
 // Turns the reported view into JSON.
 std::optional<OwnedReply> convert_view(Changes& changes) {
   if (!changes.view || changes.erase) return std::nullopt;
@@ -38,6 +46,7 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
   DurableTurn& durable = *turn.durable;
   Changes& changes = result.changes;
   for (Changes::Reply& late : durable.late_replies) changes.replies.push_back(std::move(late));
+  if (durable.stale) replace_object(record, turn);
   // A worker ran it before it could know that the node had refused an earlier turn.
   if (record.spoiled && turn.kind == Turn::Kind::invoke && !durable.asked &&
       changes.replies.empty()) {
@@ -104,16 +113,18 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
                       "the handler's changes have " + std::to_string(changes.bytes()) +
                           " bytes and were discarded; the limit is 256 MiB, so split the entity"};
   }
-  if (!changes.erase && has_patch(changes) &&
-      (turn.durable->stores_events || !record.can_recover() ||
-       !record.patch_log().fits(record.stored.state, changes))) {
-    return OwnedReply{Errc::handler_failed,
-                      "the handler's `$patch` does not fit the stored state, and was discarded; "
-                      "report the whole state instead"};
+  if (!changes.erase && has_patch(changes)) {
+    const store::State state =
+        record.draft ? record.draft->over(record.stored, false).state : record.stored.state;
+    if (turn.durable->stores_events || !record.can_recover() ||
+        !record.patch_log().fits(state, changes)) {
+      return OwnedReply{Errc::handler_failed,
+                        "the handler's `$patch` does not fit the stored state, and was discarded; "
+                        "report the whole state instead"};
+    }
+    if (record.patches->outgrows(state, changes.events[0]))
+      return OwnedReply{Errc::too_large, "the state would exceed 256 MiB; split the entity"};
   }
-  if (!changes.erase && has_patch(changes) &&
-      record.patches->outgrows(record.stored.state, changes.events[0]))
-    return OwnedReply{Errc::too_large, "the state would exceed 256 MiB; split the entity"};
   if (!changes.reminders.empty() && !Reminders::fit(record, changes.reminders)) {
     return OwnedReply{Errc::too_large,
                       "an entity may have 10000 reminders with 64 MiB; cancel some first"};
@@ -143,21 +154,74 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
   for (Changes::Reply& other : result.changes.replies) {
     if (other.reply.code == Errc::ok) other.reply = {Errc::handler_failed, error.data};
   }
-  if (turn.access == MethodAccess::read_only || turn.kind == Turn::Kind::deactivate) return;
-  if (result.outcome == TurnOutcome::refused && result.intact) return;
+  if (turn.durable->work) turn.durable->work->undo();
+  const bool reads = turn.access == MethodAccess::read_only && !result.changes.alters_entity();
+  const bool intact = reads || (result.outcome == TurnOutcome::refused && result.intact);
+  if (turn.kind != Turn::Kind::deactivate && (!intact || turn.durable->tainted))
+    replace_object(record, turn);
+}
+
+void TurnRecorder::replace_object(Record& record, Turn& turn) {
   if (!std::exchange(record.spoiled, true)) context_.count(Count::rollbacks);
   parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::failed);
 }
 
-void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
+// Leaves in `changes` what is to be written now.
+void TurnRecorder::update_draft(Record& record, Turn& turn, Changes& changes) {
+  Draft& draft = *record.draft;
+  const bool invoked = turn.kind == Turn::Kind::invoke;
+  const bool writes = turn.access != MethodAccess::read_only && turn.method() != kSaveMethod;
+  // Work that outlived its turn has changed the entity again, and a reply may show that.
+  const bool changed_again = changes.alters_entity() && draft.changes.alters_entity();
+  if (invoked && (writes || changed_again)) return commit_draft(record, *turn.cell);
+  if (turn.kind == Turn::Kind::deactivate) {
+    changes = {.erase = changes.erase, .replies = std::move(changes.replies)};
+    return turn.durable->timers.clear();
+  }
+  if (changes.alters_entity()) draft.take_entity(changes);
+  if (invoked) return;
+  draft.changes.tells = std::exchange(changes.tells, {});
+  draft.changes.reminders = std::exchange(changes.reminders, {});
+  for (Effect& change : std::exchange(turn.durable->timers, {})) {
+    std::erase_if(draft.timers, [&](auto& held) { return held.timer.name == change.timer.name; });
+    const bool waits =
+        change.kind == Effect::Kind::set_timer && !starts_read(turn.shard->kind, change);
+    if (!waits && turn.reloads) continue;  // it is running already
+    (waits ? draft.timers : turn.durable->timers).push_back(std::move(change));
+  }
+  if (!turn.letters.empty()) on_activate_request(record, *turn.cell, *turn.letters.front());
+}
+
+// A remembered entity is restarted by a tell. If its hook gives it a state that was never stored,
+// then it was remembered for a read.
+void TurnRecorder::on_activate_request(Record& record, Cell& cell, const Letter& request) {
+  if (!record.draft || record.spoiled) return;
+  const bool restarts =
+      record.shard.entities.kind.behaviour.remember && request.kept.asker() == kNoNode;
+  if (!restarts || !record.draft->changes.alters_entity()) commit_draft(record, cell);
+}
+
+void TurnRecorder::commit_draft(Record& record, Cell& cell) {
+  const std::unique_ptr<Draft> draft = std::move(record.draft);
+  write(record, draft->changes, true);
+  for (Effect& change : draft->timers)
+    parts_.activations.change_timer(record.shard.entities, cell, std::move(change));
+}
+
+void TurnRecorder::write(Record& record, Changes& changes, bool from_hook) {
   if (changes.alters_entity()) write_entity(record, changes);
   if (changes.view || record.view) write_view(record, changes);
+  for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
+  for (Effect& change : changes.reminders)
+    parts_.reminders.apply(record, std::move(change), from_hook);
+}
+
+void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
+  if (record.draft) update_draft(record, turn, changes);
+  write(record, changes, turn.kind != Turn::Kind::invoke);
   // Otherwise a reindex would bring all entities into memory.
   if (record.reindexing && turn.kind == Turn::Kind::invoke && !changes.erase)
     parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::idle);
-  for (store::OutboxMessage& tell : changes.tells) parts_.outbox.add(record, std::move(tell));
-  for (Effect& change : changes.reminders)
-    parts_.reminders.apply(record, std::move(change), turn.kind != Turn::Kind::invoke);
   for (Effect& change : turn.durable->timers)
     parts_.activations.change_timer(*turn.shard, *turn.cell, std::move(change));
   if (!changes.erase) return;

@@ -25,12 +25,18 @@ class TurnRecorder {
 
   // See DurablePort::commit.
   void record(Record& record, Turn& turn, TurnResult& result);
+  // See DurablePort::on_activate_request.
+  void on_activate_request(Record& record, Cell& cell, const Letter& request);
 
  private:
   void take_own_replies(Turn& turn, Changes& changes);
   [[nodiscard]] std::optional<OwnedReply> objection(Record& record, const Turn& turn,
                                                     TurnResult& result) const;
   void roll_back(Record& record, Turn& turn, TurnResult& result, const OwnedReply& error);
+  void replace_object(Record& record, Turn& turn);
+  void update_draft(Record& record, Turn& turn, Changes& changes);
+  void commit_draft(Record& record, Cell& cell);
+  void write(Record& record, Changes& changes, bool from_hook);
   void apply(Record& record, Turn& turn, Changes& changes);
   void write_entity(Record& record, Changes& changes);
   void write_view(Record& record, Changes& changes);

@@ -3,9 +3,19 @@
 #include <future>
 
 #include "runtime/entity/entity_table.hpp"
+#include "runtime/entity/turn_work.hpp"
 #include "runtime/shared/user_code.hpp"
 
 namespace shardbus::runtime {
+
+namespace {
+
+Status check_turn(const TurnWork* work) {
+  if (work == nullptr || !work->is_undone()) return {};
+  return {Errc::stopped, "the handler that started this work was rolled back, so it sends nothing"};
+}
+
+}  // namespace
 
 HandlerEnvironment* EntityMessenger::handler() const {
   HandlerEnvironment* const running = HandlerScope::current();
@@ -14,6 +24,10 @@ HandlerEnvironment* EntityMessenger::handler() const {
 
 DurableTurn* EntityMessenger::turn() const {
   return handler() == nullptr ? nullptr : handler()->durable;
+}
+
+TurnWork* EntityMessenger::started_by() const {
+  return inlet_ && turn() == nullptr ? TurnWork::acting(*this) : nullptr;
 }
 
 // The outbox names the sender of a `stored` message itself.
@@ -38,6 +52,7 @@ bool EntityMessenger::may_send() const {
 Status EntityMessenger::check_room() const {
   constexpr std::size_t kWaitingBytesMax = std::size_t{64} << 20;
   if (!may_send()) return {Errc::not_ready, inlet_ ? kNotCommitted : kFenced};
+  if (Status alive = check_turn(started_by()); !alive) return alive;
   return !inlet_ || inlet_->bytes < kWaitingBytesMax ? Status()
                                                      : Status(Errc::overloaded, kCommitBacklog);
 }
@@ -70,8 +85,11 @@ Status EntityMessenger::tell(const Outgoing& message) {
     return {};
   }
   if (Status room = check_room(); !room) return room;
+  const auto work = started_by() == nullptr ? nullptr : started_by()->shared_from_this();
+  if (auto held = work ? work->hold(owned) : std::nullopt) return std::move(*held);
   const std::size_t bytes = bytes_of(owned);
-  after_commit(bytes, [this, owned = std::move(owned)](bool committed) {
+  after_commit(bytes, [this, work, owned = std::move(owned)](bool committed) {
+    if (!check_turn(work.get())) return;
     const Status sent =
         committed ? node_->keep_tell(view_of(owned)) : Status(Errc::not_ready, kNotCommitted);
     if (!sent) (void)node_->answer({}, {sent.code(), sent.text(), {}});  // counts and logs it
@@ -84,6 +102,10 @@ void EntityMessenger::ask(const Outgoing& message, milliseconds timeout, ReplyCa
   std::string headers;
   if (!inlet_) return node_->ask(labelled(message, headers), timeout, std::move(done));
   if (DurableTurn* const running = turn()) running->asked = true;
+  if (wire::parse_headers(message.headers).chain.empty()) {  // no handler awaits it
+    TurnWork* const work = turn() != nullptr ? TurnWork::of(*handler()).get() : started_by();
+    if (work != nullptr) done = work->adopt(std::move(done));
+  }
   store::OutboxMessage owned = owned_message(labelled(message, headers));
   const std::size_t bytes = bytes_of(owned);
   after_commit(bytes, [this, owned = std::move(owned), timeout,
@@ -106,10 +128,12 @@ Result<std::string> EntityMessenger::ask_and_wait(const Outgoing& message, milli
     if (!committed.get()) return Status(Errc::not_ready, kNotCommitted);
   }
   if (!may_send()) return Status(Errc::not_ready, kFenced);
+  if (Status alive = check_turn(started_by()); !alive) return alive;
   if (DurableTurn* const running = turn()) running->asked = true;
   std::string headers;
   const Outgoing sent = labelled(message, headers);
   const HandlerScope::Waiting others_may_run;
+  const TurnWork::Acting for_nobody(nullptr);
   return node_->ask_and_wait(sent, timeout);
 }
 

@@ -49,6 +49,8 @@ class EntityMessenger final : public Messenger,
   // durable.
   [[nodiscard]] HandlerEnvironment* handler() const;
   [[nodiscard]] DurableTurn* turn() const;
+  // The turn for which this thread acts outside its handler.
+  [[nodiscard]] TurnWork* started_by() const;
   [[nodiscard]] Outgoing labelled(Outgoing message, std::string& headers,
                                   bool stored = false) const;
   [[nodiscard]] bool may_send() const;

@@ -20,6 +20,7 @@
 #include "runtime/entity/handler_limit.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/meters.hpp"
+#include "runtime/entity/method_sampler.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
 #include "runtime/entity/watch_port.hpp"
@@ -103,6 +104,7 @@ struct EntityKind {
   core::UsageOrder<Used> usage;
   TypeStats totals;
   HandlerLimit limit;
+  MethodSampler sampler;
   std::shared_ptr<MemoryHistory> history;
   QueueSize queued;         // its part of the backlog, without the excess
   PartitionMap stored_map;  // the last one for which the store refused a lease

@@ -8,10 +8,13 @@
 
 #include "base/model/changes.hpp"
 #include "runtime/entity/message_trace.hpp"
+#include "runtime/entity/state_guard.hpp"
 #include "shardbus/entity.hpp"
 #include "wire/envelope.hpp"
 
 namespace shardbus::runtime {
+
+class TurnWork;
 
 // A handler that can wait for a reply.
 class WaitingCaller {
@@ -37,13 +40,19 @@ struct DurableTurn {
   bool asked = false;          // another entity, which no rollback takes back
   bool stores_events = false;
   bool read_only = false;
+  bool is_draft = false;  // the entity has nothing stored, and has had no write
   // The rest is for entities of this process.
-  bool replaying = false;                    // its stored data is being applied
-  bool applying = false;                     // an emitted event; it stays set if that throws
+  bool stale = false;      // the handler did not run, because the object has to be replaced first
+  bool tainted = false;    // if the turn is rolled back, the object has to be replaced
+  bool replaying = false;  // its stored data is being applied
+  bool applying = false;   // an emitted event; it stays set if that throws
   std::vector<Changes::Reply> late_replies;  // given between turns; constant while it runs
   std::uint64_t activation = 0;              // see ActivationName
   ReplyAddress outbox_port;                  // if its only message is from an outbox
   Entity* entity = nullptr;                  // once it has recovered
+  StateGuard guard;
+  std::shared_ptr<TurnWork> work;
+  std::shared_ptr<GuardedObject> replaced;  // by this turn, on a testing node
 };
 
 struct HandlerEnvironment {

@@ -20,6 +20,7 @@ void Reloads::on_ran(Turn& turn, Changes& changes) {
   }
   if (!turn.reloads) return;
   forget(*turn.cell);
+  if (turn.durable->is_draft) return;  // nothing that the earlier hook did has taken effect
   // The activation hook has run only to complete the object. If it told its own entity each time,
   // that would never end. But a changed state may record that something was sent.
   turn.durable->timers.clear();

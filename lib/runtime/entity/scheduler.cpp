@@ -353,6 +353,7 @@ void Scheduler::control(Work& work, Letter& letter) {
   }
   if (!active) return start(work, Turn::Kind::activate, std::move(letters));
   if (shard.kind.passivates) use(shard, *work.cell);
+  if (shard.kind.durable != nullptr) shard.kind.durable->on_activate_request(work, letter);
   turns_.answer_control(shard, letters.pop(), false);
 }
 

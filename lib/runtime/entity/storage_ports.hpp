@@ -46,6 +46,8 @@ class DurablePort {
   // Adds a turn whose code has run to the next commit, with its calls, or rolls it back. Changes
   // the outcome if the turn does not count as run.
   virtual void commit(Turn& turn, TurnResult& result) = 0;
+  // The active, prepared entity got `$activate`, which stores a new entity as a write does.
+  virtual void on_activate_request(Work& work, const Letter& request) = 0;
   // The entity is inactive and has no messages.
   virtual void on_removed(EntityShard& shard, std::string_view id) = 0;
 };
