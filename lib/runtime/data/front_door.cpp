@@ -472,6 +472,8 @@ void FrontDoor::tick() {
     if (!session->dirty && context_.now - session->heard > kSessionSweep) {
       session->batch.shrink_to_fit();  // it is empty, and there may be many idle ones
     }
+    if (!session->unsent.empty() && context_.wire->front_is_gone(session->connection))
+      sessions_.count_lost_replies(*session);
     const bool deaf = is_deaf(*session);
     if (deaf) context_.count(Count::kicked);
     // ZeroMQ tells nobody that a peer of a ROUTER is gone. Asks wait for a worker; others may leave

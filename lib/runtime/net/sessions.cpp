@@ -250,10 +250,25 @@ void Sessions::set_sender(FrontSession& session, std::uint64_t sender) {
   if (sender != 0) by_sender_[sender] = &session;
 }
 
+void Sessions::count_lost_replies(FrontSession& session) {
+  std::uint64_t replies = 0;
+  wire::Envelope envelope;
+  for (FrontSession::Unsent& one : session.unsent) {
+    if (std::exchange(one.counted_as_lost, true)) continue;
+    std::string_view frame = one.frame;
+    while (!frame.empty() && wire::next_envelope(frame, envelope) == Errc::ok) {
+      const bool answers = envelope.kind == wire::Kind::reply || envelope.kind == wire::Kind::error;
+      if (answers && !envelope.reply.correlation.none()) ++replies;
+    }
+  }
+  if (replies > 0) context_.drop_reply("its caller has disconnected", replies);
+}
+
 std::vector<std::string> Sessions::close(FrontSession& session) {
+  session.unsent.push_back({std::move(session.batch)});
+  count_lost_replies(session);
   std::vector<std::string> unsent;
   for (FrontSession::Unsent& one : session.unsent) unsent.push_back(std::move(one.frame));
-  unsent.push_back(std::move(session.batch));
   for (const std::string& frame : unsent) count_lost_tells(context_, frame);
   last_ = nullptr;
   std::erase(dirty_, session.number);

@@ -81,6 +81,7 @@ struct FrontSession {
   struct Unsent {
     std::string frame;
     std::size_t states = 0;  // bytes of entity states in it
+    bool counted_as_lost = false;
   };
   std::list<Unsent> unsent;      // what the socket did not take
   std::size_t unsent_bytes = 0;  // without states: their shards bound those
@@ -109,6 +110,9 @@ class Sessions {
   void set_sender(FrontSession& session, std::uint64_t sender);
   // Returns the frames that its socket did not take.
   std::vector<std::string> close(FrontSession& session);
+  // Its connection has ended, so the replies that its socket did not take are lost. Each is counted
+  // once. The session may stay open, because its last tells may still be unread.
+  void count_lost_replies(FrontSession& session);
   [[nodiscard]] FrontSession* find(std::uint64_t number);
   [[nodiscard]] FrontSession* on_connection(std::uint32_t connection);
   [[nodiscard]] bool has_sender(std::uint64_t sender) const { return by_sender_.contains(sender); }
