@@ -56,6 +56,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       if (!value.ok()) out.keep_ms = 0;
     } else if (key == "$timeline" && value.array() >= 2) {
       out.timeline = {value.uint(), value.uint()};
+    } else if (key == "$redeliver") {
+      out.redeliver = value.bytes(kOperationBytesMax);
     } else if (key == "$undeclared") {
       out.undeclared = true;
     } else if (key == "$tries" && value.array() >= 3) {

@@ -39,6 +39,8 @@ struct Headers {
   std::uint32_t keep_ms = 0;   // no repeat is sent after so long; 0: unknown
   std::pair<std::uint64_t, std::uint64_t> timeline;  // of its outbox; see store::Timeline
   bool read = false;                                 // it may run only if its method is read-only
+  // Set for a dead letter that is sent again: another operation id that it may have run under.
+  std::optional<std::string_view> redeliver;
 };
 
 // A handler that waits for the message, directly or through the later links.

@@ -7,10 +7,37 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+bool has_failed(const CallHistory::Earlier& earlier) {
+  const Errc code = earlier.reply.code;
+  return earlier.open == nullptr && code != Errc::ok && code != Errc::no_reply &&
+         code != Errc::reply_evicted;
+}
+
+// The call whose answer this one gets instead of running. A dead letter is sent again in order to
+// replace its failure, so only an attempt that has succeeded or is still running counts for it.
+std::optional<CallHistory::Earlier> earlier_call(const Calls::Request& request,
+                                                 const wire::Headers& headers) {
+  const auto find = [&](std::string_view operation) {
+    return request.history->find(request.shard, request.message.id, operation);
+  };
+  if (!headers.redeliver || !request.from_outbox) return find(*headers.operation);
+  for (const std::string_view operation : {*headers.redeliver, *headers.operation}) {
+    if (operation.empty()) continue;
+    auto earlier = find(operation);
+    if (earlier &&
+        !(has_failed(*earlier) && has_fingerprint(request.message, earlier->fingerprint)))
+      return earlier;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
 bool Calls::is_settled(const Request& request) {
   const wire::Headers headers = wire::parse_headers(request.message.headers);
-  return request.history->diverges(headers) ||
-         request.history->find(request.shard, request.message.id, *headers.operation) ||
+  return request.history->diverges(headers) || earlier_call(request, headers) ||
          request.history->objection(headers);
 }
 
@@ -23,7 +50,7 @@ CallPtr Calls::begin(const Request& request) {
                    {Errc::store_unavailable, "the database has failed over", {}});
       return nullptr;
     }
-    if (auto first = history->find(request.shard, request.message.id, *headers.operation)) {
+    if (auto first = earlier_call(request, headers)) {
       repeat(request, *headers.operation, std::move(*first));
       return nullptr;
     }

@@ -9,6 +9,7 @@ namespace shardbus::runtime {
 
 // An operation runs once, and its caller and all its repeats get the same answer, once. A handler
 // replies to a slot of this node, so this holds even for a port that was passed to another entity.
+// Only an operator's redelivery of a dead letter runs a failed operation again.
 class Calls {
  public:
   struct Request {

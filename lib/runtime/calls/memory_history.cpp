@@ -13,6 +13,7 @@ std::optional<CallHistory::Earlier> MemoryHistory::find(std::uint64_t shard,
 }
 
 void MemoryHistory::open(const CallPtr& call) {
+  if (call->from_outbox) finished_.forget(key_of(*call));  // the failure of a dead letter
   call->is_tell ? (void)finish(call, {}) : (void)open_.emplace(key_of(*call), call);
 }
 

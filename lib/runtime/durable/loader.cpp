@@ -82,10 +82,11 @@ bool Loader::knows_operations(Record& record, const Letter& letter) {
   };
   const auto ids_of = [](const Letter& one) {
     const wire::Headers headers = wire::parse_headers(one.message().headers);
-    return std::array{headers.operation.value_or(""), headers.after};
+    return std::array{headers.operation.value_or(""), headers.after,
+                      headers.redeliver.value_or("")};
   };
   const auto own = ids_of(letter);
-  const State least = std::min(state_of(own[0]), state_of(own[1]));
+  const State least = std::min({state_of(own[0]), state_of(own[1]), state_of(own[2])});
   if (least != State::unknown) return least != State::looking;
   index.drop_cache();
   const Letter* next = &letter;
