@@ -96,6 +96,15 @@ class SHARDBUS_EXPORT Store {
     (void)range;
     done(Status(Errc::invalid_argument, "this store cannot list views or entities"));
   }
+
+  // Removes the dead letters with these numbers, and gives how many of them existed. After an
+  // error, some may be gone. The default fails with invalid_argument.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
+  virtual void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                          Done<std::uint64_t> done) {
+    (void)numbers;
+    done(Status(Errc::invalid_argument, "this store removes dead letters only up to a number"));
+  }
 };
 
 enum class StoreAccess : std::uint8_t {

@@ -262,6 +262,13 @@ std::uint64_t MemoryDatabase::remove_dead_letters(std::uint64_t to_number) {
                        [=](const DeadLetter& letter) { return letter.number <= to_number; });
 }
 
+std::uint64_t MemoryDatabase::remove_listed_dead_letters(
+    const std::vector<std::uint64_t>& numbers) {
+  const std::set<std::uint64_t> listed(numbers.begin(), numbers.end());
+  return std::erase_if(dead_letters_,
+                       [&](const DeadLetter& letter) { return listed.contains(letter.number); });
+}
+
 std::vector<TypeSummary> MemoryDatabase::summarize() {
   std::vector<TypeSummary> summaries;
   for (const auto& [name, type] : types_) {

@@ -43,6 +43,7 @@ class Session {
                                     std::uint32_t limit) = 0;
   virtual std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) = 0;
   virtual std::uint64_t remove_dead_letters(std::uint64_t to_number) = 0;
+  virtual std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) = 0;
   virtual std::vector<TypeSummary> summarize() = 0;
   virtual ScanPage scan(const Scan& range) = 0;
 

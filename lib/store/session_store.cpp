@@ -210,6 +210,14 @@ void SessionStore::remove_dead_letters(std::uint64_t to_number, Done<std::uint64
                    [=](Session& session) { return session.remove_dead_letters(to_number); }));
 }
 
+void SessionStore::remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                              Done<std::uint64_t> done) {
+  submit(make_call(CallKind::remove_dead_letters, 0, std::move(done),
+                   [numbers = std::move(numbers)](Session& session) {
+                     return session.remove_listed_dead_letters(numbers);
+                   }));
+}
+
 void SessionStore::scan(Scan range, Done<ScanPage> done) {
   if (range.limit == 0) return done(Status(Errc::invalid_argument, "limit is 0; use 1 or more"));
   submit(make_call(CallKind::scan, 0, std::move(done),

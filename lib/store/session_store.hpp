@@ -65,6 +65,8 @@ class SessionStore : public Store {
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;
+  void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                  Done<std::uint64_t> done) override;
   void summarize(Done<std::vector<TypeSummary>> done) override;
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;

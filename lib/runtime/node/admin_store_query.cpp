@@ -17,7 +17,9 @@ struct StoreQuery {
   std::uint64_t after = 0;
   std::uint64_t to = 0;
   std::uint32_t limit = kStorePageMax;
-  MSGPACK_DEFINE_MAP(type, id, after, to, limit)
+  std::vector<std::uint64_t> numbers;
+  bool payloads = true;
+  MSGPACK_DEFINE_MAP(type, id, after, to, limit, numbers, payloads)
 };
 
 class StoreRecordWriter {
@@ -160,12 +162,25 @@ void query_entity(Store& store, const StoreQuery& query, Store::Done<std::string
   });
 }
 
+Store::Done<std::vector<store::DeadLetter>> then_pack_letters(bool payloads,
+                                                              Store::Done<std::string> done) {
+  return [payloads, done = std::move(done)](Result<std::vector<store::DeadLetter>> page) mutable {
+    if (!page) return done(page.error());
+    if (!payloads) {
+      for (store::DeadLetter& letter : *page) letter.message.payload.clear();
+    }
+    done(pack_records(*page));
+  };
+}
+
 Status check_store_query(const StoreQuery& query) {
   if (query.limit == 0 || query.limit > kStorePageMax)
     return {Errc::invalid_argument,
             "limit is " + std::to_string(query.limit) + "; allowed: 1 to 1000"};
   if (query.type.size() > 64 || query.id.size() > 256)
     return {Errc::invalid_argument, "a type has at most 64 bytes, and an id at most 256"};
+  if (query.numbers.size() > kStorePageMax || (!query.numbers.empty() && query.to != 0))
+    return {Errc::invalid_argument, "give either `to`, or at most 1000 `numbers`"};
   return {};
 }
 
@@ -189,8 +204,9 @@ void query_store(Store& store, std::string_view method, std::string_view payload
     store.events({query->type, query->id}, after, query->limit,
                  then_pack<std::vector<store::Event>>(std::move(done)));
   } else if (method == "store_dead_letters") {
-    store.dead_letters(after, query->limit,
-                       then_pack<std::vector<store::DeadLetter>>(std::move(done)));
+    store.dead_letters(after, query->limit, then_pack_letters(query->payloads, std::move(done)));
+  } else if (method == "store_remove_dead_letters" && !query->numbers.empty()) {
+    store.remove_listed_dead_letters(query->numbers, then_pack<std::uint64_t>(std::move(done)));
   } else if (method == "store_remove_dead_letters") {
     store.remove_dead_letters(to, then_pack<std::uint64_t>(std::move(done)));
   } else {

@@ -38,6 +38,15 @@ void in_turn(HomeList databases, Ask ask, Store::Done<std::vector<T>> done,
       }));
 }
 
+Store::Done<std::vector<std::uint64_t>> then_sum(Store::Done<std::uint64_t> done) {
+  return [done = std::move(done)](const Result<std::vector<std::uint64_t>>& parts) mutable {
+    if (!parts) return done(parts.error());
+    std::uint64_t sum = 0;
+    for (const std::uint64_t part : *parts) sum += part;
+    done(sum);
+  };
+}
+
 HomeList distinct_homes(const HomeList& homes) {
   const std::set<std::uint32_t> distinct(homes.begin(), homes.end());
   return {distinct.begin(), distinct.end()};
@@ -231,13 +240,24 @@ class RoutedStore final : public Store, public DatabaseSet {
                          std::uint32_t database, Done<std::uint64_t> part) {
       routing->pools().at(database)->remove_dead_letters(to, std::move(part));
     };
-    auto sum = [done = std::move(done)](const Result<std::vector<std::uint64_t>>& parts) mutable {
-      if (!parts) return done(parts.error());
-      std::uint64_t removed = 0;
-      for (const std::uint64_t part : *parts) removed += part;
-      done(removed);
+    in_turn<std::uint64_t>(std::move(databases), ask, then_sum(std::move(done)));
+  }
+
+  void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                  Done<std::uint64_t> done) override {
+    std::map<std::uint64_t, std::vector<std::uint64_t>> listed;
+    for (const std::uint64_t number : numbers)
+      listed[number / kDeadLetterStride].push_back(number % kDeadLetterStride);
+    HomeList databases;
+    for (const std::uint32_t database : pools().numbers()) {
+      if (listed.contains(database)) databases.push_back(database);
+    }
+    const auto ask = [routing = routing_, listed = std::move(listed)](std::uint32_t database,
+                                                                      Done<std::uint64_t> part) {
+      routing->pools().at(database)->remove_listed_dead_letters(listed.at(database),
+                                                                std::move(part));
     };
-    in_turn<std::uint64_t>(std::move(databases), ask, std::move(sum));
+    in_turn<std::uint64_t>(std::move(databases), ask, then_sum(std::move(done)));
   }
 
   void summarize(Done<std::vector<TypeSummary>> done) override {

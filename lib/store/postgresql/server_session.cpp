@@ -17,6 +17,11 @@ FROM (SELECT *, sum(length(payload)) OVER (ORDER BY number) - length(payload) AS
       ORDER BY number LIMIT least($3::bigint, 10000)) page
   WHERE before < $4 ORDER BY number)";
 
+constexpr const char* kRemoveListedLettersSql = R"(DELETE FROM shardbus.dead_letters d
+  WHERE number = ANY (string_to_array(convert_from($2, 'UTF8'), ',')::bigint[])
+    AND (SELECT cluster = $1 FROM shardbus.types WHERE type = d.type)
+  RETURNING number)";
+
 class ServerSession final : public Session {
  public:
   ServerSession(Hosts::Found server, RowTypes row_types, const DriverOptions& options,
@@ -166,6 +171,17 @@ class ServerSession final : public Session {
     const Rows removed = db_->call("CALL shardbus.remove_dead_letters($1, $2, $3, NULL)",
                                    {options_.cluster, sql_bound(to_number)});
     return removed.u64(0);
+  }
+
+  std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) override {
+    std::string list;
+    for (const std::uint64_t number : numbers)
+      list +=
+          (list.empty() ? "" : ",") + std::to_string(std::min<std::uint64_t>(number, INT64_MAX));
+    Rows rows = db_->query(kRemoveListedLettersSql, {options_.cluster, list});
+    std::uint64_t removed = 0;
+    while (rows.next()) ++removed;
+    return removed;
   }
 
   std::vector<TypeSummary> summarize() override {

@@ -184,6 +184,19 @@ class FileSession final : public Session {
     return static_cast<std::uint64_t>(removed);
   }
 
+  std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) override {
+    Tables tables = writing();
+    std::int64_t removed = 0;
+    for (const std::uint64_t number : numbers) {
+      removed += writer_.run(
+          "DELETE FROM dead_letters WHERE number = ? "
+          "AND type IN (SELECT type FROM types WHERE cluster = CAST(? AS TEXT))",
+          {sql_bound(number), options_.cluster});
+    }
+    tables.commit();
+    return static_cast<std::uint64_t>(removed);
+  }
+
   std::vector<TypeSummary> summarize() override {
     Rows rows = inspector_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
     std::vector<TypeSummary> types;
