@@ -186,7 +186,7 @@ int main(int count, char** arguments) {
   try {
     return shardbusctl::run(count, arguments);
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "shardbusctl: error: %s\n", error.what());
+    shardbusctl::print_progress(std::string("shardbusctl: error: ") + error.what());
     return static_cast<int>(shardbusctl::Exit::failed);
   }
 }

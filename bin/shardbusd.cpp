@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "common/controls.hpp"
 #include "daemon/config.hpp"
 #include "daemon/failure.hpp"
 #include "daemon/hangups.hpp"
@@ -31,7 +32,9 @@ Environment environment_of(char** variables) {
 }
 
 Exit say(const std::string& text) {
-  return std::fputs(text.c_str(), stdout) < 0 ? Exit::runtime_failure : Exit::ok;
+  return std::fputs(shardbus_tools::escape_controls(text).c_str(), stdout) < 0
+             ? Exit::runtime_failure
+             : Exit::ok;
 }
 
 Exit refuse(const Config& config) {
@@ -39,25 +42,36 @@ Exit refuse(const Config& config) {
   return Exit::usage;
 }
 
-// The start needs them, too; an address is tried only by binding it.
-Exit check_resources(const Config& config) {
+void warn(const std::string& text) {
+  shardbus_tools::print_to_stderr("shardbusd: warning: " + text);
+}
+
+// An unusable file is an error only if it leaves the node without any seed.
+Exit check_seed_files(const std::vector<std::string>& seeds) {
   constexpr std::string_view kFile = "file://";
-  for (const std::string& seed : config.options.node.seeds) {
+  std::size_t unusable = 0;
+  for (const std::string& seed : seeds) {
     if (!seed.starts_with(kFile)) continue;
     const std::string path = seed.substr(kFile.size());
     // It may come later: a node that waits for it goes on trying.
     if (::access(path.c_str(), R_OK) != 0) {
-      std::fprintf(stderr, "shardbusd: warning: seeds: %s cannot be read: %s\n", seed.c_str(),
-                   std::strerror(errno));
+      const char* const reason = std::strerror(errno);
+      warn("seeds: " + seed + " cannot be read: " + reason);
       continue;
     }
     const auto skipped = shardbus::check_seed_file(path);
-    if (!skipped) return fail(Exit::usage, "seeds: " + one_line(skipped.error().text()));
-    if (!skipped->empty())
-      std::fprintf(stderr, "shardbusd: warning: seeds: %s\n", one_line(*skipped).c_str());
+    const std::string trouble = one_line(skipped ? *skipped : skipped.error().text());
+    if (!skipped && ++unusable == seeds.size()) return fail(Exit::usage, "seeds: " + trouble);
+    if (!trouble.empty()) warn("seeds: " + trouble);
   }
-  for (const std::string& warning : config.warnings)
-    std::fprintf(stderr, "shardbusd: warning: %s\n", warning.c_str());
+  return Exit::ok;
+}
+
+// The start needs them, too; an address is tried only by binding it.
+Exit check_resources(const Config& config) {
+  if (const Exit seeds = check_seed_files(config.options.node.seeds); seeds != Exit::ok)
+    return seeds;
+  for (const std::string& warning : config.warnings) warn(warning);
   const std::string missing = raise_descriptor_limit(config.options.node.sessions);
   return missing.empty() ? Exit::ok : fail(Exit::resources, missing);
 }
@@ -86,7 +100,7 @@ int main(int count, char** arguments) {
     shardbusd::exit_if_dialing(code);
     return code;
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "shardbusd: error: %s\n", error.what());
+    shardbus_tools::print_to_stderr(std::string("shardbusd: error: ") + error.what());
     return static_cast<int>(shardbusd::Exit::runtime_failure);
   }
 }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "common/controls.hpp"
 #include "common/secrets.hpp"
 #include "ctl/id_text.hpp"
 
@@ -142,8 +143,7 @@ void print_failure(const Failure& failure, bool json) {
       failure.status && failure.hint.empty() ? way_out(*failure.status) : failure.hint;
   if (!json) {
     const std::string tail = hint.empty() ? "" : " (" + hint + ")";
-    std::fprintf(stderr, "shardbusctl: error: %s%s\n", printable(failure.text).c_str(),
-                 tail.c_str());
+    shardbus_tools::print_to_stderr("shardbusctl: error: " + printable(failure.text) + tail);
     return;
   }
   Json error = {{"exit_code", static_cast<int>(failure.code)}, {"text", failure.text}};
@@ -156,7 +156,7 @@ void print_failure(const Failure& failure, bool json) {
   }
   const std::string line =
       Json{{"error", error}}.dump(-1, ' ', false, Json::error_handler_t::replace);
-  std::fprintf(stderr, "%s\n", line.c_str());
+  shardbus_tools::print_to_stderr(line);
 }
 
 Session::Session(const Globals& globals) : globals_(globals), client_(connect(globals)) {}
@@ -212,6 +212,15 @@ std::future<shardbus::Result<Json>> Session::start_ask(const shardbus::Outgoing&
   return future;
 }
 
+std::future<Status> Session::start_call(const shardbus::Outgoing& message) {
+  auto promise = std::make_shared<std::promise<Status>>();
+  auto future = promise->get_future();
+  via_->ask(message, globals_.timeout, [promise](const shardbus::ReplyView& reply) {
+    promise->set_value(reply.ok() ? Status() : reply.status());
+  });
+  return future;
+}
+
 Json Session::ask(const shardbus::Outgoing& message, milliseconds timeout) {
   auto reply = try_ask(message, timeout);
   if (!reply) fail(reply.error());
@@ -232,7 +241,7 @@ bool shows_progress(const Globals& globals) {
 }
 
 void print_progress(const std::string& line) {
-  std::fprintf(stderr, "%s\n", line.c_str());
+  shardbus_tools::print_to_stderr(line);
 }
 
 void print_json(const Json& json) {
@@ -240,6 +249,10 @@ void print_json(const Json& json) {
 }
 
 void print_text(std::string_view text) {
+  print_unescaped(shardbus_tools::escape_controls(text));
+}
+
+void print_unescaped(std::string_view text) {
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0)
     fail(Exit::failed, "stdout cannot be written");
 }

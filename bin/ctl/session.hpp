@@ -61,6 +61,8 @@ class Session {
   shardbus::Result<std::string> ask_bytes(const shardbus::Outgoing& message) {
     return via_->ask_and_wait(message, globals_.timeout);
   }
+  // For an ask whose reply is not read, and so need not be MessagePack.
+  std::future<shardbus::Status> start_call(const shardbus::Outgoing& message);
   // Returns once the node has accepted the message.
   void tell(const shardbus::Outgoing& message);
 
@@ -96,6 +98,8 @@ bool shows_progress(const Globals& globals);
 void print_progress(const std::string& line);
 void print_json(const Json& json);
 void print_text(std::string_view text);
+// The others escape control characters. This is for the program's own terminal commands.
+void print_unescaped(std::string_view text);
 
 template <class Render>
 void print(const Globals& globals, const Json& json, Render render) {

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "common/controls.hpp"
 #include "ctl/commands.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
@@ -40,7 +41,8 @@ struct TopArguments {
 // lines, as only it knows how wide a character is.
 std::string as_screen(const std::string& text) {
   std::string screen = "\x1b[H\x1b[?7l";
-  for (const char c : text) screen += c == '\n' ? "\x1b[K\n" : std::string(1, c);
+  for (const char c : shardbus_tools::escape_controls(text))
+    screen += c == '\n' ? "\x1b[K\n" : std::string(1, c);
   return screen + "\x1b[J\x1b[?7h";
 }
 
@@ -57,11 +59,13 @@ void watch_traffic(const Globals& globals, const TopArguments& given) {
     // A view that has begun outlasts a failover.
     if (!traffic && shown == 0) fail(traffic.error());
     const Json json = traffic ? traffic_json(*traffic) : Json{{"error", traffic.error().name()}};
-    print(globals, json, [&](const Json&) {
-      const std::string text = traffic ? render_top(*traffic, rows)
-                                       : "retrying: " + printable(traffic.error().message()) + "\n";
-      return live ? as_screen(text) : (shown > 0 ? "\n" : "") + text;
-    });
+    if (globals.json) {
+      print_json(json);
+      continue;
+    }
+    const std::string text = traffic ? render_top(*traffic, rows)
+                                     : "retrying: " + printable(traffic.error().message()) + "\n";
+    live ? print_unescaped(as_screen(text)) : print_text((shown > 0 ? "\n" : "") + text);
   }
 }
 

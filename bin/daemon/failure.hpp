@@ -1,15 +1,15 @@
 // The line with which shardbusd gives up.
 #pragma once
 
-#include <cstdio>
 #include <string>
 
+#include "common/controls.hpp"
 #include "daemon/exit_codes.hpp"
 
 namespace shardbusd {
 
 inline Exit fail(Exit code, const std::string& text) {
-  std::fprintf(stderr, "shardbusd: error: %s\n", text.c_str());
+  shardbus_tools::print_to_stderr("shardbusd: error: " + text);
   return code;
 }
 

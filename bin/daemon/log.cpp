@@ -112,7 +112,8 @@ std::string format_log_line(LogFormat format, std::int64_t time_ms, LogLevel lev
   if (format == LogFormat::json) {
     const nlohmann::ordered_json line = {
         {"time", utc(time_ms)}, {"level", level_name(level)}, {"event", event}, {"text", text}};
-    return line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return shardbus_tools::escape_controls(
+        line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   }
   std::string line = utc(time_ms) + " " + std::string(level_name(level));
   line += std::string(level_name(level).size() == 4 ? "  " : " ") + std::string(event);

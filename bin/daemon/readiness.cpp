@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/controls.hpp"
 #include "daemon/log.hpp"
 
 namespace shardbusd {
@@ -45,7 +46,7 @@ bool wait_until_ready(const shardbus::Node& node) {
 void announce_ready(const shardbus::Node& node, const Config& config, const Urls& urls) {
   const std::string line = ready_line(node, config.options, urls);
   // A closed stdout is no reason to stop serving.
-  (void)write_all(STDOUT_FILENO, line);
+  (void)write_all(STDOUT_FILENO, shardbus_tools::escape_controls(line));
   if (config.request.ready_fd >= 0 && !write_all(config.request.ready_fd, line))
     config.options.node.log(
         shardbus::LogLevel::warn, "daemon.ready_fd",

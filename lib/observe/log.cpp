@@ -7,6 +7,8 @@
 #include <ctime>
 #include <utility>
 
+#include "wire/text.hpp"
+
 namespace shardbus::observe {
 namespace {
 
@@ -24,12 +26,14 @@ std::size_t control_size(std::string_view text) {
 std::string without_controls(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   std::string out;
+  // In any other encoding, a single byte can be a C1 control.
+  const bool utf8 = wire::valid_utf8(text);
   std::size_t escaped_until = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     const auto byte = static_cast<unsigned char>(c);
     escaped_until = std::max(escaped_until, i + control_size(text.substr(i)));
-    if (i < escaped_until) {
+    if (i < escaped_until || (!utf8 && byte >= 0x80)) {
       out += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
     } else {
       out += c;

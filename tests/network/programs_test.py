@@ -37,6 +37,12 @@ def test_a_seed_file_is_checked(tmp_path, content, code, said):
     assert bool(done.stderr) == bool(said)
 
 
+def test_an_unusable_seed_file_beside_another_seed_is_only_a_warning(tmp_path):
+    (tmp_path / "seeds").write_text("a:b\n")
+    done = run_daemon("--check-config", "--seeds", f"file://{tmp_path}/seeds,127.0.0.1:1")
+    assert done.returncode == 0 and "warning: seeds" in done.stderr
+
+
 def test_a_utf16_file_is_named_as_such(tmp_path):
     file = tmp_path / "node.toml"
     file.write_text('name = "a"\n', encoding="utf-16")

@@ -58,8 +58,7 @@ std::string render_figures(const Json& result) {
 
 void log_errors(shardbus::LogLevel level, std::string_view event, std::string_view text) {
   if (level < shardbus::LogLevel::error) return;
-  std::fprintf(stderr, "shardbus error %.*s %.*s\n", static_cast<int>(event.size()), event.data(),
-               static_cast<int>(text.size()), text.data());
+  print_progress("shardbus error " + std::string(event) + " " + std::string(text));
 }
 
 }  // namespace shardbusctl::bench
