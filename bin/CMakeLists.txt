@@ -25,7 +25,9 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/bench/memory.cpp ctl/bench/neighbours.cpp ctl/bench/progress.cpp
                ctl/bench/throughput.cpp ctl/bench/throughput_options.cpp
                ctl/bench/durable/audit.cpp ctl/bench/durable/command.cpp
-               ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/redeliver.cpp
+               ctl/store/commands.cpp ctl/store/reader.cpp ctl/store/listing.cpp
+               ctl/dead_letters/bulk.cpp ctl/dead_letters/command.cpp
+               ctl/dead_letters/redelivery.cpp ctl/dead_letters/selection.cpp
                ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp
                ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp
                ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp
@@ -43,7 +45,8 @@ shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/call
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp
                       ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp
-                      ctl/keys/key_column.cpp ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp)
+                      ctl/keys/key_column.cpp ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp
+                      ctl/keys/table_signs.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
                       ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp
                       ctl/problems.cpp ctl/workers/report.cpp)

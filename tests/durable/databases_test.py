@@ -177,6 +177,16 @@ def test_a_rollback_keeps_later_writes_and_all_commands_see_both_databases(start
     assert set(ask_all(node, low + high, "add", ONE).values()) == {3}
     assert node.counter("leases_lost") == 0
 
+    # A sender that has moved back and forth has its letters in both databases.
+    for value, database in enumerate([several.second, several.first] * 2, 1):
+        sql(database, f"INSERT INTO shardbus.dead_letters SELECT type, 'a', {value}, 5, '', 1, 1, "
+                      f"'kv', 'b', 'set', '', '\\x0{value}' FROM shardbus.types "
+                      "WHERE name = 'counter'")
+    assert letters("--redeliver-all", "--type=kv")["removed"] == 4
+    events = ctl_json("events", "kv", "b", node=node.address)["events"]
+    assert [one["event"]["set"] for one in events] == [1, 2, 3, 4]
+    assert [one["number"] for one in letters("--all")["dead_letters"]] == [1]
+
 
 @pytest.mark.full
 def test_a_stale_directory_neither_reads_nor_writes_the_old_database(start, several):

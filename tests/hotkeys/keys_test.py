@@ -14,8 +14,8 @@ TEXT = "\n".join(KEYS) + "\n"
 
 @pytest.fixture
 def sample(tmp_path):
-    def write(content):
-        path = tmp_path / "keys.txt"
+    def write(content, name="keys.txt"):
+        path = tmp_path / name
         path.write_bytes(content.encode() if isinstance(content, str) else content)
         return path
     return write
@@ -123,6 +123,30 @@ def test_a_column_of_an_export_gives_the_same(sample, content):
     ("a,A\n1,2\n", "a", "rename"), ("a,b,c\n1,x,2\n3,y,4\n", "2", "which is: a,b,c")],
     ids=range(10))
 def test_a_doubtful_table_is_refused(sample, content, column, complaint):
-    done = ctl("keys", sample(content), *(["--column", column] if column else []))
+    done = ctl("keys", sample(content, "keys.csv"), *(["--column", column] if column else []))
     assert (done.returncode, done.stdout) == (2, "") and complaint in done.stderr
     assert ctl_json("keys", sample(content), "--exact")["traffic"] == content.count("\n")
+
+
+@pytest.mark.parametrize("content, name", [
+    ("guest\nuser-0\nuser-1\n", "keys.txt"), ("guest\n" + "\n".join(KEYS[:40]) + "\n", "keys"),
+    ("api_key\ntheme\n", "keys.txt"), ("3,4\n5,6\n", "keys.txt"), ("3,4\n5,6\n", "keys.csv"),
+    ("Doe, Jane\nRoe, Rick\n", "keys.txt"), ("eu;guest\neu;user-1\n", "keys.txt"),
+    ("ann\nbob\n", "keys.csv")], ids=range(8))
+def test_a_list_that_resembles_a_table_is_read_with_a_warning(sample, content, name):
+    report = ctl_json("keys", sample(content, name))
+    assert report["keys"] == content.count("\n") and "--column" in report["warnings"][0]
+
+
+@pytest.mark.parametrize("content, name", [
+    ("n,show\n1,rock\n2,jazz\n", "keys.txt"), ("user_id\tcity\nann\tRome\n", "keys.txt"),
+    ("who|city\nann|Rome\n", "KEYS.CSV"), ("Sales\n\nwho;q1\nann;3\nbob;4\n", "keys.csv"),
+    ('who,note\nann,"a\nb\nc\nd"\n', "keys.csv")], ids=range(5))
+def test_a_table_with_a_header_is_not_read_as_a_list(sample, content, name):
+    done = ctl("keys", sample(content, name))
+    assert (done.returncode, done.stdout) == (2, "") and "--column" in done.stderr
+
+
+def test_a_row_of_totals_is_reported(sample):
+    (warning,) = ctl_json("keys", sample("id,n\na,1\nb,2\nTotal,3\n"), "--column=id")["warnings"]
+    assert warning.startswith("line 4") and "total" in warning

@@ -11,6 +11,7 @@ from fleet import stop
 from postgres import Postgres
 from provider import Provider
 from shop import Shop
+from tickets.order import Status
 from tickets.payment_service import Fault
 from waiting import wait_until
 
@@ -117,3 +118,20 @@ def test_each_order_is_charged_once_through_an_outage_and_kills(shop):
         (key,) = provider.keys[buyer.visit.cart]
         assert key.startswith(f"order/{buyer.visit.cart}/")
     shop.audit()
+
+
+def test_charges_that_an_outage_made_dead_letters_are_redelivered_in_bulk(tmp_path):
+    with (FailingProvider() as provider,
+          Shop(f"sqlite:{tmp_path}/db", provider, tmp_path) as shop):
+        shop.add("a", "--operation-retention=15s")  # so that the orders give up
+        shop.join()
+        provider.down = True
+        placed = list(itertools.islice(shop.checkouts(), 15))
+        for buyer in placed:
+            assert shop.office.wait_for_order(buyer.visit.cart).status == Status.NEEDS_REVIEW
+        provider.down = False
+        result = shop.ctl_json("dead-letters", "--type=order", "--method=charge", "--redeliver-all")
+        assert (result["matched"], result["redelivered"]) == (15, 15)
+        for buyer in placed:
+            shop.finish(buyer)
+        shop.audit()

@@ -85,12 +85,12 @@ def test_reads_and_echo_store_nothing(bus, read, node):
         assert (state["stored"], state["revision"]) == (False, 0)
 
 
-def test_a_mistyped_type_is_an_error(bus, node, url):
+def test_a_mistyped_type_gives_a_warning(bus, node, url):
     bus.entity("counter", "absent").ask("get")
     for command in ("state", "events"):
         for source in (("--node", node), ("--store", url, "--cluster=orders")):
             done = ctl(command, "conuter", "c", *source)
-            assert (done.returncode, done.stdout) == (1, "")
+            assert done.returncode == 0 and done.stdout.startswith(("nothing is stored", "none"))
             assert "no type 'conuter'" in done.stderr and "'counter'?" in done.stderr
 
 

@@ -41,7 +41,8 @@ KeySample load_sample(const KeysArguments& given) {
       piped ? nullptr : std::fopen(given.file.c_str(), "rb"), close);
   try {
     if (!piped && file == nullptr) throw KeyInputError(std::strerror(errno));
-    return read_key_sample(piped ? stdin : file.get(), given.shards, given.exact, given.column);
+    return read_key_sample(piped ? stdin : file.get(), given.file, given.shards, given.exact,
+                           given.column);
   } catch (const KeyInputError& error) {
     fail(Exit::usage, (piped ? "stdin" : given.file) + ": " + error.what());
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "ctl/keys/key_column.hpp"
+#include "ctl/keys/table_signs.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -64,36 +65,11 @@ bool is_utf8(std::string_view text) {
   return expected == 0;
 }
 
-// Whether the first key is the name of a column: it never comes again, and it is either a usual
-// name, or the only one of many without a digit.
-class HeaderDoubt {
- public:
-  void add(std::string_view key) {
-    if (keys_++ == 0) first_ = key;
-    repeats_ += key == first_ ? 1U : 0U;
-    numbered_ += has_digit(key) ? 1U : 0U;
-  }
-
-  void check() const {
-    if (keys_ < 2 || repeats_ > 1 || has_digit(first_)) return;
-    std::string name = "_" + plain_name(first_);
-    std::erase(name, '"');
-    const bool usual = name.ends_with("_id") || name.ends_with("_key") || name == "_name" ||
-                       first_.ends_with("Id");
-    if (!usual && (keys_ < 10 || numbered_ + 1 < keys_)) return;
-    throw KeyInputError(
-        "the first line, '" + first_ +
-        "', looks like a header; name it with --column, or use --exact if it is a key");
-  }
-
- private:
-  static bool has_digit(std::string_view key) {
-    return std::ranges::any_of(key, [](char c) { return c >= '0' && c <= '9'; });
-  }
-
-  std::string first_;
-  std::uint64_t keys_ = 0, repeats_ = 0, numbered_ = 0;
-};
+bool names_a_total(std::string_view key) {
+  const std::string name = plain_name(key.substr(0, key.find_last_not_of(':') + 1));
+  return name == "total" || name == "totals" || name == "subtotal" || name == "grand_total" ||
+         name == "sum";
+}
 
 // Lines of one kind that the user should know of.
 struct Oddity {
@@ -107,8 +83,8 @@ struct Oddity {
 
 }  // namespace
 
-KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact,
-                          const std::string& column) {
+KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_t shard_count,
+                          bool exact, const std::string& column) {
   KeySample sample;
   sample.keys.resize(shard_count);
   sample.traffic.resize(shard_count);
@@ -118,8 +94,9 @@ KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact
   Oddity quoted{"quotes around the key count as part of it"};
   Oddity foreign{"not UTF-8, so hashed as it is; convert the file if your ids are UTF-8"};
   Oddity keyless{"the row has no key, and was left out"};
+  Oddity totals{"the row was counted, but may be a total; if so, remove it"};
   KeyColumn table(column);
-  HeaderDoubt header;
+  TableSigns signs(name);
   std::uint64_t lines = 0;
   read_lines(file, [&](std::string_view line, std::uint64_t number) {
     if (!column.empty()) {
@@ -137,12 +114,13 @@ KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact
     }
     if (!exact) {
       padded.note(key.size() != line.size(), number);
-      if (column.empty()) header.add(key);
+      if (column.empty()) signs.add(key);
       columns.note(
           table.width() < 2 &&
               std::ranges::any_of(key, [](char c) { return c == ',' || c == ';' || c == '\t'; }),
           number);
       quoted.note(key.size() > 1 && key.front() == '"' && key.back() == '"', number);
+      totals.note(!column.empty() && names_a_total(key), number);
       foreign.note(!is_utf8(key), number);
     }
     const std::uint32_t shard = shardbus::standard_shard(key, shard_count);
@@ -154,14 +132,14 @@ KeySample read_key_sample(std::FILE* file, std::uint32_t shard_count, bool exact
     sample.hottest_lines = count;
   });
   if (!column.empty()) table.finish();
-  if (2 * columns.lines > lines) {
+  if (!column.empty() && 2 * columns.lines > lines) {
     throw KeyInputError("line " + std::to_string(columns.first) +
                         " and most others have several columns; name the keys' header with "
                         "--column, or use --exact if each line is one key");
   }
-  header.check();
+  if (auto doubt = signs.finish()) sample.warnings.push_back(std::move(*doubt));
   if (sample.hottest_lines == 0) throw KeyInputError("it has no keys; give one key per line");
-  for (const Oddity& one : {padded, columns, quoted, foreign, keyless}) {
+  for (const Oddity& one : {padded, columns, quoted, foreign, keyless, totals}) {
     if (one.lines == 0) continue;
     const std::string more =
         one.lines == 1 ? "" : " and " + std::to_string(one.lines - 1) + " more";

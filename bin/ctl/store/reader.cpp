@@ -23,7 +23,9 @@ Json stored_value(std::string_view bytes) {
   return value ? std::move(*value) : Json{{"$raw", hex_of(bytes)}};
 }
 
-Json record_json(const msgpack::object& value, std::string_view key = "") {
+}  // namespace
+
+Json record_json(const msgpack::object& value, std::string_view key) {
   if (value.type == msgpack::type::BIN) {
     const auto bytes = value.as<std::string_view>();
     const bool packed = key == "state" || key == "event" || key == "payload" || key == "headers";
@@ -43,7 +45,11 @@ Json record_json(const msgpack::object& value, std::string_view key = "") {
   return object;
 }
 
-}  // namespace
+void hint_at_cluster(const Globals& globals, const StoreSource& source) {
+  if (source.url && !globals.json)
+    print_progress("this is the data of cluster " + shell_word(source.cluster) +
+                   "; --cluster names another");
+}
 
 std::shared_ptr<shardbus::Store> open_store_or_fail(const std::string& url,
                                                     const std::string& cluster,
@@ -71,30 +77,38 @@ StoreReader::StoreReader(const Globals& globals, const StoreSource& source) {
 }
 
 Json StoreReader::query(std::string_view method, const Json& arguments) {
-  auto result = try_query(method, arguments);
-  if (result) return std::move(*result);
+  return record_json(*query_packed(method, arguments));
+}
+
+msgpack::object_handle StoreReader::query_packed(std::string_view method, const Json& arguments) {
+  const auto result = try_bytes(method, arguments);
+  if (result) return msgpack::unpack(result->data(), result->size());
   if (result.error().code() != shardbus::Errc::no_such_method) fail(result.error());
   fail({shardbus::Errc::no_such_method,
         "this node's version has no stores; ask another, or use --store"});
 }
 
-void StoreReader::require_type(const std::string& type) {
+void StoreReader::warn_if_unknown(const std::string& type) {
   // These come first, because `store_types` counts every row.
   if (store_ && std::ranges::count(store_->describe().types, type) > 0) return;
-  if (session_ && !session_->ask_node("", "owners", {{"type", id_json(type)}}).at("types").empty())
-    return;
+  if (session_) {
+    const std::string which(shardbus::pack(std::map<std::string, std::string>{{"type", type}}));
+    const auto owners =
+        session_->try_ask({kNodeType, "", "owners", which}, session_->globals().timeout);
+    if (owners && !owners->at("types").empty()) return;
+  }
+  const auto types = try_query("store_types", nullptr);
+  if (!types) return;  // The command has its result, which a failed hint must not take away.
   std::vector<std::string> names;
-  for (const Json& one : query("store_types", nullptr)) {
+  for (const Json& one : *types) {
     if (one.at("type") == id_json(type)) return;
     if (one.at("type").is_string()) names.push_back(one.at("type").get<std::string>());
   }
   if (names.empty() && store_) return;  // The cluster's name is the likelier mistake.
   const std::string meant = shardbus_tools::nearest(type, names);
-  const shardbus::Status error(shardbus::Errc::no_such_type,
-                               "the store has no type '" + type + "'");
-  throw Failure{Exit::failed, error.message(), error,
-                meant.empty() ? "`store status` lists the stored types"
-                              : "did you mean '" + printable(meant) + "'?"};
+  print_progress("warning: the store has no type '" + printable(type) + "'; " +
+                 (meant.empty() ? "`store status` lists the stored types"
+                                : "did you mean '" + printable(meant) + "'?"));
 }
 
 shardbus::Result<Json> StoreReader::try_query(std::string_view method, const Json& arguments) {

@@ -15,6 +15,12 @@ struct StoreSource {
   std::string cluster = shardbus::NodeOptions().cluster;
 };
 
+// Decodes a result of `query_store`, or the part of one that is under `key`.
+Json record_json(const msgpack::object& value, std::string_view key = "");
+
+// An empty result is also what a forgotten --cluster gives.
+void hint_at_cluster(const Globals& globals, const StoreSource& source);
+
 // Errors end the command.
 std::shared_ptr<shardbus::Store> open_store_or_fail(const std::string& url,
                                                     const std::string& cluster,
@@ -32,8 +38,10 @@ class StoreReader {
   shardbus::Result<Json> try_query(std::string_view method, const Json& arguments);
 
   shardbus::Result<std::string> try_bytes(std::string_view method, const Json& arguments);
-  // Ends the command if the store has other types but not this one, and no node hosts it.
-  void require_type(const std::string& type);
+  // The result with its states, events and payloads as they are stored.
+  msgpack::object_handle query_packed(std::string_view method, const Json& arguments);
+  // Warns if the store has other types but not this one, and no node hosts it.
+  void warn_if_unknown(const std::string& type);
 
  private:
   shardbus::Result<std::string> through_node(std::string_view method, std::string_view payload);
