@@ -66,7 +66,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: shardbus}
       containers:
         - name: shardbusd
-          image: registry.example/shardbus:0.3.0
+          image: registry.example/shardbus:0.4.0
           command:
             - /bin/sh
             - -c

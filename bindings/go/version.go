@@ -1,4 +1,4 @@
 package shardbus
 
 // Version is the shardbus release that this package belongs to.
-const Version = "0.3.0"
+const Version = "0.4.0"

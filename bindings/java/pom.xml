@@ -4,7 +4,7 @@
 
   <groupId>io.shardbus</groupId>
   <artifactId>shardbus</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
   <name>shardbus</name>
   <description>Call and host the entities of a shardbus cluster.</description>
 

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 
 // Not read from package.json, which a bundler leaves behind.
-const VERSION = "0.3.0";
+const VERSION = "0.4.0";
 
 /** Returns the key `process` of a worker's HELLO (lib/wire/WORKERS.md). */
 export function describeProcess(addresses: number, maxPauseMs: number): object {

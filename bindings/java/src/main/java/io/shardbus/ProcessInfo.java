@@ -9,7 +9,7 @@ import java.util.Map;
 /** Makes the key "process" of a worker's HELLO, within the limits of lib/wire/WORKERS.md. */
 final class ProcessInfo {
   // Not read from the manifest, which a shaded jar replaces.
-  private static final String VERSION = "0.3.0";
+  private static final String VERSION = "0.4.0";
 
   private ProcessInfo() {}
 
