@@ -96,15 +96,16 @@ class SHARDBUS_EXPORT Store {
     (void)range;
     done(Status(Errc::invalid_argument, "this store cannot list views or entities"));
   }
+};
 
-  // Removes the dead letters with these numbers, and gives how many of them existed. After an
-  // error, some may be gone. The default fails with invalid_argument.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
+// A second base of a Store that can remove single dead letters, as all built-in ones can. Threads
+// and callbacks are as for the Store.
+class SHARDBUS_EXPORT DeadLetterRemover {
+ public:
+  virtual ~DeadLetterRemover() = default;
+  // Gives how many of these letters existed. After an error, some may be gone.
   virtual void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
-                                          Done<std::uint64_t> done) {
-    (void)numbers;
-    done(Status(Errc::invalid_argument, "this store removes dead letters only up to a number"));
-  }
+                                          Store::Done<std::uint64_t> done) = 0;
 };
 
 enum class StoreAccess : std::uint8_t {

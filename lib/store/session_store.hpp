@@ -50,7 +50,7 @@ using SubmitCall = std::function<void(std::shared_ptr<Call>)>;
 // A RememberStore that waits for the calls it submits.
 std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 
-class SessionStore : public Store {
+class SessionStore : public Store, public DeadLetterRemover {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;

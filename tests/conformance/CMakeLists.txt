@@ -22,6 +22,7 @@ endforeach()
 shardbus_python_test(conformance typescript_package SCRIPT node_js_test.py typescript_test.py)
 shardbus_python_test(conformance values SCRIPT values_test.py NEEDS conformance_runner COST 20)
 shardbus_python_test(conformance calls SCRIPT calls_test.py controls_test.py keep_test.py COST 60)
-shardbus_python_test(conformance workers SCRIPT reads_test.py workers_test.py COST 60)
+shardbus_python_test(conformance workers SCRIPT reads_test.py redelivered_test.py workers_test.py
+                     COST 60)
 shardbus_python_test(conformance codecs REST *_values_test.py COST 30)
 shardbus_python_test(conformance go_package SCRIPT go_test.py FULL)

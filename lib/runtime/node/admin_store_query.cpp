@@ -206,7 +206,12 @@ void query_store(Store& store, std::string_view method, std::string_view payload
   } else if (method == "store_dead_letters") {
     store.dead_letters(after, query->limit, then_pack_letters(query->payloads, std::move(done)));
   } else if (method == "store_remove_dead_letters" && !query->numbers.empty()) {
-    store.remove_listed_dead_letters(query->numbers, then_pack<std::uint64_t>(std::move(done)));
+    auto* const remover = dynamic_cast<DeadLetterRemover*>(&store);
+    if (remover == nullptr)
+      return done(Status(
+          Errc::invalid_argument,
+          "this store removes dead letters only up to a number; make it a DeadLetterRemover"));
+    remover->remove_listed_dead_letters(query->numbers, then_pack<std::uint64_t>(std::move(done)));
   } else if (method == "store_remove_dead_letters") {
     store.remove_dead_letters(to, then_pack<std::uint64_t>(std::move(done)));
   } else {

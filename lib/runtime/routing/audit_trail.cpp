@@ -10,14 +10,21 @@ namespace {
 // What the audited methods read. Showing the payload itself would let padding push these out.
 struct AuditedArguments {
   // Of any type, because each method ignores the fields of the others.
-  msgpack::object order, node, type, id, plan, actor, shard, to;
-  MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to)
+  msgpack::object order, node, type, id, plan, actor, shard, to, numbers;
+  MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to, numbers)
 };
 
 std::string audited_value(const msgpack::object& field) {
   using namespace msgpack::type;
   if (field.type == STR || field.type == BIN) return field.as<std::string>();
   if (field.type == POSITIVE_INTEGER) return std::to_string(field.as<std::uint64_t>());
+  if (field.type == ARRAY && field.via.array.size > 0) {
+    const auto [size, items] = field.via.array;
+    const auto number = [](const msgpack::object& item) {
+      return item.type == POSITIVE_INTEGER ? std::to_string(item.via.u64) : "?";
+    };
+    return number(items[0]) + ".." + number(items[size - 1]) + "(" + std::to_string(size) + ")";
+  }
   return field.type == FLOAT32 || field.type == FLOAT64 ? std::to_string(field.as<double>()) : "";
 }
 
@@ -35,6 +42,7 @@ std::string audited_arguments(std::string_view payload) {
   add("type", given->type);
   add("shard", given->shard);
   add("to", given->to);
+  add("numbers", given->numbers);
   add("plan", given->plan);
   add("id", given->id);
   add("actor", given->actor);

@@ -126,7 +126,7 @@ void store_partition(const SharedRouting& routing, const Partition& next,
   with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
 }
 
-class RoutedStore final : public Store, public DatabaseSet {
+class RoutedStore final : public Store, public DatabaseSet, public DeadLetterRemover {
  public:
   explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
   ~RoutedStore() override {
