@@ -245,6 +245,19 @@ def test_reads_beside_a_task_do_not_create_the_entity(cluster):
     stray.release()
 
 
+def test_nor_does_a_rejected_tell_after_an_activation_hook():
+    @shardbus.host("hooked", 1, persistence="state", view=True)
+    class Hooked(Base):
+        @shardbus.on_activate
+        def greet(self):
+            self.add("hello")
+
+    with Cluster([Hooked], recover=False) as cluster:
+        cluster.entity(Hooked, "h").tell("refuse")
+        cluster.settle()
+        assert not list(cluster.client.query(Hooked))
+
+
 def test_a_direct_change_does_not_survive_a_rejection(cluster, entity):
     with pytest.raises(shardbus.Rejected):
         do(entity, lambda it: (it.state.items.clear(), it.refuse()))

@@ -69,6 +69,7 @@ class DurableActivation(Activation):
         self.context._holders = Holders(entity, self.kind.state.attributes)
         del entity  # it would pass for background work
         if self.kind.on_activate:
+            self.context._drafted = self._empty_at is not None
             return await self._save(turn)
         turn.look_for_background()
         return None

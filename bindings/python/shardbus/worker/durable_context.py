@@ -51,6 +51,7 @@ class DurableContext(Context):
         self._background = Background()
         self._holders: Holders | None = None  # while the entity is active
         self._exposed = False  # background work may have changed it since the last turn
+        self._drafted = False  # the node holds what its hook did until a write is done
         self._served = False  # a handler has been called
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:

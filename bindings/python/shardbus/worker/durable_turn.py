@@ -18,7 +18,7 @@ from . import audit
 from .background import Work, drop_frames
 from .changes import Changes, Port
 from .context import ReplyPort
-from .durable_context import VIEW_METHOD, DurableContext
+from .durable_context import SAVE_METHOD, VIEW_METHOD, DurableContext
 from .invocation import awaitable
 from .reports import DONE, FAILED, INACTIVE, REFUSED, Failure
 from .turn import Slot, Turn
@@ -203,6 +203,8 @@ class DurableTurn(Turn):
         context, kind = self.context, self.subject.kind
         # After a `Refusal`, programs expect all attributes to be reset, unless that is too slow.
         if not (self.declined or kind.state.has_maps) or self.changes.events:
+            return False
+        if context._drafted and self.refused_tells:  # the node would take `done` for a first write
             return False
         kind.audit.note_rejection(self.method)
         # In this order, since work that ends in between may have changed the state.
@@ -391,6 +393,8 @@ class DurableTurn(Turn):
         if outcome == DONE and self.failure is None:
             if self.reason is None or not context._rolled_back:
                 data = changes.encode(self.subject.kind.version)
+            if context._drafted and self.writes and self.is_invoke and self.method != SAVE_METHOD:
+                context._drafted = False
             if changes.erase or changes.passivates:
                 context._journal.revision += changes.erase
                 context._interrupted = True
