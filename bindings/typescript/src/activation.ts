@@ -113,7 +113,7 @@ export class Activation {
       if (turn.expired) {
         this.host.report(this.#queue.shift()!, [Outcome.expired, null]);
       } else if (this.host.mayStart(turn.request)) {
-        void this.#run(this.#queue.shift()!);
+        this.#run(this.#queue.shift()!);
       } else {
         return this.host.stall(this);
       }
@@ -138,11 +138,15 @@ export class Activation {
     }
   }
 
-  async #run(turn: Turn): Promise<void> {
+  #run(turn: Turn): void {
     this.#running.push(turn);
     this.#onlyReads = turn.readOnly;
     this.held?.turnStarted();
-    const report = await turn.run();
+    void turn.run().then((report) => this.#report(turn, report),
+      (error: unknown) => this.#report(turn, turn.fail(error)));
+  }
+
+  #report(turn: Turn, report: Report): void {
     this.#running.splice(this.#running.indexOf(turn), 1);
     this.host.report(turn, report);
     this.#finished(turn, report);

@@ -97,20 +97,28 @@ export class Turn {
     return this.journal;
   }
 
-  /** Never rejects. */
-  async run(): Promise<Report> {
-    const { request, activation } = this;
-    if (activation.journal) this.journal = activation.journal;
+  /** Rejects only if the handling of an error fails too. Pass that error to `fail`. */
+  run(): Promise<Report> {
+    const { request, activation: { journal } } = this;
+    if (journal) this.journal = journal;
+    return journal && request.kind === "invoke" ? this.#invoke(request.calls) : this.#startOrStop();
+  }
+
+  fail(error: unknown): Report {
+    this.running = false;
+    return this.#failure(Outcome.failed, "saving", error);
+  }
+
+  async #startOrStop(): Promise<Report> {
+    const { request } = this;
     try {
       if (request.kind === "deactivate") return await this.#deactivate(request);
       const refused = request.kind === "activate" ? await this.#start(request.mode, request.state)
-        : activation.journal ? undefined : await this.#start(Mode.start, null);
+        : await this.#start(Mode.start, null);
       if (request.kind === "activate" || refused) return refused ?? this.#started();
       return await this.#invoke(request.calls);
     } catch (error) {
-      // Otherwise every later query would meet the same change that cannot be saved.
-      if (this.readOnly && activation.guard?.unsaved && !this.spoiled) activation.replace();
-      return this.#failure(Outcome.failed, "saving", error);
+      return this.fail(error);
     } finally {
       this.running = false;
     }
@@ -235,11 +243,24 @@ export class Turn {
     }
     // What the handler has only just set off may end by itself, and then needs no new object.
     if (refused && this.hasTasks) await setImmediate();
-    if (this.abandoned && this.readOnly) this.activation.guard?.queryFailed(this, this.#checked);
-    if (report !== DONE) this.#releaseAnswers(String(report[1]));
-    else report = refused && durable ? this.#undo(refused) : this.#commit(ran && !this.readOnly);
-    if (report[0] !== Outcome.failed) this.#reportRefusedTells();
-    return report;
+    return this.#conclude(report, refused, ran);
+  }
+
+  #conclude(report: Report, refused: ShardbusError | undefined, ran: boolean): Report {
+    const { activation, readOnly } = this;
+    try {
+      if (this.abandoned && readOnly) activation.guard?.queryFailed(this, this.#checked);
+      if (report !== DONE) this.#releaseAnswers(String(report[1]));
+      else report = refused && this.changes ? this.#undo(refused) : this.#commit(ran && !readOnly);
+      if (report[0] !== Outcome.failed) this.#reportRefusedTells();
+      return report;
+    } catch (error) {
+      // Otherwise every later query would meet the same change that cannot be saved.
+      if (readOnly && activation.guard?.unsaved && !this.spoiled) activation.replace();
+      return this.fail(error);
+    } finally {
+      this.running = false;
+    }
   }
 
   #suggestShape(method: string, error: unknown): void {
@@ -283,7 +304,7 @@ export class Turn {
   /** Returns the decoded payload, or refuses the call. */
   #admit(call: Call): { value: unknown } | undefined {
     const [correlation, method, , , payload] = call;
-    const { type, label, host } = this.activation;
+    const { type, warn } = this.activation;
     try {
       if (!type.handlers.has(method)) {
         throw new ShardbusError("no_such_method", `${type.name} has no method "${method}"`);
@@ -293,7 +314,7 @@ export class Turn {
       // Nil becomes undefined, so that a parameter's default applies.
       return { value: rules ? read(payload, rules) : read(payload) ?? undefined };
     } catch (error) {
-      if (correlation === null) host.warn(`${label}: a tell was dropped: ${describe(error)}`);
+      if (correlation === null) warn(`a tell was dropped: ${describe(error)}`);
       this.#answer(correlation, error as ShardbusError);
       return undefined;
     }
