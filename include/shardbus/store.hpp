@@ -98,6 +98,16 @@ class SHARDBUS_EXPORT Store {
   }
 };
 
+// A second base of a Store that can remove single dead letters, as all built-in ones can. Threads
+// and callbacks are as for the Store.
+class SHARDBUS_EXPORT DeadLetterRemover {
+ public:
+  virtual ~DeadLetterRemover() = default;
+  // Gives how many of these letters existed. After an error, some may be gone.
+  virtual void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                          Store::Done<std::uint64_t> done) = 0;
+};
+
 enum class StoreAccess : std::uint8_t {
   read_write,  // creates or migrates the schema
   read_only,   // creates nothing, and may open the SQLite file of a running node
