@@ -6,7 +6,7 @@ import (
 )
 
 // Up to this size, a state is compared in every turn that does not save it.
-const smallStateBytes = 512
+const smallStateBytes = 128
 
 // custody keeps a durable state equal to what its successful turns have made of it. Go cannot see
 // the goroutines that a handler leaves behind, so custody compares the state with a baseline
