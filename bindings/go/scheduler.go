@@ -264,7 +264,19 @@ func (s *scheduler) start(t *turn) {
 	s.starting--
 	s.resume()
 	t.peer.mu.Unlock()
+	if t.owner.kind.durable() {
+		growStack(0)
+	}
 	t.run()
+}
+
+// growStack gives a new goroutine the stack that packing a state needs. Growing it in steps, with
+// many frames to move each time, costs more than packing a small state.
+//
+//go:noinline
+func growStack(index int) byte {
+	var frame [5 << 10]byte
+	return frame[index]
 }
 
 // advance starts the turns that may run now.
