@@ -50,7 +50,7 @@ using SubmitCall = std::function<void(std::shared_ptr<Call>)>;
 // A RememberStore that waits for the calls it submits.
 std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 
-class SessionStore : public Store {
+class SessionStore : public Store, public DeadLetterRemover {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
@@ -65,6 +65,8 @@ class SessionStore : public Store {
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;
+  void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
+                                  Done<std::uint64_t> done) override;
   void summarize(Done<std::vector<TypeSummary>> done) override;
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
