@@ -1,10 +1,11 @@
-"""Stored Java values come back exactly, or are refused. The cases are in java/values."""
+"""What Java stores comes back exactly, and a turn is stored whole. The cases are in java/values."""
 
 import json
 import pathlib
 import re
 
 import pytest
+from daemons import Daemon, free_port
 from processes import Site
 from runners import language
 from toolchain import run
@@ -19,10 +20,14 @@ def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     """Runs all cases in one JVM. Its charset is that of a container without a locale."""
     java = language("java")
     command = java.build()[:-1]
-    with Site(tmp_path_factory.mktemp("node")) as site:
+    testing = f"tcp://127.0.0.1:{free_port()}"
+    with (Site(tmp_path_factory.mktemp("node")) as site,
+          Daemon("--testing", "--testing-recover=false", "--ping-interval", "15s",
+                 listen=testing) as node):
+        node.ready()
         return json.loads(run(
             *command, "-Dfile.encoding=US-ASCII",
-            f"-Dshardbus.address={site.addresses['a']}",
+            f"-Dshardbus.address={site.addresses['a']}", f"-Dshardbus.testing={testing}",
             f"-Dshardbus.fixtures={java.PACKAGE / 'src/test/fixtures'}",
             "io.shardbus.Cases", *(source.stem for source in SOURCES)))
 

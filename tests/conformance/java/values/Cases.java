@@ -40,6 +40,12 @@ final class Cases {
     }
   }
 
+  static void contains(String part, String text) {
+    if (!text.contains(part)) {
+      throw new AssertionError("expected " + part + " in " + text);
+    }
+  }
+
   static void refused(String text, Supplier<?> attempt) {
     try {
       throw new AssertionError("expected a refusal with " + text + ", but got " + attempt.get());

@@ -91,18 +91,21 @@ final class RandomCases {
 
   private final Random random;
   private boolean supported = true;
+  private boolean convertible; // by a type that is not strict, as WriteCases shows
 
   private RandomCases(long seed) {
     random = new Random(new SplittableRandom(seed).nextLong());
   }
 
   public static void randomValuesComeBackEqualOrAreRefused() {
-    Store<Item> store = Store.of(Item.class);
+    Store<Item> lenient = Store.of(Item.class);
+    Store<Item> strict = Store.of(Store.type(Item.class, null).durable().strictState());
     Store<Item> events = Store.of(Store.type(Item.class, null).durable().strictState()
         .events(Item.class, AtomicReference::set));
     for (int seed = 0; seed < Integer.getInteger("shardbus.seeds", 600); seed++) {
       RandomCases values = new RandomCases(seed);
       Item item = values.item(3);
+      Store<Item> store = values.convertible ? strict : lenient;
       byte[] bytes;
       try {
         bytes = seed % 2 == 0 ? store.commit(item) : events.emit(item);
@@ -146,13 +149,16 @@ final class RandomCases {
 
   private Item unsupported() {
     supported = false;
-    return switch (random.nextInt(7)) {
+    Item item = switch (random.nextInt(7)) {
       case 0 -> new Hidden("secret");
       case 1 -> new Doubtful(Optional.of(Optional.empty()), null);
       case 2 -> new Doubtful(Optional.empty(), java.sql.Timestamp.from(instant()));
       case 3 -> new Listed(Set.of(new Any(1)));
       default -> new Any(pick(NEEDS_DECLARATION));
     };
+    convertible |= item instanceof Hidden || item instanceof Any any
+        && (any.value() instanceof Number || any.value() instanceof Record);
+    return item;
   }
 
   private Moments moments() {

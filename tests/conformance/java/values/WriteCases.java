@@ -4,6 +4,9 @@ import static io.shardbus.Cases.equal;
 import static io.shardbus.Cases.refused;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonIgnoreType;
+import java.math.BigDecimal;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -37,19 +40,97 @@ final class WriteCases {
 
   record Index(Map<String, Integer> map) {}
 
-  public static void hiddenFieldIsRefusedInEveryKindOfWrite() {
+  private static EntityType<AtomicReference<User>> strictUsers() {
+    return Store.type(User.class, null).strictState();
+  }
+
+  @JsonIgnoreType
+  static final class Connection {}
+
+  @JsonIgnoreProperties("byName")
+  static final class Caches {
+    int kept = 1;
+    @JsonIgnore Map<String, Integer> byField;
+    int byName;
+    int byGetter;
+    Connection byType;
+    @JsonIgnoreProperties("friend") User owner = new User();
+
+    @JsonIgnore
+    int getByGetter() {
+      return byGetter;
+    }
+  }
+
+  public static void ignoredFieldsAreDroppedWithOneWarningEach() {
+    Caches caches = new Caches();
+    caches.byField = Map.of("a", 1);
+    caches.kept = caches.byName = caches.byGetter = 2;
+    caches.byType = new Connection();
+    caches.owner.friend = new User();
+    Store<Caches> store = Store.of(Caches.class);
+    try (Logged log = new Logged()) {
+      store.commit(caches);
+      Caches copy = store.recover(store.commit(caches));
+      equal(List.of(2, 0), List.of(copy.kept, copy.byName));
+      List.of("byField", "byName", "byGetter", "byType", "friend")
+          .forEach(field -> log.expect(1, "." + field));
+    }
+  }
+
+  public static void untypedValueComesBackInItsPlainFormUnlessTheTypeIsStrict() {
+    record Point(int x) {}
+
+    record Notes(List<Object> all) {}
+
+    Notes notes = new Notes(List.of(new Point(1), new BigDecimal("1.50"), (short) 2));
+    try (Logged log = new Logged()) {
+      equal(List.of(Map.of("x", 1), "1.50", 2), Store.roundTrip(notes).all());
+      log.expect(1, "Notes.all");
+    }
+    refused("state.all[0]",
+        () -> Store.of(Store.type(Notes.class, null).strictState()).commit(notes));
+    Store<Notes> events = Store.of(
+        Store.type(Notes.class, null).durable().events(Notes.class, AtomicReference::set));
+    Map.of(new int[] {3}, List.of(3), Set.of(4), List.of(4), Thread.State.NEW, "NEW")
+        .forEach((value, plain) -> {
+          Notes other = new Notes(List.of(value));
+          refused("state.all[", () -> Store.roundTrip(other));
+          equal(List.of(plain), events.recover(null, events.emit(other)).all());
+        });
+  }
+
+  public static void subclassThatOnlyInitialisesIsStoredAsItsBase() {
+    User user = new User();
+    user.friend = new User() {
+      {
+        setName("ann");
+      }
+    };
+    equal("ann", Store.roundTrip(user).friend.name);
+  }
+
+  public static void eventMayCarryContainerWithComparator() {
+    Map<String, Integer> ranks = new TreeMap<>(Comparator.reverseOrder());
+    ranks.putAll(Map.of("a", 1, "b", 2));
+    Store<Index> store = Store.of(
+        Store.type(Index.class, null).durable().events(Index.class, AtomicReference::set));
+    equal("{b=2, a=1}", store.recover(null, store.emit(new Index(ranks))).map().toString());
+  }
+
+  public static void strictTypeRefusesHiddenFieldInEveryKindOfWrite() {
     User user = new User();
     user.secret = "x";
-    refused("state.secret", () -> Store.roundTrip(user));
-    refused("state.secret", () -> Store.of(Store.type(User.class, null)).commit(user));
-    Store<User> events = Store.of(Store.type(User.class, null).durable().snapshotEvery(1)
+    refused("state.secret", () -> Store.of(strictUsers().durable()).commit(user));
+    refused("state.secret", () -> Store.of(strictUsers()).commit(user));
+    Store<User> events = Store.of(strictUsers().durable().snapshotEvery(1)
         .events(User.class, (self, event) -> self.set(user)));
     refused("event.secret", () -> events.emit(user));
     refused("state.secret", () -> events.emit(new User()));
   }
 
   public static void hiddenChangeIsRefusedAlthoughTheBytesAreTheSame() {
-    Store<User> store = Store.of(User.class);
+    Store<User> store = Store.of(strictUsers().durable());
     AtomicReference<User> entity = new AtomicReference<>();
     Journal<?> journal = store.load(entity, store.commit(new User()), List.of());
     entity.get().secret = "x";

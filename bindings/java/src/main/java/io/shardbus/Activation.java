@@ -29,7 +29,7 @@ final class Activation {
     this.turns = turns;
     this.type = type;
     this.number = number;
-    instance = new Instance<>(turns.host.storages.get(type.name), turns.link, turns.host.handlers);
+    instance = new Instance<>(turns.host.storages.get(type.name), turns, number);
   }
 
   synchronized void add(Turn turn) {
@@ -46,6 +46,9 @@ final class Activation {
     }
     interrupted = true;
     discarded |= discard;
+    if (discard) {
+      instance.held.close();
+    }
     for (Turn turn : running) {
       // A hook that the node has given up on would keep its thread for good.
       if (discard && (turn.isInvoke() || !turns.hasEnded())) {
@@ -108,13 +111,15 @@ final class Activation {
     while (next != null && admit(next)) {
       Turn turn = next;
       Thread.interrupted(); // a handler's interrupt must not reach the next one
-      CompletableFuture<Report> report = instance.run(
-          turn, new Context(turns, turn, type, instance, () -> discarded));
-      if (!report.isDone()) {
-        report.thenAccept(late -> finish(turn, late, false));
+      Context context = new Context(turns, turn, type, instance, () -> discarded);
+      CompletableFuture<Report> ran = instance.run(turn, context);
+      if (!ran.isDone()) {
+        ran.thenAccept(early ->
+            instance.conclude(turn, context, early, report -> finish(turn, report, false)));
         return;
       }
-      next = finish(turn, report.join(), Clock.now() < sliceEnd);
+      next = instance.conclude(
+          turn, context, ran.join(), report -> finish(turn, report, Clock.now() < sliceEnd));
     }
   }
 

@@ -58,6 +58,9 @@ final class Changes {
   void undo(String text, boolean keepsObject) {
     refusal = Wire.shorten(text);
     needsRecovery |= !keepsObject;
+    tells.clear();
+    reminders.clear();
+    erase = false;
   }
 
   void fail(String text) {
@@ -75,7 +78,8 @@ final class Changes {
   }
 
   boolean needView() {
-    return !isUndone() && !erase && (state != null || !events.isEmpty() || reindex);
+    return view == null && !spoilsObject() && !erase
+        && (state != null || !events.isEmpty() || reindex);
   }
 
   Report report(Turn turn, Definition<?> type, Welcome node) {
@@ -97,8 +101,8 @@ final class Changes {
           why.getBytes(UTF_8), answers, rollsBack ? List.of() : effects,
           replaced || passivate && !rollsBack);
     }
-    if (rollsBack) {
-      return new Report(Report.Outcome.DONE, null, answers, List.of(), false);
+    if (rollsBack) { // it may still carry a state that background work had changed before
+      return new Report(Report.Outcome.DONE, encode(type.version), answers, List.of(), false);
     }
     return new Report(Report.Outcome.DONE, type.durable ? encode(type.version) : state, answers,
         effects, erase || passivate);

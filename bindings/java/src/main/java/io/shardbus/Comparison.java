@@ -1,5 +1,6 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -35,6 +36,8 @@ final class Comparison {
   private static final int PATH_CHARACTERS = 300;
 
   final Set<Reshaped> reshaped = new LinkedHashSet<>();
+  /** The differences that are allowed unless the type is strict, one for each field. */
+  final Set<String> conversions = new LinkedHashSet<>();
   /** The first loss of content or type, with its path and a remedy, or null. */
   String loss;
   private final Layouts layouts;
@@ -82,8 +85,7 @@ final class Comparison {
     } else if (value instanceof ByteBuffer || value instanceof Value) {
       expect(value.equals(copy));
     } else if (value.getClass() != copy.getClass()) {
-      loss = place(true) + " is a " + value.getClass().getTypeName() + " and would come back as a "
-          + copy.getClass().getTypeName() + "; declare its own class, or a sealed interface";
+      compareClasses(value, copy);
     } else if (value instanceof Object[] items) {
       compareContainers(Arrays.asList(items), Arrays.asList((Object[]) copy));
     } else if (value instanceof Optional<?> optional) {
@@ -93,6 +95,48 @@ final class Comparison {
     } else {
       compareObjects(value, copy);
     }
+  }
+
+  private void compareClasses(Object value, Object copy) {
+    Class<?> type = value.getClass();
+    if (!layouts.strict && type.isAnonymousClass() && type.getSuperclass() == copy.getClass()
+        && type.getDeclaredMethods().length == 0
+        && layouts.of(type).slots().equals(layouts.of(copy.getClass()).slots())) {
+      convert(innermostSlot(), "comes back as its declared class; create that class itself");
+      compareFields(layouts.of(copy.getClass()), value, copy);
+    } else if (!layouts.strict && isPlainForm(value, copy)) {
+      convert(innermostSlot(), "is declared as Object, so it comes back as a plain map, list, text "
+          + "or number; declare its own class, or a sealed interface");
+    } else {
+      loss = place(true) + " is a " + type.getTypeName() + " and would come back as a "
+          + copy.getClass().getTypeName() + "; declare its own class, or a sealed interface";
+    }
+  }
+
+  private boolean isPlainForm(Object value, Object copy) {
+    if (root.equals("event")) { // apply never sees the original
+      return copy instanceof Map || copy instanceof List || copy instanceof String
+          || copy instanceof Number || copy instanceof byte[];
+    }
+    // A converted key would no longer be found.
+    return !path.contains("a key") && !path.contains("*")
+        && (copy instanceof Map && !CodeScan.isJdk(value.getClass()) && !value.getClass().isHidden()
+            || value instanceof Number && value.toString().equals(copy.toString()));
+  }
+
+  private void convert(Layouts.Slot slot, String how) {
+    conversions.add((slot == null ? "the " + root
+        : slot.field().getDeclaringClass().getSimpleName() + "." + slot.field().getName())
+        + " " + how);
+  }
+
+  private Layouts.Slot innermostSlot() {
+    for (int index = path.size() - 1; index >= 0; index--) {
+      if (path.get(index) instanceof Layouts.Slot slot) {
+        return slot;
+      }
+    }
+    return null;
   }
 
   // A tree picks the class of an integer by its size.
@@ -111,8 +155,17 @@ final class Comparison {
   }
 
   private void compareFields(Layouts.Layout layout, Object value, Object copy) {
+    Layouts.Slot holder = layouts.strict ? null : innermostSlot();
+    JsonIgnoreProperties named =
+        holder == null ? null : holder.field().getAnnotation(JsonIgnoreProperties.class);
     for (Layouts.Slot slot : layout.slots()) {
-      compareAt(slot, slot.read(value), slot.read(copy));
+      if (!slot.ignored()
+          && (named == null || !Arrays.asList(named.value()).contains(slot.field().getName()))) {
+        compareAt(slot, slot.read(value), slot.read(copy));
+      } else if (!Objects.deepEquals(slot.read(value), slot.read(copy))) {
+        convert(slot, "is not stored, because an annotation ignores it; remove that annotation to "
+            + "store it, or make the field transient");
+      }
     }
   }
 

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.msgpack.value.Value;
 
 /**
@@ -27,13 +28,15 @@ public final class Context {
   final Message.Origin origin;
   final Cancellation cancellation;
   volatile Provenance provenance; // of the call that is being handled
+  Guard.Pass pass; // null unless a durable object has begun the turn
   private final Link link;
   private final Turns turns;
   private final Turn turn;
   private final Definition<?> type;
   private final Instance<?> instance;
   private final BooleanSupplier discarded;
-  private boolean ended;
+  private volatile boolean ended;
+  private volatile boolean reported;
 
   Context(
       Turns turns, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
@@ -157,7 +160,8 @@ public final class Context {
   /** Applies an event to the entity now. A durable type stores it when the handler succeeds. */
   public synchronized void emit(Object event) {
     check(!type.onlyReads(turn), "a reader cannot emit; register it with handler(...)");
-    instance.journal.emit(event, changes);
+    check(!changes.erase, "cannot emit after erase, which would drop the event; use a later call");
+    instance.emit(event, this);
   }
 
   /** Returns how many events or state changes a durable entity has had; an erase is one. */
@@ -231,15 +235,44 @@ public final class Context {
     ended = true;
   }
 
+  void noteReported() {
+    reported = true;
+  }
+
   /** Returns false if the tell is to be sent directly. */
-  synchronized boolean addToOutbox(Message tell) {
+  boolean addToOutbox(Message tell) {
     if (!type.durable) {
       return false;
     }
-    if (ended) { // a reference that the entity has kept must roll back with the running handler
-      Context writer = instance.writer();
-      return writer != null && writer != this && !instance.isRolledBack()
-          && writer.addToOutbox(tell);
+    if (addIfOpen(tell)) {
+      return true;
+    }
+    checkNotUndone();
+    // A reference that the entity has kept must roll back with the running handler.
+    Context writer = instance.writer();
+    return writer != null && !instance.isRolledBack() && writer.addIfOpen(tell);
+  }
+
+  // A later handler may use a reference that this one made before it rejected its call.
+  private void checkNotUndone() {
+    if (changes.isUndone() && !(reported && !pass.leavesWork() && instance.isBusy()
+        && Threads.isPooled())) {
+      throw new ShardbusException(
+          ErrorCode.STALE_OWNER, this + ": this handler was rolled back; stop its work");
+    }
+  }
+
+  /** Returns true if the message waits for a report, after which it is given to {@code send}. */
+  boolean hold(Call call, Consumer<Call> send) {
+    return type.durable && ended && instance.hold(!reported, new HeldMessages.Held(call, due -> {
+      checkNotUndone();
+      send.accept(due);
+    }));
+  }
+
+  private synchronized boolean addIfOpen(Message tell) {
+    if (ended) {
+      return false;
     }
     Map<String, Object> headers = tell.headers().isEmpty() ? null : tell.headers();
     changes.add(changes.tells,
@@ -259,6 +292,9 @@ public final class Context {
     if (discarded.getAsBoolean()) {
       throw new ShardbusException(ErrorCode.STALE_OWNER, this + " was discarded while this handler"
           + " ran; stop its work, and see the log for the cause");
+    }
+    if (ended) {
+      checkNotUndone();
     }
     headers.put("$act", turn.activation);
     if (ended || !ask) {

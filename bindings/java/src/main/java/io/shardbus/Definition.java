@@ -1,6 +1,7 @@
 package io.shardbus;
 
 import java.lang.reflect.Type;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,7 +14,8 @@ import java.util.function.Supplier;
 
 /** The content of an {@link EntityType}, which fills it. It is fixed once a worker has it. */
 final class Definition<E> {
-  record Method<E>(Type payloadType, EntityType.Handler<E, Object> handler, boolean readOnly) {}
+  record Method<E>(Type payloadType, EntityType.Handler<E, Object> handler, boolean readOnly,
+      CodeScan.Callback code) {}
 
   static final int LISTED_METHODS = 1024; // the most that HELLO takes
 
@@ -24,6 +26,9 @@ final class Definition<E> {
   final Set<String> cancellable = new HashSet<>();
   final Set<String> coalesced = new HashSet<>();
   final Map<String, Redelivery> redelivery = new TreeMap<>(); // by method; "" for all others
+  final List<CodeScan.Callback> constructionCode = new ArrayList<>();
+  List<CodeScan.Callback> activationCode = List.of();
+  List<CodeScan.Callback> deactivationCode = List.of();
   int maxConcurrency;
   int shards = 256;
   String placement = "least-shards";

@@ -114,7 +114,7 @@ public final class EntityRef {
     link.submit(Call.tell(tell));
   }
 
-  /** Returns null if the tell went to a durable entity's outbox. */
+  /** Returns null if the tell went to a durable entity's outbox, or waits for its changes. */
   private Message prepareTell(String method, Object payload) {
     Map<String, Object> headers = headers();
     Message tell = message(method, headers, payload);
@@ -125,7 +125,10 @@ public final class EntityRef {
       return null;
     }
     sender.stamp(headers, false);
-    return tell;
+    return sender.hold(Call.tell(tell), due -> {
+      link.capacity.reserve(tell);
+      link.submit(due);
+    }) ? null : tell;
   }
 
   /**
@@ -195,7 +198,10 @@ public final class EntityRef {
       }
       Call call = new Call(message(method, headers, payload), deadline, false, result,
           (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));
-      start(settings.operation() == null ? call : withOldForm(call, payload));
+      call = settings.operation() == null ? call : withOldForm(call, payload);
+      if (sender == null || !sender.hold(call, this::start)) {
+        start(call);
+      }
     } catch (ShardbusException e) {
       result.completeExceptionally(e);
     }

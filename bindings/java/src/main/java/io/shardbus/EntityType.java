@@ -1,6 +1,7 @@
 package io.shardbus;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.shardbus.CodeScan.Callback;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.util.Arrays;
@@ -58,22 +59,24 @@ public final class EntityType<E> {
   public static <E> EntityType<E> of(String name, Supplier<E> factory) {
     Checks.text("the entity type", name, 1, Wire.TYPE_BYTES);
     Checks.require(!name.startsWith("$"), "the type name " + name + " is reserved; drop the $");
-    return new EntityType<>(new Definition<>(name, Objects.requireNonNull(factory)));
+    Definition<E> definition = new Definition<>(name, Objects.requireNonNull(factory));
+    definition.constructionCode.add(Callback.of(factory));
+    return new EntityType<>(definition);
   }
 
   /** Adds a method. {@code Void.class} ignores the payload. */
   public <P> EntityType<E> handler(String method, Class<P> payloadType, Handler<E, P> handler) {
-    return add(method, payloadType, handler, false);
+    return add(method, payloadType, handler, false, Callback.of(handler));
   }
 
   /** Adds a method that has no result. */
   public <P> EntityType<E> action(String method, Class<P> payloadType, Action<E, P> action) {
-    return add(method, payloadType, withoutResult(action), false);
+    return add(method, payloadType, withoutResult(action), false, Callback.of(action));
   }
 
   /** Adds a method that changes nothing. It is not saved, and may run beside other readers. */
   public <P> EntityType<E> reader(String method, Class<P> payloadType, Handler<E, P> handler) {
-    return add(method, payloadType, handler, true);
+    return add(method, payloadType, handler, true, Callback.of(handler));
   }
 
   /** Declares the state that moves with an entity, and that a durable type stores. */
@@ -82,6 +85,7 @@ public final class EntityType<E> {
     edit().stateType = Objects.requireNonNull(stateType);
     definition.save = Objects.requireNonNull(save);
     definition.load = (BiConsumer<E, Object>) Objects.requireNonNull(load);
+    definition.constructionCode.add(Callback.of(load));
     return this;
   }
 
@@ -96,6 +100,7 @@ public final class EntityType<E> {
         definition.name + " already has events; declare all kinds as one sealed interface");
     edit().eventType = eventType;
     definition.apply = (BiConsumer<E, Object>) Objects.requireNonNull(apply);
+    definition.constructionCode.add(Callback.of(apply));
     return this;
   }
 
@@ -116,7 +121,8 @@ public final class EntityType<E> {
 
   /**
    * Also refuses what is dropped by default: an unknown key in a moved state, a stored key that an
-   * annotation ignores, the content of a transient field, and the class of an event's container.
+   * annotation ignores, the content of a transient or ignored field, the class of a value that is
+   * declared as Object, and the class of an event's container.
    */
   public EntityType<E> strictState() {
     edit().strictState = true;
@@ -156,18 +162,20 @@ public final class EntityType<E> {
   public EntityType<E> onActivate(Hook<E> hook) {
     Objects.requireNonNull(hook);
     edit().onActivate = withoutResult((entity, context, nothing) -> hook.run(entity, context));
+    definition.activationCode = List.of(Callback.of(hook));
     return this;
   }
 
   /** Sets the hook that runs before the state is saved. It does not run if the session is lost. */
   public EntityType<E> onDeactivate(Action<E, StopReason> hook) {
     edit().onDeactivate = withoutResult(hook);
+    definition.deactivationCode = List.of(Callback.of(hook));
     return this;
   }
 
   /** Adds the handler that runs when a tell or reminder of a durable entity is given up. */
   public EntityType<E> onDeadLetter(Action<E, DeadLetter> hook) {
-    return action(DeadLetter.METHOD, DeadLetter.class, hook)
+    return add(DeadLetter.METHOD, DeadLetter.class, withoutResult(hook), false, Callback.of(hook))
         .option("on_dead_letter", DeadLetter.METHOD);
   }
 
@@ -298,12 +306,13 @@ public final class EntityType<E> {
   }
 
   @SuppressWarnings("unchecked")
-  private EntityType<E> add(String name, Type payloadType, Handler<E, ?> handler, boolean reads) {
+  private EntityType<E> add(
+      String name, Type payloadType, Handler<E, ?> handler, boolean reads, Callback code) {
     Checks.text("the method", name, 0, Wire.METHOD_BYTES);
     Checks.require(!name.startsWith("$") && !definition.methods.containsKey(name),
         "the method name " + name + " is reserved or in use; choose another");
     edit().methods.put(name, new Definition.Method<>(Objects.requireNonNull(payloadType),
-        (Handler<E, Object>) Objects.requireNonNull(handler), reads));
+        (Handler<E, Object>) Objects.requireNonNull(handler), reads, code));
     return this;
   }
 

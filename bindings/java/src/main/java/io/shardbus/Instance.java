@@ -1,28 +1,42 @@
 package io.shardbus;
 
 import java.lang.System.Logger.Level;
+import java.util.Iterator;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.stream.BaseStream;
 
 /** One entity object. Runs its turns on handler threads, in the order that Activation allows. */
 final class Instance<E> {
   final Journal<E> journal;
+  final HeldMessages held;
   private final Definition<E> type;
+  private final Storage<E> storage;
+  private final Turns turns;
   private final Link link;
   private final Executor handlers;
+  private final AtomicInteger running = new AtomicInteger();
+  private volatile Guard<E> guard; // null until a durable object is loaded
   private volatile E entity; // null until it is constructed, loaded and activated
   private byte[] state; // kept until then, so that a failed start loses nothing
   private String startFailure = "the node sent no stored data";
   private volatile Context writer; // of the running turn, unless that only reads
   private volatile boolean rolledBack;
 
-  Instance(Storage<E> storage, Link link, Executor handlers) {
+  Instance(Storage<E> storage, Turns turns, long activation) {
     this.type = storage.type;
-    this.link = link;
-    this.handlers = handlers;
+    this.storage = storage;
+    this.turns = turns;
+    link = turns.link;
+    handlers = turns.host.handlers;
+    held = new HeldMessages(link, () -> turns.requestSave(activation));
     journal = new Journal<>(storage);
   }
 
@@ -38,12 +52,33 @@ final class Instance<E> {
     return rolledBack;
   }
 
-  /** The result never fails. */
-  CompletableFuture<Report> run(Turn turn, Context context) {
-    boolean writes = !type.onlyReads(turn);
-    if (writes) {
-      writer = context;
+  boolean isBusy() {
+    return running.get() > 0;
+  }
+
+  void emit(Object event, Context context) {
+    if (type.durable) {
+      guard.emit(event, context.pass, context.changes);
+    } else {
+      journal.emit(event, context.changes);
     }
+  }
+
+  /** Keeps a message from an ended context back if it could show what is not committed. */
+  boolean hold(boolean unreported, HeldMessages.Held message) {
+    boolean idle = !isBusy();
+    // An ask during a turn may be that turn's own, through a reference that the entity has kept.
+    boolean waits = unreported || (idle || message.call().isTell())
+        && (writer != null || held.size() > 0 || guard.mayHaveChanged(idle));
+    if (waits) {
+      held.add(message);
+    }
+    return waits;
+  }
+
+  /** Completes with a report if the turn has not run, or else with null. It never fails. */
+  CompletableFuture<Report> run(Turn turn, Context context) {
+    running.incrementAndGet();
     CompletableFuture<?> work = call(() -> {
       if (turn.isInvoke()) {
         return invoke(turn, context);
@@ -55,15 +90,74 @@ final class Instance<E> {
         context.changes.fail(log(context, "its turn", error));
       }
       context.end();
-      if (writes) {
-        rolledBack = rolledBack || type.durable && context.changes.spoilsObject();
-        writer = null;
-      }
-      if (result instanceof Report early) {
-        return early;
-      }
-      return context.changes.report(turn, type, context.origin.session().welcome);
+      return result instanceof Report early ? early : null;
     });
+  }
+
+  /** Returns false if the turn must run on a new object. */
+  private boolean begin(Turn turn, Context context) {
+    if (guard == null) {
+      return true;
+    }
+    synchronized (guard) { // the turn before it may still be concluding
+      int earlier = held.size();
+      if (!rolledBack || !turn.isInvoke()) {
+        context.pass = guard.begin(turn, turns.isTesting(), context.changes);
+      }
+      if (context.pass == null) {
+        return false;
+      }
+      if (turn.onlySaves() || turn.reason != null) {
+        held.cover(earlier);
+      }
+      if (!turn.onlySaves()) {
+        writer = type.onlyReads(turn) ? null : context;
+        held.releaseAsks();
+      }
+      return true;
+    }
+  }
+
+  /** Gives the report of a turn that {@link #run} has ended to {@code post}. */
+  <T> T conclude(Turn turn, Context context, Report early, Function<Report, T> post) {
+    Changes changes = context.changes;
+    synchronized (guard == null ? context : guard) {
+      Report report = early != null ? early : report(turn, context);
+      if (type.durable && (report == Report.REPLACE || report.outcome() == Report.Outcome.INACTIVE
+          || changes.spoilsObject() && !type.onlyReads(turn))) {
+        rolledBack = true;
+        held.close();
+      }
+      final T next = post.apply(report);
+      writer = null;
+      context.noteReported();
+      running.decrementAndGet();
+      if (context.pass != null && report.outcome() == Report.Outcome.DONE) {
+        guard.reported();
+      }
+      if (turn.onlySaves() || turn.reason != null) {
+        held.afterSave();
+      }
+      if (turn.reason != null || changes.erase) {
+        held.close();
+      }
+      return next;
+    }
+  }
+
+  private Report report(Turn turn, Context context) {
+    try {
+      if (context.pass != null) {
+        if (!guard.end(context.pass, context.changes)) {
+          return Report.REPLACE;
+        }
+        addView(entity, context.changes);
+      }
+    } catch (RuntimeException | Error e) {
+      context.changes.fail(log(context, "its turn", e));
+      rolledBack = true; // also after a reader, since the state cannot be stored
+    }
+    return context.changes.report(turn, type, context.origin.session().welcome);
   }
 
   private Object activate(Turn turn, Context context) {
@@ -87,6 +181,9 @@ final class Instance<E> {
     try {
       created = Objects.requireNonNull(type.factory.get(), "the factory returned null");
       journal.load(created, state);
+      guard = type.durable ? new Guard<>(storage, journal, created) : null;
+      rolledBack = false;
+      begin(turn, context);
     } catch (Exception | Error e) {
       // The old object may still hold what the constructor needs.
       boolean later = created == null && turn.mode == Turn.LOAD_ONLY;
@@ -108,7 +205,7 @@ final class Instance<E> {
         .thenRun(() -> {
           if (hasHook && type.durable) {
             context.end();
-            journal.commit(context.changes);
+            guard.commit(context.pass, context.changes);
             addView(object, context.changes);
           }
           entity = object;
@@ -130,7 +227,10 @@ final class Instance<E> {
       return start(turn, context)
           .thenCompose(failure -> failure != null ? call(() -> failure) : handleAll(turn, context));
     }
-    return handleAll(turn, context);
+    if (!begin(turn, context)) {
+      return Report.REPLACE;
+    }
+    return turn.onlySaves() && type.durable ? null : handleAll(turn, context);
   }
 
   // A node sends several calls only if another worker has declared a batch method.
@@ -146,9 +246,8 @@ final class Instance<E> {
     return ran.thenApply(any -> {
       context.end();
       if (any && type.durable && !type.onlyReads(turn)) {
-        journal.commit(context.changes);
+        guard.commit(context.pass, context.changes);
       }
-      addView(entity, context.changes);
       return null;
     });
   }
@@ -197,6 +296,9 @@ final class Instance<E> {
           }
           if (!request.correlation().isNil()) {
             context.changes.reply(request, link.codec.encode(reply, link.payloadLimit()));
+          } else if (isLazy(reply)) {
+            storage.logOnce(Level.ERROR, request.method() + " returned a " + reply.getClass()
+                + " for a tell, which nothing runs; do the work, or return a CompletionStage");
           }
         }).handle((nothing, error) -> {
           if (error != null) {
@@ -204,6 +306,12 @@ final class Instance<E> {
           }
           return true;
         });
+  }
+
+  private static boolean isLazy(Object reply) {
+    return reply instanceof Runnable && !(reply instanceof Future) || reply instanceof Callable
+        || reply instanceof BaseStream || reply instanceof Iterator
+        || reply instanceof Flow.Publisher || reply != null && reply.getClass().isHidden();
   }
 
   private void refuseOrFail(Turn.Request request, Context context, Throwable error) {
@@ -222,11 +330,14 @@ final class Instance<E> {
       context.end();
       // Rejections are common, so they avoid a recovery if they can.
       changes.undo(describe(error), type.methods.get(request.method()).readOnly()
-          || error instanceof RejectedException && journal.isUnchanged(changes));
+          || error instanceof RejectedException && guard.survivesRejection(context.pass, changes));
     }
   }
 
   private Object deactivate(Turn turn, Context context) {
+    if (entity != null && (type.onDeactivate != null || held.size() > 0)) {
+      begin(turn, context);
+    }
     boolean hasHook = entity != null && type.onDeactivate != null;
     Callable<?> hook = () -> type.onDeactivate.handle(entity, context, turn.reason);
     return call(() -> hasHook ? turn.cancellation.run(hook) : null)
@@ -237,8 +348,7 @@ final class Instance<E> {
           if (type.durable && failure != null) {
             context.changes.fail(failure);
           } else if (type.durable && hasHook) {
-            journal.commit(context.changes);
-            addView(entity, context.changes);
+            guard.commit(context.pass, context.changes);
           } else if (!type.durable && turn.reason == StopReason.MOVED) {
             context.changes.state = checkSize(entity == null ? state : journal.saveForMove(), turn);
           }

@@ -1,5 +1,6 @@
 package io.shardbus;
 
+import java.lang.System.Logger.Level;
 import java.util.Arrays;
 import java.util.Objects;
 
@@ -11,6 +12,7 @@ final class Journal<E> {
   private long revision;
   private long stateRevision;
   private byte[] stored; // a state that need not be written again
+  private boolean needsFirstSnapshot; // because its events alone would not recover it
 
   Journal(Storage<E> storage) {
     this.type = storage.type;
@@ -26,18 +28,23 @@ final class Journal<E> {
     entity = object;
     if (!type.durable) {
       if (data != null && type.stateType != null) {
-        type.load.accept(entity, storage.readMoved(data, entity));
+        storage.initial.load(entity, storage.readMoved(data, entity));
       }
       return;
     }
     Field recovery = Field.parse(data);
     revision = recovery.at(0).number();
     stateRevision = recovery.at(1).number();
+    if (type.stateType != null) {
+      storage.initial.unshare(entity);
+      needsFirstSnapshot = type.eventType != null && recovery.at(3).isNil()
+          && recovery.at(4).items().isEmpty() && storage.initial.mayVary(entity);
+    }
     if (!recovery.at(3).isNil()) {
       long version = recovery.at(2).number();
       byte[] state = recovery.at(3).bytes();
       byte[] current = upgrade("State", version, state, type.stateType, type.upgradeState);
-      type.load.accept(entity, storage.readState(current, source(version), entity));
+      storage.initial.load(entity, storage.readState(current, source(version), entity));
       stored = version == type.version && recovery.at(4).items().isEmpty() ? state : null;
     }
     for (Field event : recovery.at(4).items()) {
@@ -92,23 +99,44 @@ final class Journal<E> {
     return type.stateType == null ? null : storage.writeState(entity);
   }
 
-  /** Whether a durable entity's state is known to be the stored one. */
-  boolean isUnchanged(Changes changes) {
+  /** False if a strict state has a change in a field that its bytes lack. */
+  boolean hidesNothing() {
     try {
-      return type.eventType != null ? changes.events.isEmpty()
-          : stored != null && Arrays.equals(storage.writeState(entity), stored);
-    } catch (RuntimeException halfMade) {
+      return !type.strictState || type.eventType != null || storage.writeState(entity) != null;
+    } catch (RuntimeException hidden) {
       return false;
     }
   }
 
-  /** Adds a durable entity's state to the changes, if it changed or a snapshot is due. */
-  void commit(Changes changes) {
-    boolean hasEvents = type.eventType != null;
-    if (changes.isUndone() || changes.erase || type.stateType == null || hasEvents
-        && (type.snapshotEvery == 0 || revision - stateRevision < type.snapshotEvery)) {
-      return;
+  boolean isSnapshotDue() {
+    return needsFirstSnapshot || isRegularSnapshotDue();
+  }
+
+  private boolean isRegularSnapshotDue() {
+    return type.snapshotEvery > 0 && revision - stateRevision >= type.snapshotEvery;
+  }
+
+  /** Saves a durable entity's state or a due snapshot. Returns it, or null if none was made. */
+  byte[] commit(Changes changes) {
+    if (changes.isUndone() || changes.erase || type.stateType == null) {
+      return null;
     }
+    if (type.eventType == null || isRegularSnapshotDue()) {
+      return save(changes);
+    }
+    try {
+      return needsFirstSnapshot && !changes.events.isEmpty() ? save(changes) : null;
+    } catch (RuntimeException e) {
+      storage.logOnce(Level.WARNING, "its initial state is not stored, so the factory must always "
+          + "make the same one: " + e.getMessage());
+      return null;
+    }
+  }
+
+  /** Returns the state, and adds it to the changes unless the node has it. */
+  byte[] save(Changes changes) {
+    boolean hasEvents = type.eventType != null;
+    needsFirstSnapshot = false;
     // Unchanged bytes are checked too, because the change may be in a field that they lack.
     byte[] state = storage.writeState(entity);
     if (hasEvents || !Arrays.equals(state, stored)) {
@@ -118,5 +146,6 @@ final class Journal<E> {
       revision += hasEvents ? 0 : 1;
       stateRevision = revision;
     }
+    return state;
   }
 }

@@ -1,5 +1,12 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.AnnotationIntrospector;
+import com.fasterxml.jackson.databind.BeanDescription;
+import com.fasterxml.jackson.databind.DeserializationConfig;
+import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
@@ -13,6 +20,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
@@ -21,7 +29,8 @@ import java.util.regex.Pattern;
 
 /** Tells a {@link Comparison} what the content of each class is. Thread-safe. */
 final class Layouts {
-  record Slot(java.lang.reflect.Field field) {
+  /** A field is ignored if an annotation tells Jackson to leave it out. */
+  record Slot(java.lang.reflect.Field field, boolean ignored) {
     Object read(Object owner) {
       try {
         return field.get(owner);
@@ -34,13 +43,13 @@ final class Layouts {
   /** The equality is null if the slots are the whole content. */
   record Layout(List<Slot> slots, BiPredicate<Object, Object> equality) {}
 
+  final boolean strict;
   private final ObjectMapper mapper;
-  private final boolean withTransient;
   private final Map<Class<?>, Layout> known = new ConcurrentHashMap<>();
 
-  Layouts(ObjectMapper mapper, boolean withTransient) {
+  Layouts(ObjectMapper mapper, boolean strict) {
     this.mapper = mapper;
-    this.withTransient = withTransient;
+    this.strict = strict;
   }
 
   Layout of(Class<?> type) {
@@ -70,11 +79,11 @@ final class Layouts {
       for (java.lang.reflect.Field field : owner.getDeclaredFields()) {
         int modifiers = field.getModifiers();
         if (Modifier.isStatic(modifiers) || field.isSynthetic()
-            || Modifier.isTransient(modifiers) && !withTransient && !ofJdk) {
+            || Modifier.isTransient(modifiers) && !strict && !ofJdk) {
           continue;
         }
         if (!ofJdk && field.trySetAccessible()) {
-          slots.add(new Slot(field));
+          slots.add(new Slot(field, !strict && isIgnored(type, field)));
         } else {
           opaque = true;
         }
@@ -87,6 +96,53 @@ final class Layouts {
       return new Layout(slots, Object::equals);
     }
     return new Layout(slots, opaque ? (one, other) -> text(one).equals(text(other)) : null);
+  }
+
+  private boolean isIgnored(Class<?> type, java.lang.reflect.Field field) {
+    DeserializationConfig config = mapper.getDeserializationConfig();
+    AnnotationIntrospector annotations = config.getAnnotationIntrospector();
+    JsonProperty property = field.getAnnotation(JsonProperty.class);
+    JsonIgnore marker = field.getAnnotation(JsonIgnore.class);
+    if (marker != null && marker.value() || Boolean.TRUE.equals(annotations.isIgnorableType(
+        config.introspectClassAnnotations(field.getType()).getClassInfo()))) {
+      return true;
+    }
+    try {
+      BeanDescription bean = config.introspect(mapper.constructType(type));
+      bean.findProperties(); // collects the ignored names
+      String name =
+          property == null || property.value().isEmpty() ? field.getName() : property.value();
+      JsonIgnoreProperties.Value named =
+          config.getDefaultPropertyIgnorals(type, bean.getClassInfo());
+      Set<String> only =
+          config.getDefaultPropertyInclusions(type, bean.getClassInfo()).getIncluded();
+      return bean.getIgnoredPropertyNames().contains(name)
+          || named != null && named.getIgnored().contains(name)
+          || only != null && !only.contains(name);
+    } catch (IllegalArgumentException | IllegalStateException noBean) {
+      return false;
+    }
+  }
+
+  /** Whether all that a type can hold is data, so that packing it reaches no service. */
+  boolean isData(JavaType type, Set<JavaType> seen) {
+    Class<?> raw = type.getRawClass();
+    if (type.getContentType() != null) {
+      return isData(type.getContentType(), seen);
+    }
+    if (CodeScan.isJdk(raw) || raw.isEnum()) {
+      return ScalarReader.checks(raw) || raw.getPackageName().equals("java.time");
+    }
+    if (!seen.add(type)) {
+      return true;
+    }
+    if (raw.isSealed()) {
+      return Arrays.stream(raw.getPermittedSubclasses())
+          .allMatch(member -> isData(mapper.constructType(member), seen));
+    }
+    return type.isConcrete() && of(raw).slots().stream().allMatch(slot -> slot.ignored()
+        || isData(mapper.getTypeFactory()
+            .resolveMemberType(slot.field().getGenericType(), type.getBindings()), seen));
   }
 
   private static String text(Object value) {

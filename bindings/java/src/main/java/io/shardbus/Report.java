@@ -16,6 +16,9 @@ record Report(
   /** In the order of their numbers on the wire. */
   enum Outcome { DONE, FAILED, SKIPPED, INACTIVE, EXPIRED, REFUSED }
 
+  /** Makes the node replace the object, and deliver the turn's calls to the new one. */
+  static final Report REPLACE = new Report(Outcome.SKIPPED, null, List.of(), List.of(), true);
+
   static Report of(Outcome outcome, String text) {
     return new Report(outcome, text == null ? null : Wire.shorten(text).getBytes(UTF_8),
         List.of(), List.of(), false);

@@ -4,6 +4,9 @@ import com.fasterxml.jackson.databind.DeserializationConfig;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.lang.System.Logger.Level;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,24 +19,95 @@ final class Storage<E> {
   /** An encoded value, and what a recovery makes of it. */
   record Written(byte[] bytes, Object copy) {}
 
+  private static final int LOGGED_MAX = 1024;
+
   final Definition<E> type;
+  final InitialStates<E> initial;
+  final Audit audit; // null unless the type is durable
   private final Codec codec;
   private final Layouts layouts;
   private final Set<Comparison.Reshaped> rebuiltByLoad = ConcurrentHashMap.newKeySet();
+  private final Set<String> logged = ConcurrentHashMap.newKeySet();
+  private final Map<Class<?>, Boolean> holdsOnlyData = new ConcurrentHashMap<>();
+  private volatile Boolean reproducible;
 
   Storage(Definition<E> type, Consumer<ObjectMapper> customizer) {
     this.type = type;
     codec = new Codec(type.strictState ? Purpose.STRICT_STATE : Purpose.STATE, customizer);
     layouts = new Layouts(codec.mapper, type.strictState);
+    initial = new InitialStates<>(this, new References(layouts));
+    audit = type.durable ? new Audit(type) : null;
     DeserializationConfig config = codec.mapper.getDeserializationConfig();
     Stream.of(type.stateType, type.eventType).filter(Objects::nonNull).forEach(declared ->
         VariantNames.check(config, config.introspectClassAnnotations(declared).getClassInfo()));
   }
 
+  void logOnce(Level level, String text) {
+    if (logged.size() < LOGGED_MAX && logged.add(text)) {
+      Link.LOG.log(level, type.name + ": " + text);
+    }
+  }
+
+  /**
+   * Encodes the state only to compare it, or returns null. Without a declared state, it takes the
+   * object's own fields.
+   */
+  byte[] pack(E entity) {
+    try {
+      if (type.stateType != null) {
+        return codec.encode(type.save.apply(entity));
+      }
+      return holdsOnlyData.computeIfAbsent(entity.getClass(),
+          own -> layouts.isData(codec.mapper.constructType(own), new HashSet<>()))
+          ? codec.encode(entity) : null;
+    } catch (RuntimeException halfMade) {
+      return null;
+    }
+  }
+
+  /** Packs a spare object that has recovered from these. Returns null if there can be none. */
+  byte[] replay(E live, byte[] state, List<byte[]> events) {
+    try {
+      E spare = type.stateType == null ? live : type.factory.get();
+      if (spare == live) {
+        return null;
+      }
+      initial.unshare(spare);
+      initial.load(spare, read(state, type.stateType, Source.STORE));
+      events.forEach(event -> type.apply.accept(spare, read(event, type.eventType, Source.STORE)));
+      return pack(spare);
+    } catch (RuntimeException e) {
+      Link.LOG.log(Level.DEBUG, "a spare " + type.name + " cannot recover", e);
+      return null;
+    }
+  }
+
+  /** False if the save function adds something such as the time, so a difference proves nothing. */
+  boolean isReproducible(E live, byte[] state) {
+    if (reproducible == null) {
+      byte[] again = replay(live, state, List.of());
+      String field = again == null ? null : Packed.difference(state, again);
+      reproducible = field == null;
+      if (field != null) {
+        logOnce(Level.WARNING, field + " differs after a load, so misplaced changes cannot be "
+            + "found; let save return only what load restores");
+      }
+    }
+    return reproducible;
+  }
+
+  private Comparison compare(String root, Object value, Object copy) {
+    Comparison decoded = new Comparison(layouts, root, value, copy);
+    if (!decoded.conversions.isEmpty()) {
+      decoded.conversions.forEach(text -> logOnce(Level.WARNING, text));
+    }
+    return decoded;
+  }
+
   byte[] writeState(E entity) {
     Object state = type.save.apply(entity);
     Written written = write(state, type.stateType);
-    Comparison decoded = new Comparison(layouts, "state", state, written.copy());
+    Comparison decoded = compare("state", state, written.copy());
     if (decoded.loss != null || !rebuiltByLoad.containsAll(decoded.reshaped)) {
       refuseIf(problemAfterLoad(entity, state, written.copy(), decoded.problem()));
       rebuiltByLoad.addAll(decoded.reshaped);
@@ -57,10 +131,14 @@ final class Storage<E> {
 
   Written writeEvent(Object event) {
     Written written = write(event, type.eventType);
-    Comparison decoded = new Comparison(layouts, "event", event, written.copy());
+    Comparison decoded = compare("event", event, written.copy());
     // The entity only ever applies the copy, so a TreeSet may serve as an event's Set.
-    decoded.reshaped.removeIf(container -> !type.strictState && !container.hasComparator());
-    refuseIf(decoded.problem());
+    refuseIf(type.strictState ? decoded.problem() : decoded.loss);
+    for (Comparison.Reshaped container : decoded.reshaped) {
+      if (container.hasComparator()) {
+        logOnce(Level.WARNING, container.explain());
+      }
+    }
     return written;
   }
 
@@ -108,7 +186,7 @@ final class Storage<E> {
       return codec.encode(upgraded);
     }
     Written written = write(upgraded, declared);
-    refuseIf(new Comparison(layouts, "upgrade", upgraded, written.copy()).loss);
+    refuseIf(compare("upgrade", upgraded, written.copy()).loss);
     return written.bytes();
   }
 

@@ -15,7 +15,18 @@ final class Threads {
     void run() throws InterruptedException;
   }
 
+  private static final class Pooled extends ForkJoinWorkerThread {
+    Pooled(ForkJoinPool pool) {
+      super(pool);
+    }
+  }
+
   private Threads() {}
+
+  /** Whether this is a thread of a {@link #pool}. */
+  static boolean isPooled() {
+    return Thread.currentThread() instanceof Pooled;
+  }
 
   /** Adds a shutdown hook, and returns the action that removes it. */
   static Runnable atExit(Runnable task) {
@@ -61,7 +72,7 @@ final class Threads {
   static ForkJoinPool pool(String name, int size) {
     ClassLoader loader = Thread.currentThread().getContextClassLoader();
     return new ForkJoinPool(size, pool -> {
-      ForkJoinWorkerThread thread = new ForkJoinWorkerThread(pool) {};
+      ForkJoinWorkerThread thread = new Pooled(pool);
       thread.setName(name);
       thread.setContextClassLoader(loader);
       return thread;

@@ -62,6 +62,11 @@ final class Turn {
     return kind == Wire.INVOKE;
   }
 
+  /** Whether it runs no handler, and only reports what background work has changed. */
+  boolean onlySaves() {
+    return !calls.isEmpty() && calls.get(0).method().equals("$save");
+  }
+
   /** Returns a header of the first call, or nil. */
   Value header(String name) {
     return calls.isEmpty() ? ValueFactory.newNil() : calls.get(0).headers().get(name).value();

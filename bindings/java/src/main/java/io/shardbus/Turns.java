@@ -16,6 +16,8 @@ import java.util.Set;
  * thread, except for the methods that activations call.
  */
 final class Turns {
+  private static final int SAVE = 3;
+
   final Host host;
   final Link link;
   final Session session;
@@ -181,6 +183,20 @@ final class Turns {
 
   void post(Turn turn, Report report) {
     link.execute(() -> report(turn, report));
+  }
+
+  boolean isTesting() {
+    return testTime != null;
+  }
+
+  /** Asks the node for a turn that {@link Turn#onlySaves}. */
+  void requestSave(long activation) {
+    byte[] none = new byte[0];
+    link.execute(() -> {
+      if (!ended) {
+        session.send(Wire.envelope(Wire.EFFECT, activation, SAVE, none, 0, 0, "", none));
+      }
+    });
   }
 
   void forget(long activation) {

@@ -1,0 +1,73 @@
+package io.shardbus;
+
+import static io.shardbus.Cases.equal;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.regex.Pattern;
+import org.msgpack.value.Value;
+
+/** A handler's code shows whether it may leave work running. */
+final class CodeScanCases {
+  interface Service {
+    void later(Runnable work);
+
+    long price(String item);
+  }
+
+  static class Base {
+    ExecutorService pool;
+
+    Object inherited(Context context, Void none) {
+      return pool.submit(() -> 1);
+    }
+  }
+
+  static final class Shop extends Base {
+    final List<Object> items = new ArrayList<>();
+    Service service;
+
+    CompletableFuture<?> line(Context context, Void none) {
+      return context.entity("stock", "").ask("take", 1, Value.class).thenAccept(items::add);
+    }
+  }
+
+  private static void expect(boolean leavesWork, EntityType<Shop> type) {
+    try (Logged log = new Logged()) {
+      type.seal().methods.forEach((name, method) ->
+          equal(List.of(name, leavesWork), List.of(name, new CodeScan(method.code()).leavesWork)));
+      log.expect(0, "cannot read");
+    }
+  }
+
+  public static void workThatMayOutliveItsHandlerIsFound() {
+    expect(true, EntityType.of("shop", Shop::new)
+        .action("thread", Void.class, (self, context, none) -> new Thread(() -> {}).start())
+        .action("executor", Void.class, (self, context, none) -> self.pool.execute(() -> {}))
+        .action("service", Void.class, (self, context, none) -> self.service.later(() -> {}))
+        .action("parallel", Void.class, (self, context, none) -> self.items.parallelStream())
+        .action("dropped", Void.class, Shop::line)
+        .handler("no stage", Void.class, (self, context, none) -> self.inherited(context, none))
+        .handler("race", Void.class, (self, context, none) ->
+            CompletableFuture.anyOf(self.line(context, none), self.line(context, none)))
+        .action("each", Void.class, (self, context, none) -> self.items.stream()
+            .map(item -> self.line(context, none)).toList().forEach(CompletableFuture::join)));
+  }
+
+  public static void plainAndAwaitingHandlersLeaveNoWork() {
+    expect(false, EntityType.of("shop", Shop::new)
+        .action("stream", Void.class, (self, context, none) -> self.items.removeIf("a"::equals))
+        .handler("service", String.class, (self, context, item) -> self.service.price(item + 1))
+        .handler("returned", Void.class, Shop::line)
+        .handler("composed", Void.class, (self, context, none) ->
+            self.line(context, none).thenCompose(first -> self.line(context, none)))
+        .action("joined", Void.class, (self, context, none) -> self.pool.submit(() -> 1).get()));
+  }
+
+  public static void largeClassWithSwitchesIsRead() {
+    equal(Pattern.class.getDeclaredMethods().length, (int) ClassFile.of(Pattern.class).methods
+        .keySet().stream().filter(name -> !name.startsWith("<")).count());
+  }
+}
