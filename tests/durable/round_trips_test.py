@@ -12,9 +12,9 @@ WRITES = 40
 OPTIONS = {"no id": lambda number: {},
            "given id": lambda number: {"operation": f"write-{number}"},
            "generated id": lambda number: {"retry": shardbus.RetryPolicy()}}
-# What a node runs periodically, or once on a new connection.
-HOUSEKEEPING = re.compile(
-    r"pg_class|shardbus\.(directory|find_due|meta|prune|renew|server_run|types)\b")
+# What a node runs periodically, or once for a new connection, type or shard.
+HOUSEKEEPING = re.compile(r"pg_class|shardbus\.(directory|find_due|meta|prune|renew|server_run"
+                          r"|types|add_type|acquire_mapped)\b")
 
 
 class RoundTrips(Proxy):
@@ -61,5 +61,6 @@ def test_a_lone_write_takes_one_round_trip(database, persistence):
             # The first write also loads the entity.
             own = [[sql for sql in trip if sql and not HOUSEKEEPING.search(sql)]
                    for trip in trips[1:]]
-            assert list(map(len, own)) == [1] * (WRITES - 1), (name, own)
+            for number, statements in enumerate(own, 2):
+                assert len(statements) == 1, f"{name}, write {number}: {statements}"
             assert min(map(len, trips)) == 1, f"{name}: each write causes housekeeping: {trips}"
