@@ -66,7 +66,7 @@ class Driver {
       : node_(shardbus::Node::start({.name = "a",
                                      .listen = "127.0.0.1:0",
                                      .sessions = 256,
-                                     .store = {store, 1, kPatience, kPatience}})
+                                     .store = {store, 2, kPatience, kPatience}})
                   .value()) {}
 
   template <class T>
