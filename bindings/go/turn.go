@@ -323,8 +323,11 @@ func (t *turn) undo(cause error) (fault error) {
 	k := t.owner.kind
 	// After any other refusal, a program may rely on its hooks or on fresh unsaved fields.
 	unnoticed := k.onActivate == nil && k.onDeactivate == nil && t.owner.copyable()
+	// The node would take a tell that is done for the first write, and commit what the hooks do.
+	creates := t.owner.isNew && t.calls[0].correlation == nil &&
+		(k.onActivate != nil || k.onDeactivate != nil)
 	switch reason, refusal := forCaller(cause); {
-	case refusal && t.readOnly, refusal && (reason.Code == ErrRejected || unnoticed) &&
+	case refusal && t.readOnly, refusal && (reason.Code == ErrRejected || unnoticed) && !creates &&
 		t.spoiled == nil && len(t.changes.events) == 0 && t.reclaim():
 		t.changes, t.effects, t.passivates = changes{}, nil, false
 	case refusal && t.owner.session.welcome.calls:

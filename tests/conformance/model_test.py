@@ -17,7 +17,7 @@ from model.shrinking import shrink, subject
 from postgres import Postgres
 from runners import PATIENCE, embeds_node
 
-SEEDS = [int(seed) for seed in os.environ.get("MODEL_SEEDS", "1,2").split(",")]
+SEEDS = [int(seed) for seed in os.environ.get("MODEL_SEEDS", "2,3").split(",")]
 NEW_HISTORIES = 2000
 SHRINKING_PATIENCE = 5
 

@@ -16,7 +16,7 @@ class Profile:
 
 @pytest.fixture(name="start", params=[False, True], ids=["kept", "rebuilt"])
 def fixture_start(request):
-    def start(seen, **options):
+    def start(seen, timer="tick", **options):
         @shardbus.host("user", persistence="state", view=True, shards=1, **options)
         class User:
             state: Profile
@@ -31,7 +31,7 @@ def fixture_start(request):
                     self.state.welcomed = True
                     self.ctx.entity("user", self.ctx.id).tell("tick")
                     self.ctx.set_reminder("reminder", 60, "tick")
-                    self.ctx.set_timer("timer", 60, "tick")
+                    self.ctx.set_timer("timer", 60, timer)
                     self.ctx.set_timer("refresh", 60, "refresh")
 
             @shardbus.on_deactivate
@@ -69,7 +69,7 @@ def stored_ticks(cluster):
 
 
 def test_reads_and_rejected_calls_create_nothing(start):
-    with start(seen := []) as cluster:
+    with start(seen := [], timer="refresh") as cluster:
         ann = cluster.entity("user", "ann")
         assert ann.ask("ticks", timeout=60) == 0
         with pytest.raises(shardbus.Rejected):
@@ -86,6 +86,13 @@ def test_a_write_or_an_activation_after_a_read_commits_the_hook_once(start, meth
         for each in ("ticks", "ticks", method):
             cluster.entity("user", "ann").ask(each, timeout=60)
         assert stored_ticks(cluster) == {"ann": ticks}
+
+
+def test_the_tick_of_a_new_entitys_timer_is_a_write(start):
+    with start([]) as cluster:
+        cluster.entity("user", "ann").ask("ticks", timeout=60)
+        cluster.advance(60)
+        assert stored_ticks(cluster) == {"ann": 3}
 
 
 def test_a_singleton_needs_no_write(start):
@@ -105,6 +112,7 @@ def test_a_watcher_does_not_bring_an_erased_entity_back(start, remember):
             ann.ask("forget", timeout=60)
             assert watch.next(60) == 0
             assert stored_ticks(cluster) == {}
+            assert "refreshed" in seen
         seen.clear()
         cluster.crash()
         wait_until(lambda: seen or not remember, "it is restarted")

@@ -16,6 +16,8 @@ type Stored = [revision: number, stateRevision: number, stateVersion: number,
 export class Journal {
   state: unknown;
   revision = 0;
+  /** Nothing was stored when it was recovered. */
+  isNew = false;
   /** A type with events always has one. Another has one only while nothing may change it. */
   baseline?: Baseline;
   /** This activation has saved a plain state, so packing it again gives the stored bytes. */
@@ -57,7 +59,8 @@ export class Journal {
     if (!this.type.durable) return this.#load(this.type.version, data);
     const [revision, stateRevision, version, state, events] = unpack(data) as Stored;
     const { codec, definition: { persistence }, snapshotEvery } = this.type;
-    this.#needsSnapshot = persistence === "events" && !state && !events.length
+    this.isNew = !state && !events.length;
+    this.#needsSnapshot = persistence === "events" && this.isNew
       && codec.initial!.needsSnapshot(this.state, snapshotEvery > 0);
     if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;

@@ -280,8 +280,11 @@ export class Turn {
   #undo(refusal: ShardbusError): Report {
     const { activation } = this;
     const { guard, type } = activation;
+    // The node would take a tell that is done for the first write, and commit what the hooks do.
+    const creates = this.journal.isNew && this.#refusedTells.length > 0
+      && !!(type.definition.onActivate || type.definition.onDeactivate);
     // Programs for 0.2.0 get a new object after a Refusal. None of them has a shardbus.Map.
-    const mayStay = refusal instanceof Rejected || type.codec.hasTrackedMap;
+    const mayStay = !creates && (refusal instanceof Rejected || type.codec.hasTrackedMap);
     const stays = this.readOnly || mayStay && !this.spoiled && !this.changes?.events.length
       && guard!.survives(this) && !activation.rolledBack;
     this.running = false;

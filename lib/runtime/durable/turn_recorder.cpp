@@ -182,10 +182,12 @@ void TurnRecorder::update_draft(Record& record, Turn& turn, Changes& changes) {
   if (invoked) return;
   draft.changes.tells = std::exchange(changes.tells, {});
   draft.changes.reminders = std::exchange(changes.reminders, {});
+  // Released programs start a new entity's timers with a read. Each tick is a write of its own.
+  const bool erased = record.stored.revision > 0;
   for (Effect& change : std::exchange(turn.durable->timers, {})) {
     std::erase_if(draft.timers, [&](auto& held) { return held.timer.name == change.timer.name; });
     const bool waits =
-        change.kind == Effect::Kind::set_timer && !starts_read(turn.shard->kind, change);
+        erased && change.kind == Effect::Kind::set_timer && !starts_read(turn.shard->kind, change);
     if (!waits && turn.reloads) continue;  // it is running already
     (waits ? draft.timers : turn.durable->timers).push_back(std::move(change));
   }

@@ -25,7 +25,7 @@ final class Changes {
   private final Map<Turn.Request, byte[]> refusals = new IdentityHashMap<>(2);
   private String failure;
   private String refusal; // why a durable turn is undone although it has not failed
-  private boolean needsRecovery;
+  boolean needsRecovery;
   private long size;
 
   /** Call before adding an item, so that the handler gets the error. */

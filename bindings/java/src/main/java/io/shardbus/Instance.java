@@ -148,6 +148,10 @@ final class Instance<E> {
   private Report report(Turn turn, Context context) {
     try {
       if (context.pass != null) {
+        // The node would take a tell that is done for the first write, and commit the hooks.
+        context.changes.needsRecovery |= context.changes.isUndone() && journal.isNew()
+            && (type.onActivate != null || type.onDeactivate != null)
+            && turn.isInvoke() && !type.onlyReads(turn) && turn.calls.get(0).correlation().isNil();
         if (!guard.end(context.pass, context.changes)) {
           return Report.REPLACE;
         }

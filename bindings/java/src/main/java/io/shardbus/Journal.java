@@ -12,6 +12,7 @@ final class Journal<E> {
   private long revision;
   private long stateRevision;
   private byte[] stored; // a state that need not be written again
+  private boolean isNew;
   private boolean needsFirstSnapshot; // because its events alone would not recover it
 
   Journal(Storage<E> storage) {
@@ -35,10 +36,10 @@ final class Journal<E> {
     Field recovery = Field.parse(data);
     revision = recovery.at(0).number();
     stateRevision = recovery.at(1).number();
+    isNew = recovery.at(3).isNil() && recovery.at(4).items().isEmpty();
     if (type.stateType != null) {
       storage.initial.unshare(entity);
-      needsFirstSnapshot = type.eventType != null && recovery.at(3).isNil()
-          && recovery.at(4).items().isEmpty() && storage.initial.mayVary(entity);
+      needsFirstSnapshot = type.eventType != null && isNew && storage.initial.mayVary(entity);
     }
     if (!recovery.at(3).isNil()) {
       long version = recovery.at(2).number();
@@ -131,6 +132,11 @@ final class Journal<E> {
           + "make the same one: " + e.getMessage());
       return null;
     }
+  }
+
+  /** Whether nothing was stored when it was recovered. */
+  boolean isNew() {
+    return isNew;
   }
 
   /** Returns the state, and adds it to the changes unless the node has it. */
