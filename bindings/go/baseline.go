@@ -35,6 +35,9 @@ func contained(run func() error) (err error) {
 
 // tryPack returns nil for a state that cannot be saved.
 func (k *kind) tryPack(state any) (data []byte) {
+	if k.traits.locks && k.persistence == PersistEvents && k.snapshotEvery == 0 {
+		return nil // nothing else reads it, so a goroutine may be writing it under that lock
+	}
 	_ = contained(func() (err error) {
 		data, err = k.saving.encode(reflect.ValueOf(state).Elem())
 		return err

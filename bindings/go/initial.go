@@ -7,6 +7,9 @@ import "reflect"
 // initialState returns a state that shares no stored data with another entity.
 func (k *kind) initialState(id string) reflect.Value {
 	state, twin := reflect.ValueOf(k.newState(id)), reflect.Value{}
+	if k.traits.pointers && k.persistence == PersistEvents && k.snapshotEvery == 0 {
+		return state // it is never loaded, so its program may compare pointers with constants
+	}
 	if k.traits.unsaved && holdsReferences(state.Elem()) {
 		// An unsaved field may be an alias, so only what a second call returns again is copied.
 		state, twin = reflect.ValueOf(k.newState(id)), state.Elem()

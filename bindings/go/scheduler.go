@@ -334,7 +334,8 @@ func (s *scheduler) finish(t *turn) {
 		a.owed = nil
 	}
 	if t.outcome == outcomeSkipped { // custody has condemned it; the node delivers the calls again
-		s.session.send(control(kindEffect, a.number, effectPassivate, []byte{}, 0, 0, "", []byte{}))
+		s.session.send(control(kindEffect, a.number, effectPassivate, []byte("$rollback"), 0, 0, "",
+			[]byte{}))
 		a.interrupted, a.rolledBack = true, true
 	}
 	if !a.discarded {

@@ -1,4 +1,4 @@
-import { Effect, type EffectBody, PASSIVATE } from "./changes.js";
+import { Effect, type EffectBody, ROLL_BACK } from "./changes.js";
 import type { EntityType } from "./entity-type.js";
 import type { HeldMessages } from "./held-messages.js";
 import type { Host } from "./host.js";
@@ -70,7 +70,7 @@ export class Activation {
 
   /** Gives up this instance where no failed write makes the node do so. */
   replace(): void {
-    if (!this.writing) this.effect(PASSIVATE);
+    if (!this.writing) this.effect(ROLL_BACK);
     this.rolledBack = true;
   }
 

@@ -13,6 +13,9 @@ export type EffectBody = [what: number, name: Uint8Array, delayMs: number, perio
 
 export const NOTHING = new Uint8Array();
 export const PASSIVATE: EffectBody = [Effect.passivate, NOTHING, 0, 0, "", NOTHING];
+/** Has the node replace the object, and keep its timers. */
+export const ROLL_BACK: EffectBody =
+  [Effect.passivate, Buffer.from("$rollback"), 0, 0, "", NOTHING];
 /** Has the node send `$save`, a turn without a handler. */
 export const SAVE: EffectBody = [Effect.save, NOTHING, 0, 0, "", NOTHING];
 

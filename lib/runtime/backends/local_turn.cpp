@@ -210,6 +210,8 @@ Task<> LocalTurn::invoke() {
     } else if (!durable || first.method != kSaveMethod) {
       cell->entity->handle(first);
     }
+    if (durable && first.port.valid() && !first.port.settled())
+      durable->guard.object->keeps_ports = true;
     capture();
   } catch (const ResultError& error) {
     refuse(all, error);

@@ -171,9 +171,11 @@ void TurnRecorder::update_draft(Record& record, Turn& turn, Changes& changes) {
   Draft& draft = *record.draft;
   const bool invoked = turn.kind == Turn::Kind::invoke;
   const bool writes = turn.access != MethodAccess::read_only && turn.method() != kSaveMethod;
-  // Work that outlived its turn has changed the entity again, and a reply may show that.
-  const bool changed_again = changes.alters_entity() && draft.changes.alters_entity();
-  if (invoked && (writes || changed_again)) return commit_draft(record, *turn.cell);
+  // Work that outlived its turn has changed the entity, and a reply or its tell may show that.
+  const bool shown =
+      draft.changes.alters_entity() || (turn.method() == kSaveMethod && !changes.tells.empty());
+  if (invoked && (writes || (shown && changes.alters_entity())))
+    return commit_draft(record, *turn.cell);
   if (turn.kind == Turn::Kind::deactivate) {
     changes = {.erase = changes.erase, .replies = std::move(changes.replies)};
     return turn.durable->timers.clear();

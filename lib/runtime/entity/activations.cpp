@@ -171,7 +171,8 @@ void Activations::request_stop(EntityShard& shard, Cell& cell, StopReason reason
 
 void Activations::apply(EntityShard& shard, Cell& cell, Effect effect) {
   if (effect.kind == Effect::Kind::passivate) {
-    return request_stop(shard, cell, StopReason::requested);
+    const bool rolls_back = effect.timer.name == "$rollback";  // which keeps the timers
+    return request_stop(shard, cell, rolls_back ? StopReason::failed : StopReason::requested);
   }
   const bool busy = cell.work != nullptr && !cell.work->turns.empty();
   DurableTurn* const turn = busy ? cell.work->turns.front()->durable.get() : nullptr;

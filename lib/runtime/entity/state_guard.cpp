@@ -19,6 +19,7 @@ bool StateGuard::begin(Entity& entity, std::string_view method) {
       return false;
     }
   }
+  if (stores_events && object->keeps_ports) scrutiny = std::max(scrutiny, Scrutiny::baseline);
   if (scrutiny == Scrutiny::fail) object->last_method = std::make_unique<std::string>(method);
   if (scrutiny >= Scrutiny::report || (scrutiny == Scrutiny::baseline && !baseline))
     take_baseline(entity);

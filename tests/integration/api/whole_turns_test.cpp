@@ -133,6 +133,17 @@ TEST_F(WholeTurns, ARejectionBeforeAnyChangeKeepsTheObject) {
   EXPECT_EQ(world_.objects, 1);
 }
 
+TEST_F(WholeTurns, AnObjectWithAKeptPortSurvivesARejectionOutsideTheSample) {
+  start(Persistence::events);
+  leave_the_sample();
+  account().ask<bool>("gate", Gate(), 60s, [](const Result<bool>&) {});
+  const auto port = world_.gate.get_future().get();
+  add(1);
+  EXPECT_EQ(error_of("reject"), "no");
+  add(1);
+  EXPECT_EQ(world_.objects, 1);
+}
+
 TEST_F(WholeTurns, ARandomInitialStateIsRecovered) {
   world_.serial = [next = 0]() mutable { return ++next; };
   options_.durability.snapshot_every = 0;

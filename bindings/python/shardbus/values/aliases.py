@@ -103,6 +103,15 @@ def _stay_together(cls: type, one: Place, other: Place) -> bool:
                for names in map(assigned_by, methods))
 
 
+def kept_as_defaults(entity: object) -> set[int]:
+    """Returns the ids of the state's parts that an attribute keeps while methods replace them."""
+    cls: Any = type(entity)
+    parts = list(near_parts(attributes_of(entity)))
+    in_state = {id(item): place for place, item in parts if place[0] == "state"}
+    return {id(item) for place, item in parts if len(place) == 1 and id(item) in in_state
+            and not _stay_together(cls, place, in_state[id(item)])}
+
+
 class Links:
     """Remembers which attributes of a new entity are one object, to rejoin them after `load`."""
 

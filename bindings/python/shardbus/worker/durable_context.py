@@ -262,7 +262,8 @@ class DurableContext(Context):
         """The node rolls back only writes. The message that is then skipped starts a new object."""
         self._flush_reports()
         super()._send_effect(
-            wire.envelope(wire.Kind.EFFECT, self._activation, _PASSIVATE, b"", 0, 0, "", b""))
+            wire.envelope(wire.Kind.EFFECT, self._activation, _PASSIVATE, b"$rollback", 0, 0, "",
+                          b""))
         self._interrupted = True
 
     def _fail_late_answers(self) -> None:

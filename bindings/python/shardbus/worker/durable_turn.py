@@ -119,7 +119,8 @@ class DurableTurn(Turn):
                 if kind.has_events:
                     baseline.known = before
         elif self.writes and baseline.known is None and (
-                baseline.size <= _SMALL_STATE_BYTES or kind.audit.expects_rejection(self.method)):
+                baseline.size <= _SMALL_STATE_BYTES or kind.audit.expects_rejection(self.method)
+                or context._kept_ports):
             baseline.take()
 
     def _end_check(self) -> TurnCheck | None:

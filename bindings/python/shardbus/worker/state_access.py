@@ -47,7 +47,20 @@ def _saved_attributes(cls: Any) -> list[str]:
                      for method in methods)
     returned = {part.attr for node in source_nodes(methods[0]) if isinstance(node, ast.Return)
                 for part in ast.walk(node) if isinstance(part, ast.Attribute)}
-    return sorted((returned | aliases.assigned_by(methods[1])).intersection(saved, loaded))
+    stored = (returned | aliases.assigned_by(methods[1])) - _only_consulted(methods[0])
+    return sorted(stored.intersection(saved, loaded))
+
+
+def _only_consulted(save: Any) -> set[str]:
+    """Returns the attributes of which `save` reads only single entries or fields."""
+    nodes = list(source_nodes(save))
+    whole = {node.func for node in nodes
+             if isinstance(node, ast.Call) and not node.args}  # such as `self.seats.items()`
+    looked_up = {node.value for node in nodes
+                 if isinstance(node, (ast.Attribute, ast.Subscript)) and node not in whole
+                 and not isinstance(getattr(node, "slice", None), ast.Slice)}
+    uses = [node for node in nodes if isinstance(node, ast.Attribute)]
+    return {use.attr for use in uses} - {use.attr for use in uses if use not in looked_up}
 
 
 @functools.lru_cache(maxsize=1024)  # once for each class
@@ -228,7 +241,7 @@ class DeclaredState:
         state = self.codec(entity).decode(entity, data)
         parts = sharing.mutable_parts(getattr(entity, "state", None))
         if sharing.has_second_holder(parts):
-            reusable = set(parts)
+            reusable = set(parts) - aliases.kept_as_defaults(entity)
             parts.clear()
             if not self._durable:  # its initial state may have parts that others use
                 reusable &= sharing.owned_by([entity], reusable).keys()
