@@ -94,6 +94,7 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
     failure_ = {};
     return false;
   }
+  advised_ = retry_after(reply.status()).value_or(milliseconds(0));
   const ErrorInfo& info = error_info(reply.error);
   if (info.may_have_happened || !uncertain_ || reply.error == Errc::rejected) {
     failure_ = reply.status();
@@ -128,6 +129,11 @@ bool RetriedAsk::begin(Step step, Time now) {
     std::uniform_int_distribution<milliseconds::rep> jitter(0, backoff_.count() / 2);
     timeout_ = backoff_ - milliseconds(jitter(retry_random()));
     backoff_ = std::min(2 * backoff_, policy_.backoff_max);
+    if (const milliseconds advised = std::exchange(advised_, {}); advised.count() > 0) {
+      const milliseconds spread = std::clamp(left - advised, {}, advised) / 2;
+      jitter.param(decltype(jitter)::param_type(0, spread.count()));
+      timeout_ = std::max(timeout_, advised + milliseconds(jitter(retry_random())));
+    }
     return timeout_ < left;
   }
   if (step == Step::check) {

@@ -41,6 +41,7 @@ class RetriedAsk {
   milliseconds allowed_;
   milliseconds timeout_;
   milliseconds backoff_;
+  milliseconds advised_{};  // by the last refusal
   Step step_ = Step::attempt;
   std::string question_;
   std::uint32_t attempts_ = 0;

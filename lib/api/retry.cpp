@@ -9,6 +9,16 @@
 #include "api/retried_ask.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "shardbus/entity_ref.hpp"
+#include "wire/calls_codec.hpp"
+
+namespace shardbus {
+
+std::optional<std::chrono::milliseconds> retry_after(const Status& error) {
+  if (error.code() != Errc::overloaded) return std::nullopt;
+  return wire::unpack_retry_after(error.details());
+}
+
+}  // namespace shardbus
 
 namespace shardbus::detail {
 namespace {

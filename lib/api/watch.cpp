@@ -4,7 +4,7 @@
 #include <mutex>
 
 #include "api/watch_poller.hpp"
-#include "runtime/node/lane.hpp"
+#include "runtime/node/handler_threads.hpp"
 #include "transport/reactor.hpp"
 
 namespace shardbus {
@@ -31,7 +31,7 @@ class RawWatch::Impl : public std::enable_shared_from_this<Impl> {
     constexpr milliseconds kCentury = std::chrono::years(100);
     if (transport::Reactor::inside_pass())
       return Status(Errc::would_deadlock, "use the callback form inside handlers and callbacks");
-    const runtime::Lane::Blocked others_may_run;
+    const runtime::HandlerThreads::Blocked others_may_run;
     std::unique_lock lock(mutex_);
     if (callback_ || blocked_) return already_waiting();
     if (outcome_) return take();

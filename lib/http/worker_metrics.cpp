@@ -56,11 +56,40 @@ void add_unserved(MetricsPage& page, const Json& report, const Json& types) {
   }
 }
 
+void add_load(MetricsPage& page, const Json& report) {
+  std::map<std::size_t, std::pair<double, double>> pools;
+  for (const Json& worker : report.at("workers")) {
+    std::size_t pool = 0;
+    for (const Json& slots : worker.at("slots")) {
+      pools[pool].first += slots.at(0).get<double>();
+      pools[pool++].second += slots.at(1).get<double>();
+    }
+  }
+  for (const auto& [pool, slots] : pools) {
+    const MetricsPage::Labels of{{"pool", std::to_string(pool)}};
+    page.gauge("worker_slots", "Handlers that the workers here can execute at once.", slots.second,
+               of);
+    page.gauge("worker_slots_used", "Slots that have a handler.", slots.first, of);
+  }
+  const auto add = [&](const std::string& field, const char* help) {
+    SumsByTwoLabels sums;
+    for (const Json& row : report.at("methods"))
+      sums[{label_of(row.at("type")), label_of(row.at("method"))}] += row.at(field).get<double>();
+    for (const auto& [key, sum] : sums)
+      page.counter("method_" + field, help, sum, {{"type", key.first}, {"method", key.second}});
+  };
+  add("calls", "Handlers that ran; sampled.");
+  add("wait_seconds", "Time that calls waited for their handlers; sampled.");
+  add("slot_seconds", "Time for which handlers held a slot.");
+  add("refusals", "Asks refused because they could not be answered in time.");
+}
+
 }  // namespace
 
 void add_workers(MetricsPage& page, const Json& report, const Json& types) {
   add_attached(page, report.at("workers"));
   add_unserved(page, report, types);
+  add_load(page, report);
   SumsByTwoLabels failures;
   for (const Json& row : report.at("failures")) {
     failures[{label_of(row.at("type")), label_of(row.at("method"))}] +=

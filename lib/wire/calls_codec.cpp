@@ -37,14 +37,30 @@ Errc decode(const Envelope& in, Withdraw& out) {
 
 void encode(std::string& out, const Abort& abort) {
   Writer to(out);
-  to.envelope(Kind::abort, 1);
+  to.envelope(Kind::abort, abort.recall ? 2 : 1);
   to.uint(abort.turn);
+  if (abort.recall) to.boolean(true);
 }
 
 Errc decode(const Envelope& in, Abort& out) {
   Cursor from = body_of(in, 1);
   out.turn = from.uint();
+  out.recall = in.body_items > 1 && from.raw() == "\xc3";
   return from.error();
+}
+
+std::string pack_retry_after(std::chrono::milliseconds delay) {
+  std::string packed;
+  Writer(packed).uint(
+      static_cast<std::uint64_t>(std::clamp<std::int64_t>(delay.count(), 1, kTimeLeftMsMax)));
+  return packed;
+}
+
+std::optional<std::chrono::milliseconds> unpack_retry_after(std::string_view payload) {
+  if (payload.empty()) return std::nullopt;
+  Cursor in(payload);
+  const std::chrono::milliseconds delay(in.uint(kTimeLeftMsMax));
+  return in.ok() && in.remaining() == 0 ? std::optional(delay) : std::nullopt;
 }
 
 void encode(std::string& out, const CancelledAsks& asks) {

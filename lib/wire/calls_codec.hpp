@@ -13,6 +13,7 @@ struct Withdraw {
 
 struct Abort {
   std::uint64_t turn = 0;
+  bool recall = false;  // see SLOTS.md
 };
 
 // The payload of `$cancel`: asks of one node.
@@ -27,6 +28,9 @@ void encode(std::string& out, const Withdraw& withdraw);
 void encode(std::string& out, const Abort& abort);
 void encode(std::string& out, const CancelledAsks& asks);
 void encode_rejection(std::string& out, const Reply& reply);
+// The payload of an `overloaded` reply is its time to retry, as one packed integer.
+std::string pack_retry_after(std::chrono::milliseconds delay);
+std::optional<std::chrono::milliseconds> unpack_retry_after(std::string_view payload);
 Errc decode(const Envelope& in, Withdraw& out);
 Errc decode(const Envelope& in, Abort& out);
 Errc decode(std::string_view payload, CancelledAsks& out);

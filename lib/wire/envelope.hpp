@@ -104,6 +104,13 @@ constexpr bool is_counted(Kind kind) {
 inline constexpr std::uint32_t kFlagGreeted = 1;
 // Between nodes: an entity sent the message.
 inline constexpr std::uint32_t kFlagFromEntity = 2;
+// Between nodes, the upper 24 bits tell the clients apart; 0: it is from no client.
+inline constexpr int kClientTagShift = 8;
+constexpr std::uint32_t client_tag(std::uint32_t flags) {
+  return flags >> kClientTagShift;
+}
+// The type of a pressure notice whose id is the tag of a client that is behind with reading.
+inline constexpr std::string_view kClientNotice = "$client";
 
 // Where a reply goes: the correlation of an ask. Either opaque bytes that an asker chose and gets
 // back verbatim within its session (`opaque`: one raw msgpack value, at most 40 bytes encoded), or
@@ -175,6 +182,7 @@ struct Hello {
   bool views = false;  // the feature, VIEWS.md
   bool maps = false;   // the feature, ROUTING.md
   bool clock = false;  // the feature, TESTING.md
+  bool slots = false;  // the feature, SLOTS.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -205,6 +213,7 @@ struct Welcome {
   bool views = false;
   bool maps = false;
   bool clock = false;
+  bool slots = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -30,6 +30,12 @@ milliseconds read_delay(Cursor& in, milliseconds longest = kLongestDelay) {
   return milliseconds(in.ok() ? count : 0);
 }
 
+// A handler may run for days, but sums of such times must not overflow.
+std::chrono::microseconds read_handler_time(Cursor& in) {
+  return std::min<std::chrono::microseconds>(std::chrono::microseconds(in.uint()),
+                                             std::chrono::hours(24));
+}
+
 void write_turn_head(Writer& out, Kind kind, const TurnHead& head, std::size_t more) {
   out.envelope(kind, 4 + more);
   out.uint(head.turn);
@@ -320,25 +326,44 @@ Errc decode(const Envelope& in, Cancel& out) {
 
 void encode(std::string& out, const Completed& completed) {
   Writer to(out);
-  to.envelope(Kind::completed, 1);
+  to.envelope(Kind::completed, completed.releases.empty() ? 1 : 2);
   to.array(completed.entries.size());
   for (const Completed::Entry& entry : completed.entries) {
-    to.array(3);
+    to.array(entry.elapsed ? 4 : 3);
     to.uint(entry.turn);
     write_enum_number(to, entry.outcome);
     entry.data ? to.bin(*entry.data) : to.nil();
+    if (entry.elapsed) to.uint(static_cast<std::uint64_t>(entry.elapsed->count()));
+  }
+  if (completed.releases.empty()) return;
+  to.array(completed.releases.size());
+  for (const Completed::Release& release : completed.releases) {
+    to.array(2);
+    to.uint(release.turn);
+    to.uint(static_cast<std::uint64_t>(release.held.count()));
   }
 }
 
 Errc decode(const Envelope& in, Completed& out) {
   Cursor from = body_of(in, 1);
   read_list(from, kFrameBytesMax, out.entries, [&](Completed::Entry& entry) {
-    read_array(from, 3, [&] {
-      entry.turn = from.uint();
-      entry.outcome = read_enum_number(from, TurnOutcome::refused);
-      entry.data = read_optional_bytes(from);
-    });
+    const std::uint32_t items = from.array();
+    if (items < 3) return from.fail();
+    entry.turn = from.uint();
+    entry.outcome = read_enum_number(from, TurnOutcome::refused);
+    entry.data = read_optional_bytes(from);
+    if (items == 3) return;
+    Cursor time(from.raw());  // a worker without the feature may have anything here
+    entry.elapsed = read_handler_time(time);
+    if (!time.ok()) entry.elapsed.reset();
+    if (items > 4) from.skip(items - 4);
   });
+  if (in.body_items < 2 || !from.ok()) return from.error();
+  Cursor more(from.raw());
+  read_list(more, kFrameBytesMax, out.releases, [&](Completed::Release& release) {
+    read_array(more, 2, [&] { release = {more.uint(), read_handler_time(more)}; });
+  });
+  if (!more.ok()) out.releases.clear();
   return from.error();
 }
 

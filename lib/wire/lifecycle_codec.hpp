@@ -62,9 +62,15 @@ struct Completed {
   struct Entry {
     std::uint64_t turn = 0;
     TurnOutcome outcome = TurnOutcome::done;
-    std::optional<std::string_view> data{};  // a saved state, or the text of a failure
+    std::optional<std::string_view> data{};              // a saved state, or the text of a failure
+    std::optional<std::chrono::microseconds> elapsed{};  // this and the releases: SLOTS.md
+  };
+  struct Release {
+    std::uint64_t turn = 0;
+    std::chrono::microseconds held{};
   };
   std::vector<Entry> entries;
+  std::vector<Release> releases{};
 };
 
 struct EffectRequest {

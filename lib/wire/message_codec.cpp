@@ -141,6 +141,9 @@ void read_reply(Cursor& in, std::uint32_t items, Envelope& out) {
       reply.code = static_cast<std::uint16_t>(Errc::rejected);
       reply.payload = in.bytes(kDetailsBytesMax);
       taken = 3;
+    } else if (items > 2 && Errc{reply.code} == Errc::overloaded) {
+      if (const std::string_view delay = in.raw(); unpack_retry_after(delay)) reply.payload = delay;
+      taken = 3;
     }
   } else {
     if (items > 0 && !in.take_nil()) reply.payload = in.bytes(kPayloadBytesMax);
@@ -244,12 +247,13 @@ void encode(std::string& out, const Reply& reply) {
   if (Errc{reply.code} == Errc::rejected) return encode_rejection(out, reply);
   std::string scratch;
   const bool failed = reply.code != 0;
+  const bool advises = Errc{reply.code} == Errc::overloaded && unpack_retry_after(reply.payload);
   const std::string_view content = failed ? clean_text(reply.text, scratch) : reply.payload;
   const std::size_t head_max =
       kSmallHeadBytesMax + correlation_bytes_max(reply.correlation) + kUintBytesMax + kHeadBytesMax;
   const bool small = content.size() <= kSmallContentMax;
   append_written(out, head_max + (small ? content.size() : 0), [&](char* at) {
-    at = put_array_head(at, kPrefixItems + (failed ? 2 : 1));
+    at = put_array_head(at, kPrefixItems + (failed ? 2 : 1) + (advises ? 1 : 0));
     at = put_uint(at, static_cast<std::uint64_t>(failed ? Kind::error : Kind::reply));
     at = put_uint(at, 0);
     at = put_correlation(at, reply.correlation);
@@ -258,6 +262,7 @@ void encode(std::string& out, const Reply& reply) {
     return small ? put_raw(at, content) : at;
   });
   if (!small) out.append(content);
+  if (advises) out.append(reply.payload);
 }
 
 }  // namespace shardbus::wire

@@ -35,6 +35,12 @@ class QuickRead {
     ++at_;
     return true;
   }
+  bool word(std::uint32_t& out) noexcept {
+    if (left() <= sizeof out || head() != 0xce) return false;
+    out = static_cast<std::uint32_t>(load_big_endian(at_ + 1, sizeof out));
+    at_ += 1 + sizeof out;
+    return true;
+  }
   [[gnu::always_inline]] bool uint(std::uint64_t& out) noexcept {
     if (at_ == end_) return false;
     const unsigned first = head();
@@ -144,7 +150,7 @@ Errc any_envelope(std::string_view& rest, Envelope& out) noexcept;
   const bool message = in.byte(kMessageHead);
   if (!message && !in.byte(kReplyHead)) return false;
   std::uint32_t kind = 0, flags = 0;
-  if (!in.small(kind) || !in.small(flags)) return false;
+  if (!in.small(kind) || (!in.small(flags) && !in.word(flags))) return false;
   out.kind = static_cast<Kind>(kind);
   const bool fits =
       message ? out.kind == Kind::tell || out.kind == Kind::ask : out.kind == Kind::reply;

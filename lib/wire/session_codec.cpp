@@ -24,7 +24,8 @@ void write_features(Writer& out, const Handshake& from) {
   out.str("features");
   out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U) +
             (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U) + (from.workers ? 1U : 0U) +
-            (from.views ? 1U : 0U) + (from.maps ? 1U : 0U) + (from.clock ? 1U : 0U));
+            (from.views ? 1U : 0U) + (from.maps ? 1U : 0U) + (from.clock ? 1U : 0U) +
+            (from.slots ? 1U : 0U));
   out.str("lifecycle");
   if (from.durable) out.str("durable");
   if (from.transfer) out.str("transfer");
@@ -35,6 +36,7 @@ void write_features(Writer& out, const Handshake& from) {
   if (from.views) out.str("views");
   if (from.maps) out.str("maps");
   if (from.clock) out.str("clock");
+  if (from.slots) out.str("slots");
 }
 
 template <class Handshake>
@@ -51,6 +53,7 @@ void read_features(Cursor& in, Handshake& out) {
     out.views = out.views || feature == "views";
     out.maps = out.maps || feature == "maps";
     out.clock = out.clock || feature == "clock";
+    out.slots = out.slots || feature == "slots";
   }
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
@@ -60,6 +63,7 @@ void read_features(Cursor& in, Handshake& out) {
   out.views = out.views && out.durable;
   out.workers = out.workers && out.lifecycle;
   out.maps = out.maps && out.lifecycle;
+  out.slots = out.slots && out.calls && out.workers;
   out.clock = out.clock && out.lifecycle;
 }
 

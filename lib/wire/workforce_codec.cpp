@@ -58,7 +58,7 @@ void read_workforce(Cursor& in, Workforce& out) {
 }
 
 void write_process(Writer& out, const WorkerProcess& process) {
-  out.map(5);
+  out.map(process.slots.empty() ? 5 : 7);
   out.str("id");
   out.str(process.id);
   out.str("language");
@@ -69,6 +69,20 @@ void write_process(Writer& out, const WorkerProcess& process) {
   out.uint(process.addresses);
   out.str("max_pause_ms");
   out.uint(process.max_pause_ms);
+  if (process.slots.empty()) return;
+  out.str("slots");
+  out.array(process.slots.size());
+  for (const std::uint32_t size : process.slots) out.uint(size);
+  out.str("pools");
+  out.map(process.pools.size());
+  for (const auto& [type, methods] : process.pools) {
+    out.str(type);
+    out.map(methods.size());
+    for (const auto& [method, pool] : methods) {
+      out.str(method);
+      out.uint(pool);
+    }
+  }
 }
 
 void read_process(Cursor& in, WorkerProcess& out) {
@@ -84,11 +98,30 @@ void read_process(Cursor& in, WorkerProcess& out) {
       out.addresses = in.narrow<std::uint32_t>();
     } else if (key == "max_pause_ms") {
       out.max_pause_ms = static_cast<std::uint32_t>(in.uint(kPauseMsMax));
+    } else if (key == "slots") {
+      out.slots.clear();
+      read_list(in, WorkerProcess::kPoolsMax, out.slots, [&](std::uint32_t& size) {
+        size = static_cast<std::uint32_t>(in.uint(1'000'000));
+        if (size == 0) in.fail();
+      });
+    } else if (key == "pools") {
+      read_map(in, [&](std::string_view type) {
+        read_map(in, [&](std::string_view method) {
+          out.pools[std::string(type)][std::string(method)] = in.narrow<std::uint32_t>();
+          return true;
+        });
+        return true;
+      });
     } else {
       return false;
     }
     return true;
   });
+  for (const auto& [type, methods] : out.pools) {
+    for (const auto& [method, pool] : methods) {
+      if (pool >= out.slots.size()) in.fail();
+    }
+  }
 }
 
 void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& lost) {

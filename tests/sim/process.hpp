@@ -147,7 +147,7 @@ class SimPool final : public runtime::Executor {
   SimPool(Later later, std::function<Duration()> length)
       : later_(std::move(later)), length_(std::move(length)) {}
 
-  void post(std::uint32_t, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
+  void post(Source, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
     const auto job = jobs_.insert(jobs_.end(), {std::move(work), std::move(done)});
     later_({}, [this, job] {
       job->work();

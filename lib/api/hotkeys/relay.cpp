@@ -7,7 +7,7 @@
 
 #include "base/model/behaviour.hpp"
 #include "runtime/entity/handler_scope.hpp"
-#include "runtime/node/lane.hpp"
+#include "runtime/node/handler_threads.hpp"
 #include "transport/now.hpp"
 #include "transport/reactor.hpp"
 #include "wire/headers.hpp"
@@ -52,7 +52,7 @@ Result<std::string> ask_blocking(Messenger& via, const Outgoing& message, millis
     promise.set_value(reply.status());
   });
   if (outcome.wait_for(milliseconds(0)) == std::future_status::ready) return outcome.get();
-  const runtime::Lane::Blocked blocked;
+  const runtime::HandlerThreads::Blocked blocked;
   if (outcome.wait_for(std::min(timeout, kLongestDelay) + kGrace) != std::future_status::ready)
     return Status(Errc::timeout);
   return outcome.get();

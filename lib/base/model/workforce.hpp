@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -75,6 +76,10 @@ struct WorkerProcess {
   std::string id, language, package;
   std::uint32_t addresses = 0;
   std::uint32_t max_pause_ms = 0;
+  static constexpr std::uint32_t kPoolsMax = 8;
+  std::vector<std::uint32_t> slots{};  // by pool
+  std::map<std::string, std::map<std::string, std::uint32_t, std::less<>>>
+      pools{};  // by type and method
   friend bool operator==(const WorkerProcess&, const WorkerProcess&) = default;
 };
 

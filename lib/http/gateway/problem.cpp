@@ -3,6 +3,7 @@
 #include <microhttpd.h>
 
 #include "http/gateway/json.hpp"
+#include "shardbus/retry.hpp"
 
 namespace shardbus::http {
 
@@ -69,7 +70,11 @@ Response problem(int status, const Status& error) {
   Response response{status, body + "}", "application/problem+json"};
   if (status == 401)
     response.headers.emplace_back("WWW-Authenticate", R"(Bearer realm="shardbus")");
-  if (status == 429 || status == 503) response.headers.emplace_back("Retry-After", "1");
+  if (status == 429 || status == 503) {
+    const auto delay = std::chrono::ceil<std::chrono::seconds>(
+        retry_after(error).value_or(std::chrono::seconds(1)));
+    response.headers.emplace_back("Retry-After", std::to_string(delay.count()));
+  }
   return response;
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/ids.hpp"
 #include "base/short_text.hpp"
-#include "core/delivery/reply_window.hpp"
 #include "shardbus/message.hpp"
 
 namespace shardbus::runtime {
@@ -16,7 +15,6 @@ namespace shardbus::runtime {
 struct ClientAsk {
   std::uint64_t session = 0;
   std::string_view correlation;
-  core::ReplyWindow::Class reply_class = 0;
 };
 
 struct Call;
@@ -27,7 +25,6 @@ struct AskOrigin {
   std::string opaque;         // its correlation, raw
   bool admin = false;         // about the node itself: no traffic of entities
   bool watches = false;       // its callback waits for a change, which a stop need not do
-  core::ReplyWindow::Class reply_class = 0;  // of a session's ask
   ReplyCallback callback;
   Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
 
@@ -35,7 +32,6 @@ struct AskOrigin {
   void become(const ClientAsk& ask) {
     session = ask.session;
     opaque = ask.correlation;
-    reply_class = ask.reply_class;
     call = nullptr;
     watches = false;
   }

@@ -65,7 +65,7 @@ void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   AskOrigin& origin = ask->origin;
   count_ending(origin, reply);
   if (origin.session != 0) {  // nothing of this comes back here, as a callback may
-    sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
+    sessions_.answer(origin.session, origin.opaque, reply);
     return asks_.drop(slot);
   }
   ReplyCallback callback = std::move(origin.callback);
@@ -120,7 +120,7 @@ void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
   AskOrigin& origin = ask.origin;
   count_ending(origin, reply);
   if (origin.callback) return call_back(std::move(origin.callback), reply);
-  sessions_.answer(origin.session, origin.opaque, origin.reply_class, reply);
+  sessions_.answer(origin.session, origin.opaque, reply);
 }
 
 void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
@@ -140,8 +140,7 @@ void AskTable::refuse(const wire::Message& message, Errc code, std::string_view 
 std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin) {
   if (asks_.full()) {
     if (!admin) context_.count_failed_ask(Errc::overloaded);
-    sessions_.answer(ask.session, ask.correlation, ask.reply_class,
-                     {Errc::overloaded, core::kAsksFull, {}});
+    sessions_.answer(ask.session, ask.correlation, {Errc::overloaded, core::kAsksFull, {}});
     return 0;
   }
   const auto [slot, opened] = asks_.open(target, deadline);

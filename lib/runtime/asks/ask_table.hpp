@@ -62,6 +62,10 @@ class AskTable {
   void tick();
   [[nodiscard]] Time next_deadline() const;
 
+  // Whether replies to that client of that node have to wait, here or there.
+  [[nodiscard]] bool is_behind(NodeKey node, std::uint32_t client) const {
+    return node == context_.self() ? sessions_.is_behind(client) : links_.is_behind(node, client);
+  }
   // Whether somebody in this process waits for a reply.
   [[nodiscard]] bool asks_itself() const {
     return asks_.any([this](const Asks::Ask& ask) {

@@ -2,25 +2,27 @@
 #pragma once
 
 #include <cstdint>
-#include <utility>
 
+#include "core/scheduler/fair_queue.hpp"
 #include "shardbus/function.hpp"
 
 namespace shardbus::runtime {
 
-// Work of one lane runs in order, one at a time.
+// The jobs of one shard run one at a time.
 class Executor {
  public:
+  struct Source {
+    std::uint32_t shard = 0;
+    core::Flow flow;
+  };
+
   virtual ~Executor() = default;
 
-  // Runs `work` on a lane's thread, then `done` within a pass of the data plane.
-  virtual void post(std::uint32_t lane, UniqueFunction<void()> work,
-                    UniqueFunction<void()> done) = 0;
-  // For work that another handler waits for: it also runs while the lane is in a blocking ask.
-  virtual void post_awaited(std::uint32_t lane, UniqueFunction<void()> work,
-                            UniqueFunction<void()> done) {
-    post(lane, std::move(work), std::move(done));
-  }
+  // Runs `work` on a thread, then `done` within a pass of the data plane. Awaited work also runs
+  // while its shard, or every thread, is in a blocking ask.
+  virtual void post(Source source, UniqueFunction<void()> work, UniqueFunction<void()> done) = 0;
+  [[nodiscard]] virtual std::uint32_t threads() const { return 1; }
+  [[nodiscard]] virtual bool has_idle_thread() const { return false; }
 };
 
 }  // namespace shardbus::runtime

@@ -86,8 +86,11 @@ void LocalBackend::post(LocalTurn& turn, std::uint64_t ticket, bool awaited) {
     if (job->ran && !stepped->closed) after_step(*stepped);
   };
   turn.expedited = awaited;
-  const std::uint32_t lane = turn.shard->id.value;
-  awaited ? executor_->post_awaited(lane, work, done) : executor_->post(lane, work, done);
+  const Work& entity = *turn.cell->work;
+  const Letter* const cause = turn.letters.empty() ? entity.mailbox.front() : turn.letters.front();
+  core::Flow flow{turn.shard->kind.info->index, core::WorkClass::awaited};
+  if (!awaited) flow.of = cause == nullptr ? core::WorkClass::ask : entity.class_from(*cause);
+  executor_->post({turn.shard->id.value, flow}, work, done);
 }
 
 void LocalBackend::after_step(LocalTurn& turn) {
@@ -107,6 +110,12 @@ void LocalBackend::after_step(LocalTurn& turn) {
     }
   }
   report.waits.clear();
+  if (!turn.result().outcome) {  // an assumed size must not limit the handlers that wait
+    for (const Letter& letter : turn.letters) {
+      if (letter.call && letter.call->reserved && !letter.call->budget->known())
+        letter.call->reserved.reset();
+    }
+  }
   if (!report.hook_error.empty()) {
     context_.count(Count::handler_failures);
     context_.listener->log(
@@ -117,7 +126,7 @@ void LocalBackend::after_step(LocalTurn& turn) {
   entities_.turns.submit(turn, turn.result());
   if (!turn.closed && (!work.wakes.empty() || (shard.kind.overlaps && !work.mailbox.empty())))
     entities_.table.schedule(work);
-  // The lane should not be idle for the rest of the pass.
+  // The threads should not be idle for the rest of the pass.
   if (may_run && !shard.ready.empty()) entities_.scheduler.step(shard);
 }
 

@@ -17,6 +17,17 @@ class LocalBackend final : public Backend {
   LocalBackend(DataContext& context, EntityRuntime& entities, Executor* executor)
       : context_(context), entities_(entities), executor_(executor) {}
 
+  Host& host(const Letter& /*letter*/) override { return entities_.table.own_host(); }
+  // While a thread is idle, an entity can only be waiting for its own shard.
+  std::uint64_t queue_of(const EntityShard& shard, std::string_view /*method*/) override {
+    const bool own = executor_ != nullptr && executor_->has_idle_thread() &&
+                     shard.kind.options().max_concurrency == 0 &&
+                     !entities_.dispatcher.commit_window(shard.database).limits();
+    return own ? shard.id.value + 1 : 0;
+  }
+  [[nodiscard]] std::size_t assumed_reply_bytes() const override {
+    return executor_ == nullptr ? 0 : core::ReplyBudget::kBytes / (16 + 2 * executor_->threads());
+  }
   std::shared_ptr<Turn> make_turn(EntityShard& shard) override;
   void start(const std::shared_ptr<Turn>& turn) override;
   void abort(const std::shared_ptr<Turn>& turn) override;

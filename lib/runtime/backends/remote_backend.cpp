@@ -1,6 +1,7 @@
 #include "runtime/backends/remote_backend.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/backends/runs_0_3.hpp"
 
 namespace shardbus::runtime {
 
@@ -35,14 +36,25 @@ void RemoteBackend::tick() {
 
 // Messages that only wait in the worker must leave credit for those that could run there, above all
 // for the calls that its handlers are waiting for.
-bool RemoteBackend::may_pipeline(const Work& work, std::size_t bytes) {
-  constexpr std::uint32_t kPerEntity = 256;
+bool RemoteBackend::may_follow(Work& work, Letter& letter) {
   constexpr std::size_t kBytesPerEntity = std::size_t{1} << 20;
   constexpr std::size_t kPerNode = 16384;
   const std::size_t ahead = work.turns.size();
-  return ahead < std::min(kPerEntity, work.shard->kind.behaviour.mailbox_messages) &&
-         ahead * bytes <= kBytesPerEntity && by_turn_.in_flight() < kPerNode &&
-         sessions_.has_spare_credit(workers_.activations().of(*work.cell)->worker->session, bytes);
+  if (ahead >= work.shard->kind.behaviour.mailbox_messages ||
+      ahead * letter.bytes > kBytesPerEntity || by_turn_.in_flight() >= kPerNode)
+    return false;
+  const Worker& worker = *workers_.activations().of(*work.cell)->worker;
+  Host& pool = worker.host_of(letter);
+  return sessions_.has_spare_credit(worker.session, letter.bytes) &&
+         (pool.slots.bounded() ? entities_.dispatcher.admit_follower(work, letter, pool)
+                               : may_follow_untimed(work, letter));
+}
+
+std::uint64_t RemoteBackend::queue_of(const EntityShard& shard, std::string_view method) {
+  const Worker* const worker = workers_.likely_home(shard);
+  if (worker == nullptr) return 0;
+  return worker->session * WorkerProcess::kPoolsMax +
+         worker->pool_of(shard.kind.info->name, method);
 }
 
 void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {

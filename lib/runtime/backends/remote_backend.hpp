@@ -33,12 +33,15 @@ class RemoteBackend final : public Backend {
     return std::allocate_shared<Turn>(CachedAllocator<Turn>());
   }
   void start(const std::shared_ptr<Turn>& turn) override;
-  bool may_pipeline(const Work& work, std::size_t bytes) override;
+  Host& host(const Letter& letter) override { return routed_->host_of(letter); }
+  std::uint64_t queue_of(const EntityShard& shard, std::string_view method) override;
+  bool may_follow(Work& work, Letter& letter) override;
+  void recall(const Turn& turn) override { by_turn_.abort(turn, true); }
   void cancel(Cell& cell) override;
   void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/) override {
     by_turn_.abandon(turn);
   }
-  void abort(const std::shared_ptr<Turn>& turn) override { by_turn_.abort(*turn); }
+  void abort(const std::shared_ptr<Turn>& turn) override { by_turn_.abort(*turn, false); }
   bool may_be_queued(const Turn& turn) override { return by_turn_.follows_invoke(turn); }
   void forget(Cell& cell) override;
   void interrupt(EntityShard& shard, std::string_view why) override;

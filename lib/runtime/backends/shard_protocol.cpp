@@ -17,7 +17,7 @@ void ShardProtocol::start(Worker& worker, Turn& turn) {
   } else if (const Letter* const letter = turn.letters.front()) {
     wire::Message message = letter->message();
     message.type = type;
-    message.flags &= ~wire::kFlagFromEntity;
+    message.flags &= wire::kFlagGreeted;
     message.time_left_ms = workers_.time_left_ms(*letter);
     message.correlation = entities_.calls.assign(letter->call.get(), worker.key());
     wire::encode(envelope, message);

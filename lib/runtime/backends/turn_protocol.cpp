@@ -62,7 +62,10 @@ void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Tu
 
 void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn& turn) {
   if (turn.durable) turn.durable->before = {};  // or each pipelined turn would keep a state
-  wire::Invoke order{head, turn.concurrent};
+  wire::Invoke& order = invoke_;
+  order.head = head;
+  order.concurrent = turn.concurrent;
+  order.calls.clear();
   std::forward_list<std::string> traced_headers;
   for (const Letter& letter : turn.letters) {
     const wire::Message& message = letter.message();
@@ -137,11 +140,11 @@ bool TurnProtocol::falls_back(const Sent& sent, const TurnResult& result) {
   return true;
 }
 
-void TurnProtocol::abort(const Turn& turn) {
+void TurnProtocol::abort(const Turn& turn, bool recall) {
   const FrontSession* const session = sessions_.find(sent_.at(turn.number).session);
   if (session == nullptr || !session->calls) return;
   std::string envelope;
-  wire::encode(envelope, wire::Abort{turn.number});
+  wire::encode(envelope, wire::Abort{turn.number, recall});
   sessions_.send_raw(session->number, envelope);
 }
 
@@ -192,6 +195,11 @@ void TurnProtocol::on_worker_gone(std::uint64_t session) {
 }
 
 void TurnProtocol::on_completed(Worker& worker, const wire::Completed& completed) {
+  for (const wire::Completed::Release& release : completed.releases) {
+    const auto found = sent_.find(release.turn);
+    if (found != sent_.end() && found->second.session == worker.session && found->second.turn)
+      entities_.dispatcher.on_released(*found->second.turn, release.held);
+  }
   for (const wire::Completed::Entry& report : completed.entries) {
     const auto found = sent_.find(report.turn);
     if (found == sent_.end() || found->second.session != worker.session) {
@@ -287,8 +295,10 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   }
   worker.on_ended(turn);
   if (outcome == TurnOutcome::done && !worker.leaving) note_deferred(turn);
-  if (turn.kind == Turn::Kind::invoke && has_run(outcome))
+  if (turn.kind == Turn::Kind::invoke && has_run(outcome)) {
     worker.meter.add(context_.now, turn.letters.size(), outcome == TurnOutcome::failed);
+    if (report.elapsed) entities_.dispatcher.on_timed(turn, *report.elapsed);
+  }
   if (turn.durable && result.changes.alters_entity())
     workers_.learn_version(worker, turn.shard->kind.info->index, result.changes.version);
   if (turn.kind == Turn::Kind::activate && falls_back(sent, result)) return;
@@ -296,6 +306,8 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   if (turn.kind == Turn::Kind::deactivate) {
     if (outcome != TurnOutcome::done) outcome = TurnOutcome::failed;
     if (!turn.keeps || (outcome == TurnOutcome::done && !result.saved)) forget(*turn.cell);
+  } else if (outcome == TurnOutcome::expired && turn.claim.recalled) {
+    outcome = TurnOutcome::skipped;
   } else if (outcome == TurnOutcome::skipped) {
     if (turn.concurrent && turn.letters.front()->traits.chained)
       turn.cell->work->state.set_host(EntityState::Host::interrupted);

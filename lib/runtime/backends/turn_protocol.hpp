@@ -26,7 +26,7 @@ class TurnProtocol {
   void start(Worker& worker, const std::shared_ptr<Turn>& turn);
   void cancel(const Cell& cell, bool discard);
   void forget(const Cell& cell);
-  void abort(const Turn& turn);
+  void abort(const Turn& turn, bool recall);
   [[nodiscard]] bool follows_invoke(const Turn& turn);
   void abandon(const Turn& turn);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
@@ -75,7 +75,8 @@ class TurnProtocol {
   std::set<std::uint64_t> discarded_;                      // the latest durable activations
   std::map<std::uint64_t, std::uint64_t> first_invokes_;   // by session, as of `surveyed_`
   Time surveyed_{};
-  std::string envelope_;  // reused for invokes
+  wire::Invoke invoke_;  // these two are reused
+  std::string envelope_;
 };
 
 }  // namespace shardbus::runtime

@@ -46,6 +46,18 @@ struct Worker {
     return static_cast<std::size_t>(std::distance(first_shard_of(type), first_shard_of(type + 1)));
   }
 
+  [[nodiscard]] std::size_t pool_of(const std::string& type, std::string_view method) const {
+    const auto methods = process.pools.find(type);
+    if (methods == process.pools.end()) return 0;
+    auto found = methods->second.find(method);
+    if (found == methods->second.end()) found = methods->second.find("");
+    return found == methods->second.end() ? 0 : found->second;
+  }
+  [[nodiscard]] Host& host_of(const Letter& letter) const {
+    if (pools.size() == 1) return *pools.front();
+    return *pools[pool_of(letter.kind->info->name, letter.message().method)];
+  }
+
   void on_ended(const Turn& turn) {
     if (turn.kind == Turn::Kind::invoke) --invokes;
     if (!suspect_turns.empty()) suspect_turns.erase(turn.number);
@@ -65,6 +77,7 @@ struct Worker {
   std::size_t activations = 0;
   std::size_t invokes = 0;                      // that it has not reported
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
+  std::vector<std::unique_ptr<Host>> pools;     // at least one
   CallMeter meter;
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index

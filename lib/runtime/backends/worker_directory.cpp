@@ -34,6 +34,12 @@ Worker& WorkerDirectory::add(const FrontSession& session, wire::Hello& hello) {
   worker.transfer = session.transfer;
   worker.takes_losses = worker.has_deadline = session.workers;
   worker.process = std::move(hello.process);
+  if (!session.slots || worker.process.slots.empty()) {
+    worker.process.slots = {0};
+    worker.process.pools.clear();
+  }
+  for (const std::uint32_t size : worker.process.slots)
+    worker.pools.push_back(std::make_unique<Host>(size));
   worker.attached = context_.now;
   if (worker.lifecycle) worker.behaviours = std::move(hello.behaviours);
   resize_backlog();
@@ -59,6 +65,8 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
   hosts_[type.index].push_back(&worker);
   const Behaviour& declared = worker.behaviours[type.name];
   worker.profiles[type.index] = Profile::of(declared.version, declared.handlers);
+  for (const std::string& method : declared.handlers.value_or(std::vector<std::string>{}))
+    entities_.table.kind(type).methods.declare(method);
   catalog_.attach(type, *catalog_.with_storage(offered, declared));
   configure(type);
   count_workers(type.index);
@@ -205,6 +213,7 @@ void WorkerDirectory::remove(Worker& worker) {
   }
   for (const auto& [type, profile] : worker.profiles) configure(catalog_.at(type));
   entities_.table.unpause(Pause::no_credit);
+  for (const std::unique_ptr<Host>& pool : worker.pools) entities_.dispatcher.remove(*pool);
   workers_.erase(std::uint64_t{worker.session});
   resize_backlog();
 }
@@ -283,7 +292,7 @@ void WorkerDirectory::set_home(EntityShard& shard, Worker& to) {
   if (Worker* const from = std::exchange(assigned_[shard.key()], &to))
     from->shards.erase(shard.key());
   to.shards[shard.key()] = &shard;
-  entities_.table.unpause(shard);
+  entities_.reschedule(shard);  // its entities may be waiting for the other worker's slots
 }
 
 void WorkerDirectory::reassign(EntityShard& shard, Worker& to) {

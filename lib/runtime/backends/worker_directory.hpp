@@ -56,6 +56,11 @@ class WorkerDirectory {
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
   // Returns the ids of the busy entities, as far as they are known.
   std::string report_timeout(const Worker& worker, const EntityShard& shard);
+  // The worker that has the shard, or would get it now.
+  const Worker* likely_home(const EntityShard& shard) {
+    const Worker* const known = assigned(shard);
+    return known != nullptr ? known : choose(shard);
+  }
 
  private:
   void withdraw_types(Worker& worker, bool finished);

@@ -45,7 +45,8 @@ Worker* WorkerRouter::route(Work& work, const Letter* letter) {
     }
   }
   if (!active || chosen == current->worker) return chosen;
-  if (is_tied(work, *current) && current->worker->profiles[shard.kind.info->index].meets(need))
+  if (is_tied(work, letter, *current) &&
+      current->worker->profiles[shard.kind.info->index].meets(need))
     return current->worker;
   // Otherwise the end of its turns brings it here again, and they may yet keep a reply port.
   if (work.turns.empty()) entities_.activations.request_stop(shard, *work.cell, StopReason::moved);
@@ -54,11 +55,12 @@ Worker* WorkerRouter::route(Work& work, const Letter* letter) {
 
 // Whether an active entity should take the call where it is, although it belongs elsewhere. Its
 // handlers or the callers of its deferred replies may be waiting for that call.
-bool WorkerRouter::is_tied(const Work& work, WorkerActivation& current) {
+bool WorkerRouter::is_tied(const Work& work, const Letter* letter, WorkerActivation& current) {
   if (work.shard->draining()) return true;  // it stops anyway
-  const bool overlaps = work.shard->kind.overlaps && !work.turns.empty();
+  const bool overlaps = work.shard->kind.overlaps && !work.turns.empty() && letter != nullptr &&
+                        work.overlaps(letter->traits.access);
   if (!current.worker->leaving) return overlaps || current.owes_replies();
-  const auto awaited = [](const Letter& letter) { return letter.traits.chained; };
+  const auto awaited = [](const Letter& one) { return one.traits.chained; };
   return overlaps && (work.turns.front()->since <= current.worker->retired ||
                       work.mailbox.find(awaited) != nullptr);
 }

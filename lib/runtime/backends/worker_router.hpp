@@ -26,7 +26,7 @@ class WorkerRouter {
   };
 
   Worker* choose(const Work& work, WorkerActivation* current, Worker& home, Need need);
-  static bool is_tied(const Work& work, WorkerActivation& current);
+  static bool is_tied(const Work& work, const Letter* letter, WorkerActivation& current);
   Worker* leaving_with(const EntityShard& shard, Need need);
   Worker* any_with(const EntityShard& shard, Need need);
   bool awaits_method(const Work& work, const Letter& letter, Need need);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/model/changes.hpp"
+#include "core/scheduler/reply_budget.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
@@ -42,6 +43,8 @@ struct Call {
   std::uint32_t keep_ms = 0;           // see wire::Headers
   std::weak_ptr<CallHistory> history;  // with an operation
   std::optional<Attempt> attempt;
+  core::ReplyBudget* budget = nullptr;  // of its method, if a client has asked
+  std::unique_ptr<core::ReplyBudget::Reservation> reserved;
 };
 using CallPtr = std::shared_ptr<Call>;
 

@@ -134,6 +134,7 @@ void Calls::close_slot(Call& call) {
 
 void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
   if (std::exchange(call->slot, 0) == 0) return;
+  if (call->budget != nullptr && reply.ok()) call->budget->on_reply(reply.payload.size());
   if (call->attempt && call->stage < Call::Stage::uncommitted) {
     if (const auto again = redelivery(*call, reply)) return finish(call, again->view());
   }
@@ -152,6 +153,7 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
 
 void Calls::set_reply(Call& call, OwnedReply reply) {
   close_slot(call);
+  if (call.budget != nullptr && reply.code == Errc::ok) call.budget->on_reply(reply.data.size());
   call.reply = std::move(reply);
 }
 
@@ -215,6 +217,7 @@ void Calls::answer(Call& call, const ReplyView& reply) {
     if (timed_out) return on_expired(caller);
     if (caller.address.valid()) asks_.answer(caller.address, answer);
   };
+  call.reserved.reset();
   send(std::exchange(call.caller, {}), reply);
   const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};
   for (const Caller& one : std::exchange(call.repeats, {}))

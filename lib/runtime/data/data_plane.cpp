@@ -81,7 +81,9 @@ void DataPlane::end() {
   parts_.peers.review();
   parts_.links.flush();
   parts_.sessions.flush();
-  more_ = budget == 0 || parts_.watched.has_work() || parts_.watchers.has_work();
+  more_ = parts_.entities.replies.review() || budget == 0 ||
+          parts_.entities.dispatcher.has_news() || parts_.watched.has_work() ||
+          parts_.watchers.has_work();
 }
 
 void DataPlane::run(std::size_t& budget) {

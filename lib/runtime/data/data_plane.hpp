@@ -104,7 +104,7 @@ class DataPlane {
 
   [[nodiscard]] bool has_work() {
     return parts_.asks.has_deferred() || parts_.front.withdrawals().any() ||
-           !parts_.entities.table.ready().empty() || !parts_.entities.table.freed().empty() ||
+           !parts_.entities.table.ready().empty() || parts_.entities.dispatcher.has_news() ||
            !parts_.entities.cycles.outbox().empty() || parts_.watched.has_work() ||
            parts_.watchers.has_work();
   }

@@ -13,16 +13,12 @@ constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 constexpr std::uint32_t kLongAsksMax = 65536;
 constexpr QueueSize kImplicitDeferredMax{4096, std::size_t{16} << 20};
 
-core::ReplyWindow::Class class_of(const wire::Message& ask) {
-  return core::ReplyWindow::class_of(ask.type, ask.method);
-}
-
 milliseconds time_allowed(const wire::Message& ask) {
   return ask.time_left_ms == 0 ? kDefaultAskTimeout : milliseconds(ask.time_left_ms);
 }
 
-bool has_room_for_reply(const FrontSession& session, const wire::Message& ask) {
-  return !session.backed_up() && session.replies.admits(class_of(ask));
+void mark_as_from(const FrontSession& client, wire::Message& message) {
+  message.flags = (message.flags & wire::kFlagGreeted) | client.tag << wire::kClientTagShift;
 }
 
 }  // namespace
@@ -41,10 +37,10 @@ void FrontDispatch::on_message(FrontSession& session, wire::Envelope& envelope) 
     context_.slice_end = kNever;
     if (session.deferred_size().reaches(kImplicitDeferredMax)) resume(session, Resume::all);
   }
-  if (!session.deferred.empty() || (ask && !has_room_for_reply(session, message))) {
+  if (!session.deferred.empty() || (ask && session.backed_up())) {
     return defer(session, envelope.raw);
   }
-  message.flags &= ~wire::kFlagFromEntity;
+  mark_as_from(session, message);
   dispatch(session, message);
 }
 
@@ -62,7 +58,7 @@ void FrontDispatch::on_fence(FrontSession& session, wire::Fence fence, std::stri
 
 void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   if (!session.takes_reports) context_.slice_end = kNever;  // as for an implicit session
-  message.flags |= wire::kFlagFromEntity;
+  message.flags = (message.flags & wire::kFlagGreeted) | wire::kFlagFromEntity;
   const TurnProtocol::Sender sender = remote_.sender_of(session.number, message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
   if (sender.shard == nullptr) return dispatch(session, message);
@@ -171,9 +167,8 @@ void FrontDispatch::dispatch_ask(FrontSession& session, wire::Message& message,
       static_cast<std::uint32_t>(left.count());  // the default too, for the owner
   if (message.type == wire::kWatch) [[unlikely]]
     return watchers_.on_ask(session, message);
-  const ClientAsk ask{session.number, message.correlation.opaque, class_of(message)};
+  const ClientAsk ask{session.number, message.correlation.opaque};
   ++session.in_flight;
-  session.replies.on_ask(ask.reply_class);
   if (moved != nullptr && router_.submit_direct(session.sender, message, deadline, ask, moved) ==
                               Router::Direct::taken) {
     return;
@@ -218,25 +213,9 @@ void FrontDispatch::review_all() {
 // --- asks that wait for room for their replies ---
 
 [[gnu::noinline]] void FrontDispatch::defer(FrontSession& session, std::string_view envelope) {
-  // An inline handler may have replied long after `now`, and its time is not spent waiting.
-  if (session.deferred.empty()) session.resumed = context_.exact_time();
   session.deferred.push_back({std::string(envelope), context_.now - context_.frame_age});
   session.deferred_bytes += envelope.size();
   waiting_.insert(session.number);
-}
-
-bool FrontDispatch::may_resume(FrontSession& session, const wire::Message& ask,
-                               milliseconds waited) {
-  if (waited >= time_allowed(ask)) return true;  // to be answered with a timeout
-  session.awaited = class_of(ask);
-  // After a slow pass of this node the time is up, although the replies have come.
-  if (!session.unsent.empty() || session.replies.admits(session.awaited)) {
-    session.resumed = context_.now;
-  } else if (context_.now - session.resumed >= session.replies.patience(session.awaited)) {
-    session.replies.widen(class_of(ask));
-    session.resumed = context_.now;
-  }
-  return has_room_for_reply(session, ask);
 }
 
 void FrontDispatch::resume(FrontSession& session, Resume what) {
@@ -247,9 +226,10 @@ void FrontDispatch::resume(FrontSession& session, Resume what) {
     wire::Message& message = envelope.message;
     const bool ask = envelope.kind == wire::Kind::ask;
     context_.frame_age = std::chrono::floor<milliseconds>(context_.now - first.arrived);
-    if (ask && what == Resume::within_window && !may_resume(session, message, context_.frame_age))
+    if (ask && what == Resume::while_reading && session.backed_up() &&
+        context_.frame_age < time_allowed(message))
       break;
-    message.flags &= ~wire::kFlagFromEntity;
+    mark_as_from(session, message);
     wire::Fence fence;
     if (envelope.kind == wire::Kind::fence && wire::decode(envelope, fence) == Errc::ok) {
       fence.sender = session.sender;
@@ -264,7 +244,6 @@ void FrontDispatch::resume(FrontSession& session, Resume what) {
     } else if (envelope.kind == wire::Kind::tell || (ask && what != Resume::tells)) {
       dispatch(session, message);
     }
-    session.resumed = context_.recent();
     session.deferred_bytes -= first.envelope.size();
     session.deferred.pop_front();
   }
@@ -290,7 +269,7 @@ void FrontDispatch::resume_all() {
   next_resume_ = context_.now + ReviewPace::kLatest;
   std::erase_if(waiting_, [this](std::uint64_t number) {
     FrontSession* const session = sessions_.find(number);
-    if (session != nullptr) resume(*session, Resume::within_window);
+    if (session != nullptr) resume(*session, Resume::while_reading);
     return session == nullptr || session->deferred.empty();
   });
 }
@@ -300,10 +279,8 @@ Time FrontDispatch::next_deadline() const {
   for (const std::uint64_t number : waiting_) {
     const auto found = sessions_.all().find(number);
     if (found == sessions_.all().end() || found->second->deferred.empty()) continue;
-    // Replies or the flush at the end of the pass may have made room.
-    const FrontSession& session = *found->second;
-    const wire::Envelope first = wire::own_envelope(session.deferred.front().envelope);
-    if (has_room_for_reply(session, first.message)) return context_.now + milliseconds(1);
+    // The flush at the end of the pass may have made room.
+    if (!found->second->backed_up()) return context_.now + milliseconds(1);
     next = std::min(next, next_resume_);
   }
   return next;

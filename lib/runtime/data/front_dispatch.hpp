@@ -1,8 +1,8 @@
 // Passes the messages of clients and workers to the router, with backpressure in both directions.
 //
 // A session whose tells meet pressure gets less credit, or a report if it is a worker that
-// understands those. A client's asks wait here, with all that follows them, while their replies
-// would exceed what the client reads.
+// understands those. A client's asks wait here, with all that follows them, while it is behind
+// with reading its replies.
 #pragma once
 
 #include <set>
@@ -47,7 +47,7 @@ class FrontDispatch {
   [[nodiscard]] Time next_deadline() const;
 
  private:
-  enum class Resume : std::uint8_t { within_window, all, tells };
+  enum class Resume : std::uint8_t { while_reading, all, tells };
 
   void from_worker(FrontSession& session, wire::Message& message);
   void refuse(FrontSession& session, const wire::Message& message, Errc code,
@@ -60,7 +60,6 @@ class FrontDispatch {
   void dispatch_ask(FrontSession& session, wire::Message& message, wire::Moved* moved);
   void note_pressure(FrontSession& session, const wire::Message& message);
   void defer(FrontSession& session, std::string_view envelope);
-  bool may_resume(FrontSession& session, const wire::Message& ask, milliseconds waited);
   void resume(FrontSession& session, Resume what);
   void resume_all();
   void review_all();

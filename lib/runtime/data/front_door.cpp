@@ -339,6 +339,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
+    session->slots = hello.slots;
     session->clock = hello.clock && context_.config.test != nullptr;
     session->max_pause = milliseconds(hello.process.max_pause_ms);
     session->takes_reports = hello.pressure;
@@ -369,14 +370,16 @@ core::CreditGrant FrontDoor::first_credit(const FrontSession& session) const {
   return {window.messages, window.bytes, first.messages, first.bytes};
 }
 
-// The reply window normally keeps a client below both amounts, but it goes by estimates.
+// The ReplyGate normally keeps a client below both amounts, but it goes by estimates. Each other
+// node may have a link full of replies on the way before it hears that the client is behind.
 bool FrontDoor::is_deaf(const FrontSession& session) const {
   constexpr std::size_t kStalledBytesMax = std::size_t{32} << 20;
   constexpr std::size_t kUnsentBytesMax = std::size_t{256} << 20;
   constexpr Duration kStall = milliseconds(500);
   const bool stalled =
       session.role != wire::Role::worker && context_.now - session.drained > kStall;
-  return session.unsent_bytes > (stalled ? kStalledBytesMax : kUnsentBytesMax);
+  const std::size_t on_the_way = std::min<std::size_t>(links_.size(), 8) * (std::size_t{56} << 20);
+  return session.unsent_bytes > (stalled ? kStalledBytesMax : kUnsentBytesMax) + on_the_way;
 }
 
 void FrontDoor::welcome(FrontSession& session) {
@@ -389,6 +392,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.maps = session.maps;
   answer.clock = session.clock;
   answer.workers = session.workers;
+  answer.slots = session.slots;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
   answer.pressure = session.takes_reports;

@@ -72,6 +72,12 @@ void PeerDoor::on_envelopes(std::uint32_t connection, Session& session, std::str
     // Handling an envelope may end this very session (a death).
     if (endings_ != endings && !sessions_.contains(connection)) return;
   }
+  if (!clients_.behind().empty() && session.takes_reports) {
+    for (const auto& [number, client] : clients_.behind())
+      session.pressed.note(wire::kClientNotice, std::to_string(client->tag), Pressure::high);
+    pressed_.insert(connection);
+    report(connection, session);
+  }
   // On a narrow link the sender's PING waits behind its frames, so it needs another sign of life.
   const Duration interval = streams ? kStreamCreditInterval : context_.config.ping_interval;
   const bool overdue = context_.now - session.credited >= interval;
@@ -95,6 +101,8 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
       return;
     case wire::Kind::ask:
       links_.reach(session.node);
+      // It then goes to its mailbox, even if its entity is idle.
+      if (links_.is_behind(from, wire::client_tag(envelope.message.flags))) context_.slice_end = {};
       router_.on_node_message(from, envelope.message);
       return;
     case wire::Kind::reply:
@@ -171,6 +179,12 @@ void PeerDoor::review_all() {
     if (due) {
       readings += pressed.size();
       pressed.review([this](std::string_view type, std::string_view id, Pressure before) {
+        if (type == wire::kClientNotice) {
+          const auto named = [id](const auto& one) {
+            return std::to_string(one.second->tag) == id;
+          };
+          return std::ranges::any_of(clients_.behind(), named) ? before : Pressure::none;
+        }
         return gauge_.read(type, id, PressureGauge::Source::peer, before);
       });
     }

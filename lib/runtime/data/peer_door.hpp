@@ -24,6 +24,7 @@ class PeerDoor {
   PeerDoor(DataContext& context, const RoutingParts& parts, Router& router, Topology& topology)
       : context_(context),
         links_(parts.links),
+        clients_(parts.sessions),
         asks_(parts.asks),
         regions_(parts.regions),
         gauge_(parts.gauge),
@@ -78,6 +79,7 @@ class PeerDoor {
 
   DataContext& context_;
   Links& links_;
+  const Sessions& clients_;
   AskTable& asks_;
   Regions& regions_;
   PressureGauge& gauge_;

@@ -29,17 +29,25 @@ void Committer::gather() {
   sent_ = context_.exact_time();
   in_doubt_ = false;
   if (small_ != nullptr) small_busy_ = small_->busy_time();
+  if (small_ != nullptr || commit_ == nullptr) return;
+  parts_.dispatcher.commit_window(database_).on_sent();
+  parts_.dispatcher.on_commits_changed();
 }
 
 // Both lanes share the database's log and processors. So the large one rests in proportion to the
 // small commits that it has competed with.
-void Committer::finish() {
+void Committer::finish(std::uint64_t rows) {
   constexpr Duration kRestMax = std::chrono::seconds(1);
   busy_ = busy_time();
   batches_.clear();
   commit_.reset();
-  if (small_ != nullptr)
+  if (small_ != nullptr) {
     rest_until_ = context_.now + std::min(2 * (small_->busy_time() - small_busy_), kRestMax);
+    return;
+  }
+  parts_.dispatcher.commit_window(database_).on_ended(static_cast<std::int64_t>(rows),
+                                                      context_.now - began_);
+  parts_.dispatcher.on_commits_changed();
 }
 
 // A shard has one batch in flight, even while it changes its database.
@@ -87,7 +95,7 @@ void Committer::on_failure(const Status& error) {
   for (const std::unique_ptr<Batch>& batch : batches_) {
     discard(*batch, in_doubt_ && !batch->records.empty() ? Errc::unknown_outcome : code, why);
   }
-  finish();
+  finish(0);
   if (damaged) return;
   // These have waited as long, and their callers should hear the reason before their own timeouts.
   for (DurableShard* const shard : parts_.table.take_batched(database_, lane_)) {
@@ -119,7 +127,7 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
             outcomes[i] == store::Outcome::stale ? Leases::kEnded
                                                  : "another writer changed an entity of the shard");
   }
-  finish();
+  finish(writes);
 }
 
 // The lease may have been lost since; the replies are true all the same.

@@ -18,6 +18,7 @@ class Committer {
     DurableTable& table;
     Leases& leases;
     Outbox& outbox;
+    Dispatcher& dispatcher;
   };
   // With `small`, the committer of that lane, this one has the large lane.
   Committer(DataContext& context, Parts parts, std::uint32_t database,
@@ -41,7 +42,7 @@ class Committer {
   void gather();
   std::unique_ptr<Batch> take(DurableShard& shard);
   void send();
-  void finish();
+  void finish(std::uint64_t rows);
   // For how long it has had a commit in flight, in all.
   [[nodiscard]] Duration busy_time() const {
     return idle() ? busy_ : busy_ + (context_.now - began_);

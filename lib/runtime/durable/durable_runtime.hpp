@@ -48,6 +48,9 @@ class DurableRuntime final : public DurablePort {
   bool prepare(Work& work, const Letter* letter) override {
     return loader_.prepare(record_of(work), work, letter);
   }
+  bool has_open_write(const Work& work) override {
+    return record_of(work).write != Record::kNoWrite;
+  }
   bool is_stored(const Work& work) override { return record_of(work).is_stored(); }
   std::uint32_t stored_version(const Work& work) override { return record_of(work).version; }
   CallHistory& history(Work& work) override { return table_.history(record_of(work)); }

@@ -84,7 +84,7 @@ std::vector<DurableShard*> DurableTable::take_batched(std::uint32_t database, Co
 
 void DurableTable::assign(DurableShard& shard, std::uint32_t database) {
   if (database >= commits_.size()) commits_.resize(database + 1);
-  shard.database = database;
+  shard.database = shard.entities.database = database;
 }
 
 Usage DurableTable::uncommitted() const {

@@ -106,36 +106,41 @@ std::optional<milliseconds> Outbox::oldest() const {
   return milliseconds(now - first);
 }
 
-bool Outbox::has_window() const {
-  const DataConfig& config = context_.config;
-  return in_flight_.items <= std::min(config.buffered_messages, config.pending_asks) / 8 &&
-         in_flight_.bytes <= config.buffered_bytes / 4;
-}
-
 // First attempts go first, so that receivers which fail do not hold up the others.
 void Outbox::send() {
   while (!postponed_.empty() && next_due() <= context_.app_now()) {
     if (const Lane lane = postponed_.extract(postponed_.begin()).mapped().lock()) queue(lane);
   }
-  for (std::size_t left = ready_.size(); left > 0 && has_window(); --left) {
+  constexpr std::size_t kPerPass = 8192;
+  for (std::size_t left = kPerPass; left > 0 && windows_.has_next(); --left) {
+    const auto [receiver, lane] = windows_.next();
+    if (lane != nullptr) send_round(lane, *receiver);
+    windows_.settle(*receiver);
+  }
+  for (std::size_t left = std::min(ready_.size(), kPerPass); left > 0; --left) {
     const Lane lane = ready_.front().lock();
     ready_.pop_front();
-    if (lane != nullptr) send_round(lane);
+    offer(lane);
   }
-  while (!backing_off_.empty() && backing_off_.begin()->first <= context_.now && has_window()) {
-    if (const Lane lane = backing_off_.extract(backing_off_.begin()).mapped().lock())
-      send_round(lane);
-  }
+  while (!backing_off_.empty() && backing_off_.begin()->first <= context_.now)
+    offer(backing_off_.extract(backing_off_.begin()).mapped().lock());
+}
+
+void Outbox::offer(const Lane& lane) {
+  if (lane == nullptr || lane->messages.empty()) return;
+  ReceiverWindows::Receiver* const receiver = windows_.admit(lane);
+  if (receiver == nullptr) return;
+  send_round(lane, *receiver);
+  windows_.settle(*receiver);
 }
 
 Time Outbox::next_deadline() const {
-  if (!has_window()) return kNever;
-  if (!ready_.empty()) return context_.now;
+  if (!ready_.empty() || windows_.has_next()) return context_.now;
   return backing_off_.empty() ? kNever : backing_off_.begin()->first;
 }
 
 // Only a durable receiver can check that the message before was applied, so only that gets several.
-void Outbox::send_round(const Lane& lane) {
+void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
   constexpr std::uint32_t kRoundMax = 256;
   constexpr std::uint32_t kDoublingsMax = 6;
   lane->queued = false;
@@ -173,15 +178,16 @@ void Outbox::send_round(const Lane& lane) {
                                 wire::kHeadersBytesMax);
     previous = stored.operation.value_or("");
     const std::size_t bytes = bytes_of(message);
-    in_flight_ = {in_flight_.items + 1, in_flight_.bytes + bytes};
+    ReceiverWindows::on_sent(receiver, bytes);
     ++lane->in_flight;
     ask_({message.type, message.id, message.method, message.payload, headers}, timeout,
-         [this, weak = std::weak_ptr(lane), sequence = message.sequence,
+         [this, &receiver, weak = std::weak_ptr(lane), sequence = message.sequence,
           bytes](const ReplyView& reply) {
-           in_flight_ = {in_flight_.items - 1, in_flight_.bytes - bytes};
+           windows_.on_answered(receiver, bytes);
            if (const Lane alive = weak.lock()) on_reply(alive, sequence, reply);
          });
-    if (alone || lane->failures > 0 || lane->in_flight > kRoundMax || !has_window()) break;
+    if (alone || lane->failures > 0 || lane->in_flight > kRoundMax || !windows_.has_room(receiver))
+      break;
   }
   --lane->in_flight;
   if (!previous.empty()) queue(lane);

@@ -6,7 +6,7 @@
 #include <functional>
 #include <map>
 
-#include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/receiver_windows.hpp"
 #include "runtime/durable/store_link.hpp"
 
 namespace shardbus::runtime {
@@ -40,7 +40,7 @@ class Outbox {
   void send();
   [[nodiscard]] Time next_deadline() const;
   // For a testing node: whether any message is on its way, and when the next redelivery is due.
-  [[nodiscard]] bool is_busy() const { return in_flight_.items > 0 || !backing_off_.empty(); }
+  [[nodiscard]] bool is_busy() const { return !windows_.empty() || !backing_off_.empty(); }
   [[nodiscard]] Time next_due() const {
     return postponed_.empty() ? kNever : postponed_.begin()->first.first;
   }
@@ -50,10 +50,10 @@ class Outbox {
  private:
   using Lane = std::shared_ptr<OutboxLane>;
 
-  [[nodiscard]] bool has_window() const;
   const Lane& insert(Record& sender, store::OutboxMessage message);
   void queue(const Lane& lane);
-  void send_round(const Lane& lane);
+  void offer(const Lane& lane);
+  void send_round(const Lane& lane, ReceiverWindows::Receiver& receiver);
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
   void on_death(const Lane& lane, std::uint64_t sequence);
   void postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay);
@@ -75,7 +75,9 @@ class Outbox {
   std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
   // Lanes that wait for a test's clock, by due time and operation id. They do not count as queued.
   std::map<std::pair<Time, std::string>, std::weak_ptr<OutboxLane>> postponed_;
-  Usage in_flight_;
+  ReceiverWindows windows_{
+      {std::min(context_.config.buffered_messages, context_.config.pending_asks) / 8,
+       context_.config.buffered_bytes / 4}};
   std::uint64_t operations_ = 0;
 };
 

@@ -138,6 +138,7 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
 
 void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
                              const OwnedReply& error) {
+  bool overtaken = false;  // by the rest of its run, although it will be sent again
   for (const Letter& letter : turn.letters) {
     if (turn.kind != Turn::Kind::invoke) break;
     Call& call = *letter.call;
@@ -150,6 +151,8 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
     const bool final = (is_final(info.code) && info.code != Errc::cancelled) ||
                        (call.from_outbox && !is_passing(info.code));
     if (!final) Calls::forget_operation(call);
+    overtaken |= !final && call.from_outbox && !turn.cell->work->turns.empty() &&
+                 !turn.cell->work->turns.front()->concurrent;
   }
   for (Changes::Reply& other : result.changes.replies) {
     if (other.reply.code == Errc::ok) other.reply = {Errc::handler_failed, error.data};
@@ -157,7 +160,7 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
   if (turn.durable->work) turn.durable->work->undo();
   const bool reads = turn.access == MethodAccess::read_only && !result.changes.alters_entity();
   const bool intact = reads || (result.outcome == TurnOutcome::refused && result.intact);
-  if (turn.kind != Turn::Kind::deactivate && (!intact || turn.durable->tainted))
+  if (turn.kind != Turn::Kind::deactivate && (!intact || turn.durable->tainted || overtaken))
     replace_object(record, turn);
 }
 
@@ -305,6 +308,7 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
   for (Letter& letter : turn.letters) {
     if (turn.kind != Turn::Kind::invoke) break;
     CallPtr call = std::move(letter.call);
+    if (!call->reply) call->reserved.reset();  // its port was kept
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);

@@ -5,4 +5,5 @@ shardbus_module(data
   failure_log.cpp
   activations.cpp call_cycles.cpp completions.cpp drain_deadlines.cpp inspection.cpp
   move_faults.cpp outputs.cpp shard_moves.cpp tracer.cpp traffic_meter.cpp turns.cpp
-  watchdog.cpp busy_meter.cpp cancellation.cpp coalescing.cpp handler_limit.cpp)
+  watchdog.cpp busy_meter.cpp cancellation.cpp coalescing.cpp nested_calls.cpp
+  dispatcher.cpp load_shedder.cpp reply_gate.cpp)

@@ -39,6 +39,11 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.overlaps = std::ranges::any_of(kind.behaviour.methods, [](const MethodOptions& method) {
     return method.access != MethodAccess::exclusive;
   });
+  kind.reentrant = false;
+  for (const MethodOptions& method : kind.behaviour.methods) {
+    kind.reentrant |= method.access == MethodAccess::reentrant;
+    kind.methods.declare(method.name);
+  }
   kind.has_special_methods =
       std::ranges::any_of(kind.behaviour.methods, [&](const MethodOptions& method) {
         return method.access != MethodAccess::read_only || method.waits || method.batch > 0 ||

@@ -14,6 +14,12 @@ constexpr std::string_view kBacklogFull =
     "too many messages wait for this entity or its type; try again later, or raise "
     "buffered_messages";
 
+// Whether the ask would get its turn, however much background work is queued.
+bool is_served(const EntityShard& shard, const wire::Message& ask) {
+  if (shard.kind.durable == nullptr) return !shard.local() && shard.pause != Pause::no_host;
+  return shard.pause == Pause::none && !wire::parse_headers(ask.headers).outbox;
+}
+
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
@@ -58,6 +64,12 @@ constexpr std::string_view kBacklogFull =
   LetterTraits traits;
   if (!classify(shard, message, traits)) return;
   if (starts_trace) traits.traced = traits.special = true;
+  if (shard.kind.congested) [[unlikely]] {
+    if (const auto refusal = shedder_.judge_arrival(shard, message, traits, deadline)) {
+      shard.kind.totals.refusals.add(Errc::overloaded);
+      return asks_.answer(message.correlation.node, message.correlation.slot, refusal->view());
+    }
+  }
   Cell& cell = shard.cell(message.id);
   if (cell.work == nullptr) {
     if (now && !traits.special && deadline > context_.pulse() && scheduler_.may_call(shard, cell)) {
@@ -125,8 +137,8 @@ bool Admission::is_blameless(const EntityShard& shard, const wire::Message& mess
   QueueSize size = shard.backlog->without_excess();
   // Tells can fill the type's share, but asks cannot be slowed, only refused.
   const bool idle = cell == nullptr || cell->work == nullptr;
-  if (idle && message.kind == wire::Kind::ask && !shard.local() && shard.kind.durable == nullptr &&
-      shard.pause != Pause::no_host && fits(*shard.backlog, message, kWithReserve)) {
+  if (idle && message.kind == wire::Kind::ask && is_served(shard, message) &&
+      fits(*shard.backlog, message, kWithReserve)) {
     return true;
   }
   size.bytes += message.bytes() + kLetterOverhead;
@@ -185,7 +197,6 @@ void Admission::queue(EntityShard& shard, Cell& cell, std::unique_ptr<Letter> le
   table_.schedule(work);
   if (traits.chained && work.state.host() == EntityState::Host::executing)
     shard.backend->expedite(cell);
-  if (traits.nested) table_.review_limit(shard.kind);
   const bool stalled = shard.pause == Pause::no_lease || shard.pause == Pause::no_host;
   if (stalled || (traits.chained && shard.draining())) table_.sweep_by(context_.now);
 }

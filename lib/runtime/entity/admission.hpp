@@ -12,15 +12,24 @@ class Admission {
   // that come with a shard, and calls of waiting handlers. Tells have DataContext::tell_limit.
   static constexpr std::size_t kWithReserve = 4;
 
-  Admission(DataContext& context, AskTable& asks, EntityTable& table, Scheduler& scheduler,
-            CallCycles& cycles, TrafficMeter& traffic, Tracer& tracer)
+  struct Parts {
+    AskTable& asks;
+    EntityTable& table;
+    Scheduler& scheduler;
+    CallCycles& cycles;
+    TrafficMeter& traffic;
+    Tracer& tracer;
+    LoadShedder& shedder;
+  };
+  Admission(DataContext& context, Parts parts)
       : context_(context),
-        asks_(asks),
-        table_(table),
-        scheduler_(scheduler),
-        cycles_(cycles),
-        traffic_(traffic),
-        tracer_(tracer) {}
+        asks_(parts.asks),
+        table_(parts.table),
+        scheduler_(parts.scheduler),
+        cycles_(parts.cycles),
+        traffic_(parts.traffic),
+        tracer_(parts.tracer),
+        shedder_(parts.shedder) {}
 
   void set_watches(WatchPort& watches) { watches_ = &watches; }
 
@@ -63,6 +72,7 @@ class Admission {
   CallCycles& cycles_;
   TrafficMeter& traffic_;
   Tracer& tracer_;
+  LoadShedder& shedder_;
   WatchPort* watches_ = nullptr;
 };
 

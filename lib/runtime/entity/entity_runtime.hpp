@@ -19,8 +19,9 @@ struct EntityRuntime {
         calls(data, asks),
         table(data, outputs, std::move(node), pooled),
         traffic(data, table, asks),
+        replies(table, asks),
         cycles(data, asks, table, turns),
-        admission(data, asks, table, scheduler, cycles, traffic, tracer) {}
+        admission(data, {asks, table, scheduler, cycles, traffic, tracer, shedder}) {}
 
   // This process runs the type from now on.
   void host(const TypeInfo& type, EntityType definition);
@@ -44,12 +45,17 @@ struct EntityRuntime {
   TrafficMeter traffic;
   BusyMeter busy{table};
   Tracer tracer{context};
-  Turns turns{context, {table, activations, calls, outputs, faults, traffic, tracer}};
-  Scheduler scheduler{context, table, activations, calls, turns, traffic};
+  Dispatcher dispatcher{context, table};
+  LoadShedder shedder{context, table, dispatcher};
+  ReplyGate replies;
+  Turns turns{context,
+              {table, activations, calls, outputs, faults, traffic, tracer, dispatcher, shedder}};
+  Scheduler scheduler{context,
+                      {table, activations, calls, turns, traffic, dispatcher, shedder, replies}};
   CallCycles cycles;
   Admission admission;
   ShardMoves moves{context, {table, activations, turns, scheduler, outputs, faults, deadlines}};
-  Watchdog watchdog{context, table, activations, turns, cycles, moves};
+  Watchdog watchdog{context, {table, activations, turns, cycles, moves, dispatcher, shedder}};
 };
 
 }  // namespace shardbus::runtime

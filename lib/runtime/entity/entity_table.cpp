@@ -19,6 +19,10 @@ std::string describe(const EntityShard& shard, const Cell& cell) {
   return "type=" + shard.kind.info->name + " id=" + std::string(cell.id());
 }
 
+void Letter::look_up_method() {
+  progress.method = &kind->methods.of(message().method);
+}
+
 LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   LetterTraits traits;
   if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;
@@ -179,6 +183,12 @@ void EntityTable::note(Work& work, const Letter& letter) {
   work.hints.may_have_nested |= letter.traits.nested;
   work.hints.may_have_chained |= letter.traits.chained;
   work.hints.may_have_admitted |= letter.progress.admitted;
+  if (letter.kept.asker() == kNoNode || letter.traits.outbox ||
+      letter.sequence < work.hints.last_ask)
+    return;
+  work.hints.last_ask = letter.sequence;
+  work.hints.last_deadline = letter.kept.deadline();
+  if (letter.traits.chained) work.hints.last_chained = letter.sequence;
 }
 
 void EntityTable::pause(EntityShard& shard, Pause why) {

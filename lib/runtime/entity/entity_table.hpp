@@ -11,16 +11,18 @@
 #include <vector>
 
 #include "base/block_cache.hpp"
+#include "core/scheduler/commit_window.hpp"
+#include "core/scheduler/queue_meter.hpp"
 #include "core/shard/usage_order.hpp"
 #include "core/traffic/sampler.hpp"
 #include "runtime/calls/memory_history.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/entity/cell_map.hpp"
 #include "runtime/entity/entity_messenger.hpp"
-#include "runtime/entity/handler_limit.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/meters.hpp"
 #include "runtime/entity/method_sampler.hpp"
+#include "runtime/entity/nested_calls.hpp"
 #include "runtime/entity/storage_ports.hpp"
 #include "runtime/entity/turn.hpp"
 #include "runtime/entity/watch_port.hpp"
@@ -31,6 +33,7 @@ struct DurableShard;
 
 // What a busy entity needs. Reused, so that a steady flow of messages allocates nothing.
 struct Work {
+  static constexpr std::uint32_t kRunMax = 1024;
   struct Wake {
     std::shared_ptr<Turn> turn;
     std::coroutine_handle<> task;
@@ -41,21 +44,39 @@ struct Work {
     bool may_have_reentrant = false, may_have_admitted = false, may_have_chained = false;
     std::uint64_t moved_timers = 0;  // while starting: the last serial from before
     bool may_have_nested = false;
-    std::uint64_t ticket = 0;  // while it waits in the HandlerLimit
+    bool had_grant = false;  // its activation has waited in a host's queue
+    // Sequence numbers of the last messages that a caller and a handler wait for.
+    std::uint64_t last_ask = 0, last_chained = 0;
+    Time last_deadline{};  // of that ask
+    // Turns that wait in a worker behind the one that it runs, and the expected time of all.
+    std::uint32_t followers = 0;
+    Duration planned{};
+    std::uint32_t run_limit = kRunMax;  // lower after a worker has skipped part of a run
     Time probed{};
-    // Why no worker can take its next message. The Watchdog has the scheduler try again.
-    enum class Waits : std::uint8_t { no, for_suspect, for_version, for_method } waits = Waits::no;
+    // Why its next message cannot go. The Watchdog has the scheduler try again.
+    enum class Waits : std::uint8_t { no, for_reader, for_suspect, for_version, for_method };
+    Waits waits = Waits::no;
     Time reviewed{};  // for messages that cannot wait any longer
   };
 
   [[nodiscard]] QueueSize queued() const { return {mailbox.size(), mailbox.bytes()}; }
   [[nodiscard]] bool lacks_host() const;
-  // Turns that wait in a worker, behind the one that it runs.
-  [[nodiscard]] std::size_t pipelined() const {
-    const auto follows = [this](const auto& turn) {
-      return turn != turns.front() && !turn->concurrent;
-    };
-    return static_cast<std::size_t>(std::ranges::count_if(turns, follows));
+  [[nodiscard]] std::size_t pipelined() const { return hints.followers; }
+  // Whether such a turn may start beside those in progress. A read must not overtake a follower.
+  [[nodiscard]] bool overlaps(MethodAccess access) const {
+    return state.admits(access) && (hints.followers == 0 || access == MethodAccess::reentrant);
+  }
+  // A message is as urgent as any that waits behind it.
+  [[nodiscard]] core::WorkClass class_from(const Letter& next_message) const {
+    if (next_message.sequence <= hints.last_chained || next_message.progress.admitted)
+      return core::WorkClass::awaited;
+    return next_message.sequence <= hints.last_ask ? core::WorkClass::ask
+                                                   : core::WorkClass::background;
+  }
+  // In the mailbox, or in a turn that waits for a handler thread.
+  [[nodiscard]] Letter* first_unstarted() const {
+    const bool waits = !turns.empty() && !turns.back()->letters.empty() && !turns.back()->started();
+    return waits ? turns.back()->letters.front() : mailbox.front();
   }
 
   Work* next = nullptr;
@@ -66,8 +87,10 @@ struct Work {
   Letters mailbox;
   CachedList<std::shared_ptr<Turn>> turns;  // in progress, oldest first
   CachedList<Wake> wakes;
-  EntityState state;  // these two only if it is `involved`
+  EntityState state;  // this and the rest only if it is `involved`
   Hints hints;
+  core::Line<Work>::Place place;            // see Dispatcher
+  std::unique_ptr<core::QueueMeter> meter;  // see LoadShedder
 };
 
 // What handler threads need of a type. They may outlive the data plane.
@@ -100,10 +123,13 @@ struct EntityKind {
   bool passivates = false;
   bool has_special_methods = false;  // with an option that a plain inline call would ignore
   bool overlaps = false;             // has methods that are not exclusive
+  bool reentrant = false;
+  bool congested = false;                            // see LoadShedder
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
-  HandlerLimit limit;
+  NestedCalls nested;
+  MethodTable methods;
   MethodSampler sampler;
   std::shared_ptr<MemoryHistory> history;
   QueueSize queued;         // its part of the backlog, without the excess
@@ -157,10 +183,11 @@ struct EntityShard {
   bool direct = false;  // serving, with handlers that run inside the pass
   bool strict = false;
   bool scheduled = false;
-  bool untracked = false;  // its worker speaks protocol 1.0 and manages the entities itself
-  bool releasing = false;  // such a worker has yet to return it
-  bool sealed = false;     // its states are being sent, so no message may run
-  bool faulted = false;    // a save has failed during this move
+  bool untracked = false;      // its worker speaks protocol 1.0 and manages the entities itself
+  bool releasing = false;      // such a worker has yet to return it
+  bool sealed = false;         // its states are being sent, so no message may run
+  bool faulted = false;        // a save has failed during this move
+  std::uint32_t database = 0;  // of a durable one
   ShardMeters load;
   std::size_t active = 0;
   std::size_t turns = 0;
@@ -213,6 +240,7 @@ class EntityTable {
   [[nodiscard]] RememberPort* remember() const { return remember_; }
   [[nodiscard]] const auto& completions() const { return inlet_->completions; }
   [[nodiscard]] bool pooled() const { return pooled_; }
+  [[nodiscard]] Host& own_host() { return own_host_; }
 
   // --- types and shards ---
   EntityKind& kind(const TypeInfo& type);
@@ -247,7 +275,8 @@ class EntityTable {
   // It must have no messages or turns, and must not be ready.
   void release(Work& work) {
     if (std::exchange(work.involved, false)) {
-      if (work.hints.ticket != 0) work.shard->kind.limit.forget(work);
+      work.place.leave();
+      work.meter.reset();
       work.state = {};
       work.hints = {};
     }
@@ -307,11 +336,6 @@ class EntityTable {
     if (shard.pause == Pause::none && !std::exchange(shard.scheduled, true)) ready_.push(shard);
   }
   [[nodiscard]] LinkedQueue<EntityShard>& ready() { return ready_; }
-  // Types whose HandlerLimit may have a place to give.
-  [[nodiscard]] std::vector<EntityKind*>& freed() { return freed_; }
-  void review_limit(EntityKind& kind) {
-    if (std::ranges::count(freed_, &kind) == 0) freed_.push_back(&kind);
-  }
   void pause(EntityShard& shard, Pause why);
   void unpause(EntityShard& shard);
   void unpause(Pause why);
@@ -336,6 +360,7 @@ class EntityTable {
   std::shared_ptr<EntityMessenger::Inlet> inlet_;
   bool pooled_;
   bool used_ = false;
+  Host own_host_;
   Backend* local_ = nullptr;
   Backend* remote_ = nullptr;
   DurablePort* durable_ = nullptr;
@@ -350,7 +375,6 @@ class EntityTable {
   std::uint64_t sequence_ = 0;
   LinkedQueue<EntityShard> ready_;
   std::vector<EntityShard*> paused_;
-  std::vector<EntityKind*> freed_;
   Time next_sweep_{};
 };
 

@@ -18,7 +18,7 @@ Calls::Request request_of(Work& work, const Letter& letter) {
           durable,           letter.traits.outbox, &kind.options().redelivery};
 }
 
-// Its attempts are counted, so no other message may share its fate.
+// Its attempts are counted, so no other message may share its batch.
 bool runs_alone(const EntityShard& shard, const LetterTraits& traits) {
   return traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty());
 }
@@ -59,7 +59,7 @@ void skip_reindex(Turns& turns, Work& work, Letter& letter) {
   const std::uint32_t weight = shard.kind.timings.take();
   const Time started = context_.exact_time();
   run_handler(shard, cell, sender, message);
-  traffic_.time(shard, message.id, weight, queued, started);
+  traffic_.time(shard, message, {weight, queued, started});
 }
 
 void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender,
@@ -126,13 +126,8 @@ void Scheduler::run_handler(EntityShard& shard, Cell& cell, std::uint64_t sender
 
 void Scheduler::run(std::size_t& budget) {
   const Raised queue_only(context_.in_user_code);
-  while (!table_.freed().empty() && budget > 0) {
-    EntityKind& kind = *table_.freed().back();
-    Work* const work = kind.limit.next(kind.options().max_concurrency);
-    work == nullptr ? table_.freed().pop_back() : advance(*work);
-    kind.limit.end_grant();
-    budget = context_.slice_over() ? 0 : budget - 1;
-  }
+  // Ready entities come first, as they may have a better claim than those that wait already.
+  std::size_t grants = std::max<std::size_t>(budget, 1);
   for (; !table_.ready().empty() && budget > 0; --budget) {
     EntityShard& shard = table_.ready().pop();
     if (!shard.ready.empty()) step(shard);
@@ -140,6 +135,16 @@ void Scheduler::run(std::size_t& budget) {
     if (!shard.ready.empty()) table_.schedule(shard);
     if (context_.slice_over()) budget = 1;
   }
+  for (; dispatcher_.has_news() && grants > 0; --grants) {
+    if (Work* const work = dispatcher_.next()) advance(*work);
+    dispatcher_.end_grant();
+    if (budget > 0) --budget;
+    if (context_.slice_over()) budget = 0;
+    if (context_.slice_over() || (budget > 0 && !table_.ready().empty())) break;
+  }
+  // Inline handlers have more to do than fits into a pass, so their order matters.
+  if (budget == 0 && context_.slice_over() && !table_.pooled() && !table_.ready().empty())
+    dispatcher_.congest(table_.own_host());
 }
 
 void Scheduler::step(EntityShard& shard) {
@@ -158,28 +163,32 @@ void Scheduler::step(EntityShard& shard) {
 }
 
 [[gnu::noinline]] void Scheduler::advance(Work& work) {
+  while (advance_once(work)) {
+  }
+}
+
+// True: the entity's next message may be able to join the run.
+bool Scheduler::advance_once(Work& work) {
   EntityShard& shard = *work.shard;
   const EntityState& state = work.state;
-  const core::Phase phase = work.cell->phase();
-  if (state.host() == EntityState::Host::executing) return;
-  if (shard.sealed) return load(work);
+  if (state.host() == EntityState::Host::executing) return false;
+  if (shard.sealed) {
+    load(work);
+    return false;
+  }
   if (!work.wakes.empty()) {
-    if (!shard.draining() && !can_start(work, nullptr)) return;  // or its reply would be fenced
+    if (!shard.draining() && !can_start(work, nullptr)) return false;  // its reply would be fenced
     const Work::Wake wake = std::move(work.wakes.front());
     work.wakes.pop_front();
-    return shard.backend->resume(wake.turn, wake.task);
+    shard.backend->resume(wake.turn, wake.task);
+    return false;
   }
   work.hints.waits = Work::Hints::Waits::no;
   Letter* const letter = pick(work);
-  if (letter != nullptr && !can_start(work, letter)) return;
-  if (letter != nullptr && is_needless_reindex(work, *letter)) [[unlikely]] {
-    skip_reindex(turns_, work, *letter);
-    return table_.schedule(work);
-  }
-  if (letter != nullptr && phase == core::Phase::inactive && is_moot(work, *letter)) {
-    Letters none;
-    take(work, *letter, none);
-    return table_.schedule(work);
+  if (letter != nullptr && !can_start(work, letter)) return false;
+  if (letter != nullptr && ends_unhandled(work, *letter)) {
+    table_.schedule(work);
+    return false;
   }
   const auto is_message = [](const Letter& queued) { return queued.progress.tick == 0; };
   const bool idle =
@@ -191,16 +200,54 @@ void Scheduler::step(EntityShard& shard) {
                                  !is_control && (state.arrived() || separate)};
   switch (state.next(work.cell->life, facts, context_.now)) {
     case core::Step::wait:
-      return table_.tidy(work);
+      table_.tidy(work);
+      break;
     case core::Step::activate:
-      if (letter != nullptr || can_start(work, nullptr)) start(work, Turn::Kind::activate, {});
-      return;
+      activate(work, letter);
+      break;
     case core::Step::invoke:
-      if (activations_.reloads().is_due(work, letter)) return reload(work);
-      return is_control ? control(work, *letter) : invoke(work, *letter);
+      if (activations_.reloads().is_due(work, letter)) {
+        reload(work);
+      } else if (is_control) {
+        control(work, *letter);
+      } else {
+        return invoke(work, *letter);
+      }
+      break;
     case core::Step::deactivate:
-      return start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
+      start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
   }
+  return false;
+}
+
+// True: the message needed no handler, and has left the mailbox.
+bool Scheduler::ends_unhandled(Work& work, Letter& letter) {
+  if (is_needless_reindex(work, letter)) [[unlikely]] {
+    skip_reindex(turns_, work, letter);
+    return true;
+  }
+  if (work.meter != nullptr) [[unlikely]] {
+    if (const auto refusal = shedder_.judge_head(work, letter, {})) {
+      turns_.refuse(work.mailbox.take(letter), refusal->view());
+      return true;
+    }
+  }
+  if (work.cell->phase() != core::Phase::inactive || !is_moot(work, letter)) return false;
+  Letters none;
+  take(work, letter, none);
+  return true;
+}
+
+void Scheduler::activate(Work& work, Letter* cause) {
+  if (cause == nullptr) {
+    if (can_start(work, nullptr)) start(work, Turn::Kind::activate, {});
+    return;
+  }
+  Host& host = work.shard->backend->host(*cause);
+  if (!dispatcher_.admit(work, *cause, host, Turn::Kind::activate)) return;
+  const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
+  dispatcher_.on_opened(work, *turn, *cause, host);
+  launch(work, turn);
 }
 
 // Proves that an arriving state loads, while its old owner can still keep it.
@@ -226,9 +273,10 @@ Letter* Scheduler::pick(Work& work) {
   const bool draining = work.shard->draining();
   if (draining && !work.hints.may_have_admitted) return nullptr;
   const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
-  Letter* first = work.mailbox.find(eligible);
+  Letter* first = draining ? work.mailbox.find(eligible) : replies_.first_free(work);
   if (first == nullptr) return nullptr;
-  if (first->traits.coalesce && !draining) first = first_unshared(work);
+  if (first->traits.coalesce && !draining && first == work.mailbox.front())
+    first = first_unshared(work);
   if (first != nullptr && !state.must_stop() && (work.turns.empty() || may_follow(work, *first)))
     return first;
   if (work.turns.empty() || !work.hints.may_have_reentrant ||
@@ -244,20 +292,19 @@ Letter* Scheduler::pick(Work& work) {
   return overtaking;
 }
 
-bool Scheduler::may_follow(Work& work, const Letter& letter) {
+bool Scheduler::may_follow(Work& work, Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
-  if (work.state.admits(traits.access)) return true;
+  if (work.overlaps(traits.access)) return true;
   if (context_.config.test != nullptr && shard.kind.durable != nullptr) return false;  // Reloads
-  // Pipelining. A message stays here if what happens to it depends on the turns before it.
-  if (shard.kind.overlaps || shard.kind.options().max_concurrency > 0 ||
-      !shard.backend->may_pipeline(work, letter.bytes))
-    return false;
+  // A message stays here if what happens to it depends on the turns before it.
   if (traits.kind != LetterTraits::Kind::message || traits.batch > 0 || traits.chained ||
-      traits.reminder)
+      traits.reminder || traits.coalesce || traits.suspect || shard.kind.reentrant)
     return false;
-  if (runs_alone(shard, traits)) return false;
+  const bool is_run =
+      !work.turns.front()->concurrent && work.turns.size() == work.hints.followers + 1;
+  if (!is_run || !shard.backend->may_follow(work, letter)) return false;
   return letter.progress.tick == 0 && (shard.kind.durable != nullptr || !is_repeat(work, letter));
 }
 
@@ -297,11 +344,25 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   const Calls::Request request = request_of(work, letter);
   const bool asks_worker = !work.shard->local() && request.caller.address.valid() &&
                            letter.traits.kind == LetterTraits::Kind::message;
-  if (request.history == nullptr && !request.durable && !asks_worker && !letter.traits.coalesce)
+  core::ReplyBudget* budget = nullptr;
+  std::size_t bytes = 0;
+  if (letter.client() != 0 && request.caller.address.valid() &&
+      letter.traits.kind == LetterTraits::Kind::message &&
+      (letter.traits.special || !work.shard->direct)) {
+    budget = &letter.method().replies;
+    bytes = budget->known() ? budget->expected() : work.shard->backend->assumed_reply_bytes();
+  }
+  if (request.history == nullptr && !request.durable && !asks_worker && !letter.traits.coalesce &&
+      budget == nullptr)
     return true;
   letter.call = calls_.begin(request);
-  if (letter.call != nullptr) letter.progress.operation_slot = letter.call->slot;
-  return letter.call != nullptr;
+  if (letter.call == nullptr) return false;
+  letter.progress.operation_slot = letter.call->slot;
+  letter.call->budget = budget;
+  if (bytes > 0)
+    letter.call->reserved =
+        std::make_unique<core::ReplyBudget::Reservation>(*budget, letter.client(), bytes);
+  return true;
 }
 
 // Whether `take` would end it, so that it is no reason to activate the entity.
@@ -357,42 +418,57 @@ void Scheduler::control(Work& work, Letter& letter) {
   turns_.answer_control(shard, letters.pop(), false);
 }
 
-void Scheduler::invoke(Work& work, Letter& letter) {
+bool Scheduler::invoke(Work& work, Letter& letter) {
   EntityShard& shard = *work.shard;
-  const std::uint32_t limit = shard.kind.options().max_concurrency;
-  if (limit > 0 && !shard.kind.limit.admit(work, limit)) return table_.review_limit(shard.kind);
-  if (letter.traits.coalesce && !shard.draining()) return invoke_shared(work, letter);
+  Host& host = shard.backend->host(letter);
+  const bool follows = !work.turns.empty() && !work.overlaps(letter.traits.access);
+  if (!follows && !dispatcher_.admit(work, letter, host, Turn::Kind::invoke)) return false;
+  if (letter.traits.coalesce && !shard.draining() &&
+      work.hints.waits != Work::Hints::Waits::for_reader) {
+    invoke_shared(work, letter, host);
+    return false;
+  }
   const bool batches = letter.traits.batch > 1 && &letter == work.mailbox.front() &&
                        !shard.draining() && !shard.untracked;
   Letters letters;
-  if (!take(work, letter, letters)) return table_.schedule(work);
+  if (!take(work, letter, letters)) {
+    table_.schedule(work);
+    return false;
+  }
   std::size_t bytes = letter.bytes;
   while (batches && letters.size() < letter.traits.batch && !work.mailbox.empty()) {
     Letter& next = *work.mailbox.front();
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
     if (runs_alone(shard, letter.traits) || runs_alone(shard, next.traits)) break;
-    if (!is_prepared(work, &next) || is_repeat(work, next)) break;
+    if (!is_prepared(work, &next) || is_repeat(work, next) || replies_.holds(next)) break;
     if (!shard.backend->may_batch(shard, bytes)) break;
     take(work, next, letters);
   }
   if (!letter.traits.special && letter.progress.tick == 0 && may_call(shard, *work.cell)) {
     table_.schedule(work);
     call(shard, *work.cell, letter.kept.sender(), letter.message(), letter.queued);
-    return table_.recycle(letters.pop());
+    if (shard.kind.congested) shedder_.on_served(work, letter, true);
+    table_.recycle(letters.pop());
+    return false;
   }
-  if (!work.mailbox.empty() && !shard.local()) table_.schedule(work);
-  start(work, Turn::Kind::invoke, std::move(letters));
+  const bool more = !work.mailbox.empty() && !shard.local();
+  const bool runs = more && host.slots.bounded();
+  if (more && !runs) table_.schedule(work);
+  const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::invoke, std::move(letters));
+  dispatcher_.on_opened(work, *turn, letter, host);
+  launch(work, turn);
+  return runs;
 }
 
-void Scheduler::invoke_shared(Work& work, Letter& letter) {
+void Scheduler::invoke_shared(Work& work, Letter& letter, Host& host) {
   table_.schedule(work);
   Letters letters;
   if (!take(work, most_patient_read(work, letter), letters)) return;
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::invoke, std::move(letters));
   turn->sharers = share_read(work, *turn->letters.front(), context_.recent());
-  if (work.shard->kind.passivates && !work.shard->untracked) use(*work.shard, *work.cell);
-  work.shard->backend->start(turn);
+  dispatcher_.on_opened(work, *turn, *turn->letters.front(), host);
+  launch(work, turn);
 }
 
 void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason reason) {
@@ -403,6 +479,12 @@ void Scheduler::start(Work& work, Turn::Kind kind, Letters letters, StopReason r
     const bool may_stay = !shard.draining() || shard.mode == EntityShard::Mode::moving;
     turn->keeps = may_stay && shard.backend->keeps_objects(shard);
   }
+  launch(work, turn);
+}
+
+void Scheduler::launch(Work& work, const std::shared_ptr<Turn>& turn) {
+  EntityShard& shard = *work.shard;
+  const Turn::Kind kind = turn->kind;
   if (shard.kind.passivates && kind != Turn::Kind::deactivate && !shard.untracked) {
     const bool tick = kind == Turn::Kind::invoke && turn->letters.front()->progress.tick != 0;
     if (turn->activates || !tick) use(shard, *work.cell);

@@ -1,20 +1,33 @@
-// Chooses the next turn of each ready entity. Entities get one turn each, in rotation.
+// Chooses the next turn of each ready entity. Entities get one turn or run each, in rotation.
 #pragma once
 
+#include "runtime/entity/reply_gate.hpp"
 #include "runtime/entity/turns.hpp"
 
 namespace shardbus::runtime {
 
 class Scheduler {
  public:
-  Scheduler(DataContext& context, EntityTable& table, Activations& activations, Calls& calls,
-            Turns& turns, TrafficMeter& traffic)
+  struct Parts {
+    EntityTable& table;
+    Activations& activations;
+    Calls& calls;
+    Turns& turns;
+    TrafficMeter& traffic;
+    Dispatcher& dispatcher;
+    LoadShedder& shedder;
+    ReplyGate& replies;
+  };
+  Scheduler(DataContext& context, Parts parts)
       : context_(context),
-        table_(table),
-        activations_(activations),
-        calls_(calls),
-        turns_(turns),
-        traffic_(traffic) {}
+        table_(parts.table),
+        activations_(parts.activations),
+        calls_(parts.calls),
+        turns_(parts.turns),
+        traffic_(parts.traffic),
+        dispatcher_(parts.dispatcher),
+        shedder_(parts.shedder),
+        replies_(parts.replies) {}
 
   // Whether a plain message for this entity, which has no turn in progress, needs none either.
   [[nodiscard]] bool may_call(const EntityShard& shard, const Cell& cell) const {
@@ -43,18 +56,22 @@ class Scheduler {
   void after_call(EntityShard& shard, Cell& cell, std::string_view method,
                   const std::string& failure, Time began);
   void advance(Work& work);
+  bool advance_once(Work& work);
+  bool ends_unhandled(Work& work, Letter& letter);
+  void activate(Work& work, Letter* cause);
   void load(Work& work);
   void reload(Work& work);
   Letter* pick(Work& work);
-  bool may_follow(Work& work, const Letter& letter);
+  bool may_follow(Work& work, Letter& letter);
   bool can_start(Work& work, const Letter* letter);
   bool is_prepared(Work& work, const Letter* letter);
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
   void control(Work& work, Letter& letter);
-  void invoke(Work& work, Letter& letter);
-  void invoke_shared(Work& work, Letter& letter);
+  bool invoke(Work& work, Letter& letter);
+  void invoke_shared(Work& work, Letter& letter, Host& host);
+  void launch(Work& work, const std::shared_ptr<Turn>& turn);
   void start(Work& work, Turn::Kind kind, Letters letters, StopReason reason = {});
   void use(EntityShard& shard, Cell& cell);
 
@@ -64,6 +81,9 @@ class Scheduler {
   Calls& calls_;
   Turns& turns_;
   TrafficMeter& traffic_;
+  Dispatcher& dispatcher_;
+  LoadShedder& shedder_;
+  ReplyGate& replies_;
 };
 
 }  // namespace shardbus::runtime

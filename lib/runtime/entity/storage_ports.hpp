@@ -38,7 +38,8 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // These three are for a prepared entity.
+  // These four are for a prepared entity.
+  virtual bool has_open_write(const Work& work) = 0;
   virtual bool is_stored(const Work& work) = 0;
   virtual std::uint32_t stored_version(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;

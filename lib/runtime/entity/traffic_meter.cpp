@@ -124,15 +124,22 @@ std::vector<ShardLatency> TrafficMeter::latencies() {
     inspect(*key, shard.kind, message);
 }
 
-void TrafficMeter::time(EntityShard& shard, std::string_view id, std::uint32_t weight, Time queued,
-                        Time started) {
+void TrafficMeter::time(EntityShard& shard, const wire::Message& message, Timing timing) {
+  const auto [weight, queued, started, reported] = timing;
   const Duration waited = std::max(started - queued, Duration{});
   const Duration ran = std::max(context_.exact_time() - started, Duration{});
   shard.kind.totals.wait.add(waited, weight);
   shard.kind.totals.handler.add(ran, weight);
   const double seconds = std::chrono::duration<double>(ran).count();
+  MethodLoad& method = shard.kind.methods.of(message.method);
+  method.calls += weight;
+  method.wait_seconds += std::chrono::duration<double>(waited).count() * weight;
+  if (!reported) {
+    method.times.on_ended(ran);
+    method.slot_seconds += seconds * weight;
+  }
   // A faster handler makes no difference to a remedy.
-  if (seconds > 1e-4) sketch_.add_handler_time(shard.key(), id, seconds);
+  if (seconds > 1e-4) sketch_.add_handler_time(shard.key(), message.id, seconds);
   ShardMeters& load = shard.load;
   load.typical_handler_seconds +=
       (seconds - load.typical_handler_seconds) / (load.handler_seconds > 0 ? 8 : 1);

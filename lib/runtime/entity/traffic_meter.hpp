@@ -48,8 +48,12 @@ class TrafficMeter {
       time_ask(shard, message, deadline);
   }
   // For a sample of EntityKind::timings. The handler has just ended.
-  void time(EntityShard& shard, std::string_view id, std::uint32_t weight, Time queued,
-            Time started);
+  struct Timing {
+    std::uint32_t weight = 0;
+    Time queued{}, started{};
+    bool reported = false;  // its host gives the exact time of every call
+  };
+  void time(EntityShard& shard, const wire::Message& message, Timing timing);
 
   [[nodiscard]] RecentTraffic recent(std::size_t keys);
   // Of the shards here that have answered asks in the last 45 to 60 s; the highest P99 first.

@@ -8,17 +8,28 @@
 #include <string>
 
 #include "base/model/behaviour.hpp"
+#include "core/scheduler/fair_queue.hpp"
 #include "core/shard/mailbox.hpp"
 #include "runtime/calls/call.hpp"
 #include "runtime/entity/cell.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/kept_message.hpp"
+#include "runtime/entity/method_table.hpp"
 #include "runtime/shared/backlog.hpp"
 
 namespace shardbus::runtime {
 
 struct EntityKind;
 struct EntityShard;
+
+// A pool of a worker, or this process, and the entities that wait for it.
+struct Host {
+  explicit Host(std::uint32_t size = 0) : slots(size) {}
+
+  core::Slots slots;
+  core::FairQueue<Work> queue;
+  bool contended = false;  // no entity passes its queue
+};
 
 struct LetterTraits {
   enum class Kind : std::uint8_t { message, activate, passivate };
@@ -47,11 +58,19 @@ struct Letter {
     std::uint64_t tick = 0;            // serial of the timer that sent it
     std::uint64_t operation_slot = 0;  // the reply goes here, to be cached or held
     Time give_up{};                    // set while its shard is paused
+    MethodLoad* method = nullptr;      // once it has been looked up
     bool admitted = false;             // runs although its shard is draining
     bool cancelled = false;            // after its turn was opened
   };
 
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
+  // 0 unless it came from a client's session.
+  [[nodiscard]] std::uint32_t client() const { return wire::client_tag(message().flags); }
+  MethodLoad& method() {
+    if (progress.method == nullptr) look_up_method();
+    return *progress.method;
+  }
+  void look_up_method();
   [[nodiscard]] Caller caller() const {
     return {{kept.asker().value, kept.slot()}, kept.deadline()};
   }
@@ -81,6 +100,14 @@ using Letters = core::Mailbox<Letter>;
 // Backends derive from it. A backend may keep it after it is closed, but must then not use `shard`.
 struct Turn {
   enum class Kind : std::uint8_t { activate, invoke, deactivate };
+  // Its part of a host that has declared its slots.
+  struct Claim {
+    Host* host = nullptr;
+    MethodLoad* method = nullptr;
+    core::Slots::Claim slot;
+    Duration planned{};
+    bool found_idle = false, released = false, recalled = false;
+  };
 
   Turn() = default;
   Turn(const Turn&) = delete;
@@ -99,6 +126,8 @@ struct Turn {
   MethodAccess access = MethodAccess::exclusive;
   StopReason reason = StopReason::moved;
   bool concurrent = false;  // overlaps with the entity's other turns instead of following them
+  bool follows = false;     // it waits in its worker, behind the entity's first turn
+  bool followed = false;    // at any time
   bool activates = false;
   // It leaves the object dormant: an activation only loads it, a deactivation only saves it.
   bool keeps = false;
@@ -117,6 +146,7 @@ struct Turn {
   Time since{};
   Time began = kNever;       // exact; set only if it is timed or traced
   std::uint32_t weight = 0;  // as a sample of EntityKind::timings
+  Claim claim;
 };
 
 // Why a shard cannot start a turn. `entity` concerns only one, and never pauses its shard.
@@ -135,6 +165,13 @@ class Backend {
   // Chooses the host of a prepared entity's next turn, after `check`. Unless it returns `none`, it
   // may have refused queued messages, including `letter`.
   virtual Pause route(Work& /*work*/, const Letter* /*letter*/) { return Pause::none; }
+  // The one that `route` has chosen for the message.
+  virtual Host& host(const Letter& letter) = 0;
+  // Calls with the same result wait for the same handlers.
+  virtual std::uint64_t queue_of(const EntityShard& shard, std::string_view method) = 0;
+  // What a call reserves before its method has replied, if the host's slots do not bound such
+  // calls.
+  [[nodiscard]] virtual std::size_t assumed_reply_bytes() const { return 0; }
   // Whether that host takes so many bytes of messages in the turn.
   virtual bool may_batch(const EntityShard& /*shard*/, std::size_t /*bytes*/) { return true; }
   virtual std::shared_ptr<Turn> make_turn(EntityShard& shard) = 0;
@@ -147,7 +184,9 @@ class Backend {
   virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
 
   // Whether a message may be sent behind the entity's turns in progress.
-  virtual bool may_pipeline(const Work& /*work*/, std::size_t /*bytes*/) { return false; }
+  virtual bool may_follow(Work& /*work*/, Letter& /*letter*/) { return false; }
+  // Has the turn completed as skipped, unless it has started.
+  virtual void recall(const Turn& /*turn*/) {}
   virtual void resume(const std::shared_ptr<Turn>& /*turn*/, std::coroutine_handle<> /*task*/) {}
   // Whether older handlers may be keeping it from a thread, unseen by this node.
   virtual bool may_be_queued(const Turn& /*turn*/) { return false; }

@@ -29,7 +29,6 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
   if (kind == Turn::Kind::invoke) {
     turn->access = turn->letters.front()->traits.access;
     start_clock(*turn);
-    if (shard.kind.options().max_concurrency > 0) shard.kind.limit.on_opened(turn->number);
   }
   if (kind == Turn::Kind::activate) {
     turn->resumes = work.state.dormant();
@@ -37,7 +36,11 @@ std::shared_ptr<Turn> Turns::open(Work& work, Turn::Kind kind, Letters letters) 
     work.hints.moved_timers = parts_.activations.timers().last_serial();
   }
   if (kind == Turn::Kind::deactivate) work.state.on_stopping(work.cell->life);
-  turn->concurrent = !work.turns.empty() && work.state.admits(turn->access);
+  if (!work.turns.empty()) {
+    turn->concurrent = work.overlaps(turn->access);
+    turn->follows = turn->followed = !turn->concurrent;
+    if (turn->follows) ++work.hints.followers;
+  }
   turn->activates = work.cell->phase() == core::Phase::inactive && !shard.untracked;
   if (turn->activates) {
     const bool separate = kind == Turn::Kind::activate;
@@ -65,11 +68,19 @@ void Turns::start_clock(Turn& turn) {
 void Turns::close(Work& work, Turn& turn) {
   turn.closed = true;
   --work.shard->turns;
-  if (work.shard->kind.limit.on_closed(turn.number)) parts_.table.review_limit(work.shard->kind);
+  for (const Letter& letter : turn.letters) {  // a port that is kept may be answered at any time
+    if (letter.call && letter.call->reserved && letter.call->slot != 0 &&
+        (!turn.durable || !work.shard->local()))
+      letter.call->reserved.reset();
+  }
   work.state.on_turn_closed(turn.access);
   const auto next =
       work.turns.erase(std::ranges::find(work.turns, &turn, &std::shared_ptr<Turn>::get));
-  if (next == work.turns.end() || (*next)->concurrent) return;
+  const bool inherits = next == work.turns.begin() && !work.turns.empty() && (*next)->follows;
+  if (turn.follows || inherits) --work.hints.followers;
+  parts_.dispatcher.on_closed(work, turn, inherits ? next->get() : nullptr);
+  if (!inherits) return;
+  (*next)->follows = false;
   (*next)->since = context_.recent();
   if (!work.shard->local() && (*next)->began != kNever) (*next)->began = context_.exact_time();
 }
@@ -131,8 +142,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     if (failed) parts_.activations.handler_failed(shard, cell, turn.method(), error);
     if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
       EntityState::on_success(cell.life);
-    if (turn.weight > 0)
-      parts_.traffic.time(shard, cell.id(), turn.weight, turn.letters.front()->queued, turn.began);
+    measure(work, turn);
     end_sharers(turn);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
@@ -156,6 +166,19 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
+}
+
+void Turns::measure(Work& work, Turn& turn) {
+  const Letter& first = *turn.letters.front();
+  if (work.hints.run_limit < Work::kRunMax) ++work.hints.run_limit;
+  if (turn.weight > 0) {
+    parts_.traffic.time(*work.shard, first.message(),
+                        {turn.weight, first.queued, turn.began, turn.claim.host != nullptr});
+  }
+  if (!work.shard->kind.congested) return;
+  for (const Letter& letter : turn.letters)
+    parts_.shedder.on_served(work, letter, &letter == &first && !turn.followed);
+  for (const Letter& letter : turn.sharers) parts_.shedder.on_served(work, letter, false);
 }
 
 void Turns::end_sharers(Turn& turn) {
@@ -208,7 +231,11 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   EntityShard& shard = *work.shard;
   const bool inactive = outcome == TurnOutcome::inactive;
   if (turn.durable) parts_.outputs.fail_unsaved(turn.durable->late_replies);
-  if (turn.durable && outcome == TurnOutcome::expired) {  // a worker sent these for its next turn
+  // After a rollback the rest of a run is sent again, so frequent ones need short runs.
+  if (turn.followed && outcome == TurnOutcome::skipped) work.hints.run_limit = 1;
+  const bool recalled = turn.claim.recalled && !work.state.must_stop();
+  if (turn.durable && (outcome == TurnOutcome::expired || recalled)) {
+    // A worker sent these for its next turn.
     for (Effect& change : turn.durable->timers)
       parts_.activations.apply(shard, *work.cell, std::move(change));
   }
@@ -308,13 +335,12 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
   }
 }
 
-void Turns::refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
+void Turns::refuse(std::unique_ptr<Letter> letter, const ReplyView& error) {
   if (letter->progress.tick != 0)
     parts_.activations.timers().consume(letter->progress.tick, context_.app_now());
-  letter->kind->totals.refusals.add(code);
-  if (letter->trace != nullptr)
-    parts_.tracer.end(*letter, kNever, Status(code, std::string(text)).message());
-  parts_.calls.answer(letter->reply_address(context_.self()), {code, text, {}});
+  letter->kind->totals.refusals.add(error.error);
+  if (letter->trace != nullptr) parts_.tracer.end(*letter, kNever, error.status().message());
+  parts_.calls.answer(letter->reply_address(context_.self()), error);
   parts_.table.recycle(std::move(letter));
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "runtime/entity/activations.hpp"
+#include "runtime/entity/load_shedder.hpp"
 #include "runtime/entity/move_faults.hpp"
 #include "runtime/entity/tracer.hpp"
 #include "runtime/entity/traffic_meter.hpp"
@@ -21,6 +22,8 @@ class Turns {
     MoveFaults& faults;
     TrafficMeter& traffic;
     Tracer& tracer;
+    Dispatcher& dispatcher;
+    LoadShedder& shedder;
   };
   Turns(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
@@ -36,7 +39,10 @@ class Turns {
   void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why);
 
   // These end a message that has not run.
-  void refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text);
+  void refuse(std::unique_ptr<Letter> letter, const ReplyView& error);
+  void refuse(std::unique_ptr<Letter> letter, Errc code, std::string_view text) {
+    refuse(std::move(letter), {code, text, {}});
+  }
   enum class Which : std::uint8_t { asks, all };
   void refuse_queued(Work& work, Which which, Errc code, std::string_view text);
   void drop_expired(std::unique_ptr<Letter> letter);
@@ -46,6 +52,7 @@ class Turns {
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect);
   void end_sharers(Turn& turn);
+  void measure(Work& work, Turn& turn);
   void start_clock(Turn& turn);
   void note_for_test(Turn& turn, TurnResult& result);
   void ran(Work& work, Turn& turn, TurnResult& result);

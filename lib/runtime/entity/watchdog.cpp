@@ -6,6 +6,8 @@ namespace shardbus::runtime {
 
 namespace {
 
+constexpr Duration kSweepEvery = milliseconds(50);
+
 // During a deployment very many entities may wait with one tell, which has no deadline to meet.
 bool is_due_for_routing(const Work& work, Time now) {
   if (work.hints.waits == Work::Hints::Waits::no) return false;
@@ -17,7 +19,9 @@ bool is_due_for_routing(const Work& work, Time now) {
 
 void Watchdog::sweep() {
   const Raised queue_only(context_.in_user_code);
-  table_.set_next_sweep(context_.now + milliseconds(50));
+  table_.set_next_sweep(context_.now + kSweepEvery);
+  shedder_.survey();
+  dispatcher_.review_commit_windows();
   std::size_t busy = 0;
   for (std::size_t i = 0; i < table_.works().size(); ++i) {  // callbacks may add to it
     Work& work = *table_.works()[i];
@@ -35,6 +39,8 @@ void Watchdog::sweep() {
     } else if (work.cell->life.has_failed() || is_due_for_routing(work, context_.now)) {
       table_.schedule(work);
     }
+    if (work.meter != nullptr) skip_late_asks(work);
+    if (!work.turns.empty()) dispatcher_.recall_overdue(work);
     check_turns(work);
     if (work.cell->phase() == core::Phase::stopping && !work.shard->draining()) bound_stop(work);
     if (work.hints.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);
@@ -45,6 +51,18 @@ void Watchdog::sweep() {
     table_.unpause(Pause::no_store);
   }
   table_.shrink(busy);
+}
+
+// Their callers then know that nothing has happened, which a timeout would not tell them.
+void Watchdog::skip_late_asks(Work& work) {
+  while (Letter* const first = work.first_unstarted()) {
+    const auto refusal = shedder_.judge_head(work, *first, kSweepEvery);
+    if (!refusal) return;
+    table_.schedule(work);
+    if (first != work.mailbox.front()) work.shard->backend->cancel(*work.cell);
+    if (first != work.mailbox.front()) return;  // a thread has just taken it
+    turns_.refuse(work.mailbox.pop(), refusal->view());
+  }
 }
 
 void Watchdog::check_turns(Work& work) {

@@ -9,20 +9,31 @@ namespace shardbus::runtime {
 
 class Watchdog {
  public:
-  Watchdog(DataContext& context, EntityTable& table, Activations& activations, Turns& turns,
-           CallCycles& cycles, ShardMoves& moves)
+  struct Parts {
+    EntityTable& table;
+    Activations& activations;
+    Turns& turns;
+    CallCycles& cycles;
+    ShardMoves& moves;
+    Dispatcher& dispatcher;
+    LoadShedder& shedder;
+  };
+  Watchdog(DataContext& context, Parts parts)
       : context_(context),
-        table_(table),
-        activations_(activations),
-        turns_(turns),
-        cycles_(cycles),
-        moves_(moves) {}
+        table_(parts.table),
+        activations_(parts.activations),
+        turns_(parts.turns),
+        cycles_(parts.cycles),
+        moves_(parts.moves),
+        dispatcher_(parts.dispatcher),
+        shedder_(parts.shedder) {}
 
   void sweep();
   // From now on, messages without a host wait to move with their shard.
   void begin_leave() { leaving_ = true; }
 
  private:
+  void skip_late_asks(Work& work);
   void check_turns(Work& work);
   void bound_stop(Work& work);
   void expire_unleased(Work& work);
@@ -35,6 +46,8 @@ class Watchdog {
   Turns& turns_;
   CallCycles& cycles_;
   ShardMoves& moves_;
+  Dispatcher& dispatcher_;
+  LoadShedder& shedder_;
   bool leaving_ = false;
   bool emptied_ = false;
 };

@@ -439,7 +439,8 @@ Pressure Links::own_pressure(const Link& link) const {
 }
 
 bool Links::is_pressed(const Link& link) const {
-  return !link.notices.empty() || own_pressure(link) != Pressure::none ||
+  return !link.notices.empty() || link.bounded.bytes >= kBehindBytes ||
+         own_pressure(link) != Pressure::none ||
          QueueSize{link.streams.number, link.streams.bytes}.reaches_half_of(
              context_.buffer_limit());
 }
@@ -454,6 +455,16 @@ Pressure Links::pressure(NodeKey node, std::string_view type, std::string_view i
     if (applies && notice.type == type) level = std::max(level, notice.level);
   }
   return level;
+}
+
+bool Links::holds_replies(NodeKey node, std::uint32_t client) const {
+  const auto found = links_.find(node);
+  if (found == links_.end() || client == 0) return false;
+  const Link& link = found->second;
+  return (link.bounded.bytes >= kBehindBytes && link.waiting.back().sort == Sort::reply) ||
+         std::ranges::any_of(link.notices, [client](const PressureNotice& notice) {
+           return notice.type == wire::kClientNotice && notice.id == std::to_string(client);
+         });
 }
 
 bool Links::any_full() const {

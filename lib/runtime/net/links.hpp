@@ -147,6 +147,10 @@ class Links {
                                   Reports reports) const;
   // False: there is none on any link.
   [[nodiscard]] bool pressed() const { return pressed_; }
+  // Whether replies wait for the link, or its node has reported that they wait for this client.
+  [[nodiscard]] bool is_behind(NodeKey node, std::uint32_t client) const {
+    return pressed_ && holds_replies(node, client);
+  }
   [[nodiscard]] bool any_full() const;
   // Envelopes that wait for credit or a session; items of streams apart, as their shards bound
   // them.
@@ -158,6 +162,7 @@ class Links {
   [[nodiscard]] std::size_t size() const { return links_.size(); }
 
  private:
+  static constexpr std::size_t kBehindBytes = std::size_t{4} << 20;
   static constexpr Duration kPassing = std::chrono::seconds(10);
   // What bounds an envelope that waits, and whether it falls under credit once it goes.
   enum class Sort : std::uint8_t {
@@ -227,6 +232,7 @@ class Links {
   }
   static void took_out(Link& link, const Waiting& waiting);
   [[nodiscard]] Pressure own_pressure(const Link& link) const;
+  [[nodiscard]] bool holds_replies(NodeKey node, std::uint32_t client) const;
   [[nodiscard]] bool is_pressed(const Link& link) const;
   void mark_dirty(Link& link) {
     if (!std::exchange(link.dirty, true)) dirty_.push_back(link.node.key);

@@ -19,6 +19,11 @@ constexpr Duration kTableDelay = std::chrono::milliseconds(10);
 // While changes go on, as in a drain: a client that reads nothing but tables answers nobody.
 constexpr Duration kTableEvery = std::chrono::milliseconds(100);
 
+// Two clients with the same tag would only share their allowance for replies.
+std::uint32_t tag_for(std::uint64_t number) {
+  return static_cast<std::uint32_t>(number * 0x9e3779b97f4a7c15U >> 40) | 1U << 23;
+}
+
 }  // namespace
 
 FrontSession* Sessions::find(std::uint64_t number) {
@@ -35,19 +40,16 @@ FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
   slot->connection = connection;
   slot->delimited = delimited;
   slot->number = context_.random_number();
+  slot->tag = tag_for(slot->number);
   slot->heard = context_.now;
   by_number_[slot->number] = slot.get();
   return *slot;
 }
 
-void Sessions::answer(std::uint64_t number, std::string_view opaque,
-                      core::ReplyWindow::Class reply_class, const ReplyView& reply) {
+void Sessions::answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply) {
   FrontSession* session = find(number);
   if (session == nullptr) return context_.drop_reply("its caller has disconnected");
   --session->in_flight;
-  if (reply_class == session->awaited) session->resumed = context_.recent();
-  reply.ok() ? session->replies.on_reply(reply_class, reply.payload.size())
-             : session->replies.on_error(reply_class);
   (void)begin(*session);
   wire::encode(session->batch, wire::Reply{{opaque, kNoNode, 0},
                                            static_cast<std::uint16_t>(reply.error),
@@ -138,7 +140,8 @@ void Sessions::flush_session(FrontSession& session) {
       if (session.unsent.empty()) session.drained = context_.now;
       session.unsent_bytes += session.batch.size() - session.batch_states;
       session.unsent.push_back({session.batch, session.batch_states});
-      if (session.backed_up()) session.replies.narrow();
+      if (session.backed_up() && session.role == wire::Role::client)
+        behind_[session.number] = &session;
     }
     session.batch.clear();
     session.batch_count = 0;
@@ -149,6 +152,7 @@ void Sessions::flush_session(FrontSession& session) {
     const FrontSession::Unsent& sent = session.unsent.front();
     session.unsent_bytes -= sent.frame.size() - sent.states;
     session.unsent.pop_front();
+    if (!session.backed_up()) behind_.erase(session.number);
     session.drained = context_.now;
   }
 }
@@ -185,6 +189,16 @@ bool Sessions::excuse_long_asks(FrontSession& session) {
   return session.in_flight - session.excused < window;
 }
 
+// Replies that are far larger than expected can only be slowed at their workers. A client that has
+// stopped reading holds up nobody.
+bool Sessions::any_flooded() const {
+  constexpr std::size_t kFloodBytes = std::size_t{128} << 20;
+  return std::ranges::any_of(behind_, [this](const auto& one) {
+    return one.second->unsent_bytes >= kFloodBytes &&
+           context_.now - one.second->drained < 5 * kDraining;
+  });
+}
+
 // Asks that are still open keep their share of the window, which bounds what one client has here.
 // Only at the end of a pass, and later while input is left: what waits in the socket was sent on
 // the credit of before. Renewed with every envelope, credit would never refuse a flood. False:
@@ -201,6 +215,7 @@ bool Sessions::renew_credit(FrontSession& session) {
   const std::uint32_t open = session.in_flight - session.excused;
   // A client that does not read gets nothing more to ask.
   if (!session.unsent.empty() || !session.deferred.empty()) return false;
+  if (session.role == wire::Role::worker && any_flooded()) return false;
   if (session.rate != nullptr && session.rate->debt(context_.now) > Duration::zero()) return false;
   Pressure level = session.takes_reports ? Pressure::none : session.pressed.level();
   // A worker's replies need the same credit, and may be what relieves the pressure.
@@ -247,6 +262,7 @@ FrontSession* Sessions::on_connection(std::uint32_t connection) {
 
 void Sessions::set_sender(FrontSession& session, std::uint64_t sender) {
   session.sender = sender;
+  if (sender != 0) session.tag = tag_for(sender);
   if (sender != 0) by_sender_[sender] = &session;
 }
 
@@ -272,6 +288,7 @@ std::vector<std::string> Sessions::close(FrontSession& session) {
   for (const std::string& frame : unsent) count_lost_tells(context_, frame);
   last_ = nullptr;
   std::erase(dirty_, session.number);
+  behind_.erase(session.number);
   const auto named = by_sender_.find(session.sender);
   if (named != by_sender_.end() && named->second == &session) by_sender_.erase(named);
   by_number_.erase(session.number);

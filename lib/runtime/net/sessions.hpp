@@ -14,7 +14,6 @@
 #include "core/access/rate_limit.hpp"
 #include "core/delivery/credit.hpp"
 #include "core/delivery/pressed_targets.hpp"
-#include "core/delivery/reply_window.hpp"
 #include "runtime/net/links.hpp"
 
 namespace shardbus::runtime {
@@ -61,6 +60,7 @@ struct FrontSession {
   bool maps = false;
   bool clock = false;
   bool workers = false;
+  bool slots = false;
   // The node could no longer pass a tell on. Answering a later PING or ask would confirm it.
   bool told_too_late = false;
   Duration max_pause{};
@@ -90,16 +90,14 @@ struct FrontSession {
     std::string envelope;
     Time arrived{};
   };
-  std::list<Deferred> deferred;  // an ask without room for its reply, and all that came after it
+  std::list<Deferred> deferred;  // an ask that came while it was backed up, and all after it
   std::size_t deferred_bytes = 0;
   std::multiset<std::string, std::less<>>
-      uncommitted;                       // correlations of asks that wait for a commit
-  Time resumed{};                        // since when the first has waited without any reply coming
-  core::ReplyWindow::Class awaited = 0;  // of those replies
+      uncommitted;  // correlations of asks that wait for a commit
   Time heard{};
   Time renewed{};                // its credit
   core::PressedTargets pressed;  // by its tells; asks keep their share of the credit anyway
-  core::ReplyWindow replies;
+  std::uint32_t tag = 0;  // see wire::client_tag; the same on every node if it has a `sender`
 };
 
 class Sessions {
@@ -122,6 +120,14 @@ class Sessions {
   }
   [[nodiscard]] const std::map<std::uint64_t, FrontSession*>& all() const { return by_number_; }
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
+  // The clients that are backed up, by session number.
+  [[nodiscard]] const std::map<std::uint64_t, const FrontSession*>& behind() const {
+    return behind_;
+  }
+  [[nodiscard]] bool is_behind(std::uint32_t tag) const {
+    return !behind_.empty() &&
+           std::ranges::any_of(behind_, [tag](const auto& one) { return one.second->tag == tag; });
+  }
 
   // Append one envelope to `session.batch` between these. `begin` alone has the credit renewed.
   std::size_t begin(FrontSession& session) {
@@ -134,8 +140,7 @@ class Sessions {
                   std::string_view text);
 
   // --- by session number; nothing happens if it has ended ---
-  void answer(std::uint64_t number, std::string_view opaque, core::ReplyWindow::Class reply_class,
-              const ReplyView& reply);
+  void answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply);
   void on_fence_ok(const wire::FenceOk& answer);
   void send_raw(std::uint64_t number, std::string_view envelope);
   // On a testing node, to a worker with the feature.
@@ -170,6 +175,7 @@ class Sessions {
 
  private:
   bool excuse_long_asks(FrontSession& session);
+  [[nodiscard]] bool any_flooded() const;
   bool renew_credit(FrontSession& session);
   void flush_session(FrontSession& session);
 
@@ -177,6 +183,7 @@ class Sessions {
   std::unordered_map<std::uint32_t, std::unique_ptr<FrontSession>> sessions_;  // by connection
   std::map<std::uint64_t, FrontSession*> by_number_;
   std::map<std::uint64_t, FrontSession*> by_sender_;
+  std::map<std::uint64_t, const FrontSession*> behind_;
   FrontSession* last_ = nullptr;
   std::vector<std::uint64_t> dirty_;
   bool backlog_ = false;

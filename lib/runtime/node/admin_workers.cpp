@@ -24,7 +24,7 @@ std::size_t share_of(DataParts& parts, const Worker& worker, const TypeInfo& typ
 }
 
 void write_worker(AdminWriter& out, DataParts& parts, const Worker& worker) {
-  out.map(13);
+  out.map(14);
   out.entry("session", worker.session);
   out.entry("name", worker.label);
   out.entry("id", worker.process.id);
@@ -38,6 +38,11 @@ void write_worker(AdminWriter& out, DataParts& parts, const Worker& worker) {
   out.entry("calls", worker.meter.calls());
   out.entry("errors", worker.meter.errors());
   out.entry("rate", worker.meter.rate(parts.context.now));
+  std::vector<std::pair<std::uint32_t, std::uint32_t>> slots;
+  for (const std::unique_ptr<Host>& pool : worker.pools) {
+    if (pool->slots.bounded()) slots.emplace_back(pool->slots.used(), pool->slots.size());
+  }
+  out.entry("slots", slots);
   out.value(std::string_view("types"));
   out.array(worker.profiles.size());
   for (const auto& [index, profile] : worker.profiles) {
@@ -82,6 +87,30 @@ void write_waiting(AdminWriter& out, const EntityTable& table) {
   }
 }
 
+void write_method_loads(AdminWriter& out, EntityTable& table) {
+  constexpr std::size_t kRowsMax = 1024;
+  std::vector<std::pair<const EntityKind*, const MethodTable::Methods::value_type*>> rows;
+  for (const EntityKind& kind : table.kinds()) {
+    for (const auto& one : kind.methods.all()) {
+      if (one.second.calls + one.second.refusals > 0 || one.second.slot_seconds > 0)
+        rows.emplace_back(&kind, &one);
+    }
+  }
+  std::ranges::stable_sort(rows, std::greater{},
+                           [](const auto& row) { return row.second->second.slot_seconds; });
+  rows.resize(std::min(rows.size(), kRowsMax));
+  out.array(rows.size());
+  for (const auto& [kind, method] : rows) {
+    out.map(6);
+    out.entry("type", kind->info->name);
+    out.entry("method", method->first);
+    out.entry("calls", method->second.calls);
+    out.entry("wait_seconds", method->second.wait_seconds);
+    out.entry("slot_seconds", method->second.slot_seconds);
+    out.entry("refusals", method->second.refusals);
+  }
+}
+
 void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
   const auto ago = [&parts](Time at) { return (parts.context.now - at) / milliseconds(1); };
   const FailureLog::Methods& methods = parts.entities.activations.failures().methods();
@@ -110,7 +139,7 @@ void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
 std::string admin_workers(DataPlane& plane) {
   DataParts& parts = plane.parts();
   AdminWriter out;
-  out.map(7);
+  out.map(8);
   out.entry("node", plane.config().self.name);
   out.value(std::string_view("workers"));
   out.array(parts.remote.workers().all().size());
@@ -121,6 +150,8 @@ std::string admin_workers(DataPlane& plane) {
   write_waiting(out, parts.entities.table);
   out.value(std::string_view("failures"));
   write_failures(out, parts, false);
+  out.value(std::string_view("methods"));
+  write_method_loads(out, parts.entities.table);
   out.entry("dead_letters", parts.context.counted(Count::dead_letters));
   const auto oldest = parts.storage ? parts.storage->oldest_outbox_message() : std::nullopt;
   out.value(std::string_view("outbox_oldest_ms"));

@@ -170,9 +170,13 @@ Status NodeCore::open() {
   log_.rename("node=" + info_.name);
   access_.start({link_->front_endpoint(), link_->peer_endpoint(), gossip->endpoint()});
   if (Status stores = open_stores(); !stores) return stores;
-  if (options_.workers > 0)
-    pool_ = std::make_unique<Pool>(*link_, options_.workers,
-                                   [this] { return control_->awake(transport::now()); });
+  if (options_.workers > 0) {
+    pool_ = std::make_unique<HandlerThreads>(
+        options_.workers, [this] { return control_->awake(transport::now()); },
+        [&link = *link_](UniqueFunction<void()> done) {
+          link.run([done = std::move(done)](DataPlane&) mutable { done(); });
+        });
+  }
 
   ControlOptions control;
   control.control.cluster = options_.cluster;
@@ -417,7 +421,7 @@ Result<std::string> NodeCore::ask_and_wait(const Outgoing& message, milliseconds
     if (!headers) return headers;
     chained.headers = *headers;
   }
-  const Lane::Blocked blocked;
+  const HandlerThreads::Blocked blocked;
   return transport::wait_for_reply(
       *link_, [&](ReplyCallback done) { ask(chained, timeout, std::move(done)); });
 }

@@ -13,10 +13,10 @@
 #include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
 #include "runtime/node/graceful_stop.hpp"
+#include "runtime/node/handler_threads.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/memory_watch.hpp"
 #include "runtime/node/node_access.hpp"
-#include "runtime/node/pool.hpp"
 #include "runtime/node/readiness.hpp"
 #include "shardbus/entity.hpp"
 #include "shardbus/options.hpp"
@@ -60,8 +60,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
   // True within a callback or handler: `stop` would wait for it.
   [[nodiscard]] static bool inside_callback() {
-    return transport::Reactor::inside_pass() || Lane::current() != nullptr ||
-           BlockingPool::inside();
+    return transport::Reactor::inside_pass() || HandlerThreads::inside() || BlockingPool::inside();
   }
 
  private:
@@ -96,7 +95,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   MemoryWatch memory_{options_.limits.max_memory_bytes, log_};
   std::unique_ptr<Link> link_;
   std::unique_ptr<ControlLoop> control_;
-  std::unique_ptr<Pool> pool_;
+  std::unique_ptr<HandlerThreads> pool_;
   BlockingPool blocking_{options_.blocking_threads};
   BlockingPool store_calls_{1};
   std::mutex hosted_mutex_;

@@ -71,10 +71,8 @@ void audit_request(DataContext& context, Sessions& sessions, const wire::Message
   record.serial = context.config.audit(record);
   ReplyCallback answer = std::move(origin.callback);
   if (origin.session != 0) {
-    answer = [&sessions, number = std::exchange(origin.session, 0), opaque = origin.opaque,
-              reply_class = origin.reply_class](const ReplyView& reply) {
-      sessions.answer(number, opaque, reply_class, reply);
-    };
+    answer = [&sessions, number = std::exchange(origin.session, 0), opaque = origin.opaque](
+                 const ReplyView& reply) { sessions.answer(number, opaque, reply); };
   }
   origin.callback = [&context, record, answer = std::move(answer)](const ReplyView& reply) mutable {
     record.outcome = reply.ok() ? "ok" : error_info(reply.error).name;

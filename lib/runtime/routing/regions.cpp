@@ -438,8 +438,8 @@ void Regions::note_ask(const Type& type, const wire::Message& message, std::uint
   if ((message.flags & wire::kFlagFromEntity) == 0 || !type.info->hosted()) return;
   EntityKind& kind = entities_.table.kind(*type.info);
   if (kind.options().max_concurrency == 0) return;
-  kind.limit.on_asked(message.headers, slot, asks_);
-  entities_.table.review_limit(kind);
+  kind.nested.on_asked(message.headers, slot, asks_);
+  entities_.dispatcher.review();
 }
 
 }  // namespace shardbus::runtime

@@ -2,7 +2,6 @@
 
 #include "core/delivery/credit.hpp"
 #include "core/delivery/pressed_targets.hpp"
-#include "core/delivery/reply_window.hpp"
 
 namespace shardbus::core {
 namespace {
@@ -41,47 +40,6 @@ TEST(PressedTargetsTest, OneStuckEntityDoesNotHoldItsType) {
   EXPECT_FALSE(targets.notices().back().id.has_value());
   targets.review([](auto, auto id, auto) { return id == "0" ? Pressure::full : Pressure::none; });
   EXPECT_EQ(targets.notices(), (PressureNotices{{"cart", "0", Pressure::full}}));
-}
-
-int fill(ReplyWindow& window, ReplyWindow::Class of) {
-  int asked = 0;
-  for (; window.admits(of) && asked < 5000; ++asked) window.on_ask(of);
-  return asked;
-}
-
-TEST(ReplyWindowTest, LearnsTheSizeOfEachClass) {
-  const auto get = ReplyWindow::class_of("kv", "get");
-  const auto set = ReplyWindow::class_of("kv", "set");
-  ReplyWindow window;
-  EXPECT_EQ(fill(window, set), 16);
-  window.on_reply(set, 1);
-  EXPECT_EQ(fill(window, set), 5000);
-  EXPECT_EQ(fill(window, get), 16);
-  window.on_error(get);
-  EXPECT_EQ(fill(window, get), 1) << "an error says nothing about the size";
-  window.on_reply(get, 512 << 10);
-  EXPECT_EQ(fill(window, get), 17);
-}
-
-TEST(ReplyWindowTest, WidensWithoutRepliesAndNarrowsAgain) {
-  ReplyWindow window;
-  EXPECT_EQ(fill(window, 0), 16);
-  window.widen(0);
-  EXPECT_EQ(fill(window, 0), 48);
-  window.on_error(0);
-  window.narrow();
-  EXPECT_FALSE(window.admits(0));
-}
-
-TEST(ReplyWindowTest, AKnownSizeWidensSlowly) {
-  ReplyWindow window;
-  window.on_ask(0);
-  window.on_reply(0, 1 << 20);
-  window.widen(0);
-  EXPECT_EQ(fill(window, 0), 128);
-  EXPECT_EQ(window.patience(0), std::chrono::seconds(1));
-  window.widen(0);
-  EXPECT_EQ(fill(window, 0), 1024 - 128);
 }
 
 TEST(CreditGrantTest, ExtendsByLittleAndNeverTakesBack) {

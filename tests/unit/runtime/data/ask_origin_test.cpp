@@ -13,7 +13,7 @@ TEST(AskOriginTest, AClientsAskInheritsNeitherCallNorWatch) {
   AskOrigin origin;
   origin.call = &earlier;
   origin.watches = true;
-  origin.become(ClientAsk{1, "a", 0});
+  origin.become(ClientAsk{1, "a"});
   EXPECT_EQ(origin.call, nullptr);
   EXPECT_FALSE(origin.watches);
 }

@@ -525,7 +525,7 @@ class SlowAndLarge final : public Entity {
   std::atomic<Time>& pulse_;
 };
 
-TEST_F(FrontDoorTest, ASlowInlineHandlerDoesNotWidenTheReplyWindow) {
+TEST_F(FrontDoorTest, QueuedAsksOfASlowInlineHandlerWaitForTheirReader) {
   std::atomic<Time> pulse = now_;
   DataConfig slow;
   slow.pulse = &pulse;
@@ -541,12 +541,14 @@ TEST_F(FrontDoorTest, ASlowInlineHandlerDoesNotWidenTheReplyWindow) {
   });
   std::string asks;
   for (int i = 0; i < 100; ++i) asks += ask(i, "say", wire::kFlagGreeted);
+  node.wire.full = true;
   pass(node, [&] {
     node.plane->look(pulse);
     node.plane->front().on_frame(kClient, false, asks);
     node.plane->look(pulse);
   });
-  EXPECT_EQ(node.plane->parts().sessions.on_connection(kClient)->in_flight, 16U);
+  for (int i = 0; i < 20; ++i) pass(node);
+  EXPECT_EQ(node.plane->parts().sessions.on_connection(kClient)->in_flight, 95U);
 }
 
 }  // namespace

@@ -127,7 +127,7 @@ struct Outcome {
 // Keeps what handlers should do elsewhere until the test runs it.
 class LateExecutor final : public Executor {
  public:
-  void post(std::uint32_t, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
+  void post(Source, UniqueFunction<void()> work, UniqueFunction<void()> done) override {
     jobs.emplace_back(std::move(work), std::move(done));
   }
   // Runs all handlers; the planes do not hear of it yet.

@@ -1,0 +1,51 @@
+// Decides from the pace of a queue which asks it cannot answer in time.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/time.hpp"
+
+namespace shardbus::core {
+
+// For a period in which the queue is never empty. It refuses nothing until that period has lasted
+// for an ask's whole timeout, nor while the queue keeps its deadlines.
+class QueueMeter {
+ public:
+  explicit QueueMeter(Time since) : since_(since) {}
+
+  void on_served(Time now);
+  // The mean time between items; zero until it is known.
+  [[nodiscard]] Duration pace() const;
+
+  struct Ask {
+    Duration timeout{};
+    Duration service{};  // from leaving the queue to its reply
+    double ahead = 0;    // items
+  };
+  // If the ask is to be refused, the time after which another attempt has a chance.
+  std::optional<Duration> refusal(Time now, Ask ask);
+
+ private:
+  struct Period {
+    Duration time{}, longest_gap{};
+    std::int64_t gaps = 0;
+  };
+
+  Time since_;
+  Time last_ = kNever;
+  Period earlier_, current_;
+  Duration worst_{};  // expected time to a reply
+};
+
+// For the ask at the head of a queue.
+struct HeadOfQueue {
+  // It would probably be answered too late, and would take the time of one that can still make it.
+  [[nodiscard]] bool should_skip() const {
+    return left < service && waited > left && most_left_behind >= left + service;
+  }
+
+  Duration waited{}, left{}, service{}, most_left_behind{};
+};
+
+}  // namespace shardbus::core
