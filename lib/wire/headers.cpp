@@ -58,6 +58,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.timeline = {value.uint(), value.uint()};
     } else if (key == "$redeliver") {
       out.redeliver = value.bytes(kOperationBytesMax);
+    } else if (key == "$interrupted") {
+      out.interrupted = value.bytes(kHeadersBytesMax);
     } else if (key == "$undeclared") {
       out.undeclared = true;
     } else if (key == "$tries" && value.array() >= 3) {

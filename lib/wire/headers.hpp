@@ -41,6 +41,7 @@ struct Headers {
   bool read = false;                                 // it may run only if its method is read-only
   // Set for a dead letter that is sent again: another operation id that it may have run under.
   std::optional<std::string_view> redeliver;
+  std::string_view interrupted;  // DURABLE.md
 };
 
 // A handler that waits for the message, directly or through the later links.

@@ -36,9 +36,9 @@ std::string redelivery_headers(const StoredLetter& letter, const std::string& op
   for (const msgpack::object_kv& entry : stored->via.map) {
     const std::string_view key = header_text(entry.key);
     if (key == "op" && !header_text(entry.val).empty()) own = header_text(entry.val);
-    if (key == "$reminder" || key == "$from") needs_caller = false;
-    // The last two describe its place in an outbox, which it has left.
-    if (key == "op" || key == "$reminder" || key == "$tries") continue;
+    if (key == "$reminder" || key == "$from" || key == "$interrupted") needs_caller = false;
+    // The last three describe the way that it took before.
+    if (key == "op" || key == "$reminder" || key == "$tries" || key == "$interrupted") continue;
     const std::size_t size = entries.size() + key.size() + shardbus::pack(entry.val).size();
     if (size <= kKeptHeaderBytesMax || key == "$from") add(entry.key, entry.val);
   }

@@ -124,10 +124,38 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     TypeInfo& type = catalog_.at(index);
     std::erase(hosts_[index], &worker);
     count_workers(index);
-    if (finished || node_leaves_ || type.owned_elsewhere) type.attached = !hosts_[index].empty();
+    if (!finished && !node_leaves_ && !type.owned_elsewhere) continue;
+    type.attached = !hosts_[index].empty() || keeps_for_tells(type);
+    if (type.attached && hosts_[index].empty()) awaiting_.insert(index);
   }
   if (finished) worker.types.clear();
   catalog_.announce();
+}
+
+// Tells from other nodes keep their order only in their mailboxes, and those end with the shard.
+bool WorkerDirectory::keeps_for_tells(const TypeInfo& type) {
+  const HostedType* const others = catalog_.known(type.name);
+  if (node_leaves_ || !type.was_durable || context_.has_older_member() || others == nullptr ||
+      others->hosts_elsewhere.empty() || !others->attached || !others->workers.profiles.empty())
+    return false;
+  const auto is_foreign = [this](const Letter& one) {
+    return one.is_durable_tell() && one.kept.sender() != context_.self().value;
+  };
+  return std::ranges::any_of(entities_.table.works(), [&](const std::unique_ptr<Work>& work) {
+    return work->cell != nullptr && work->shard->kind.info == &type &&
+           work->mailbox.find(is_foreign) != nullptr;
+  });
+}
+
+void WorkerDirectory::tick() {
+  std::erase_if(awaiting_, [this](std::uint32_t index) {
+    TypeInfo& type = catalog_.at(index);
+    if (!hosts_[index].empty()) return true;
+    if (keeps_for_tells(type)) return false;
+    type.attached = false;
+    catalog_.announce();
+    return true;
+  });
 }
 
 void WorkerDirectory::begin_leave() {

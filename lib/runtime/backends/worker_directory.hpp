@@ -61,8 +61,14 @@ class WorkerDirectory {
     const Worker* const known = assigned(shard);
     return known != nullptr ? known : choose(shard);
   }
+  // Whether the type has no worker, and is announced only for the sake of its queued tells.
+  [[nodiscard]] bool awaits_worker(const TypeInfo& type) const {
+    return awaiting_.contains(type.index);
+  }
+  void tick();
 
  private:
+  bool keeps_for_tells(const TypeInfo& type);
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
   void count_workers(std::uint32_t type);
@@ -82,6 +88,7 @@ class WorkerDirectory {
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
+  std::set<std::uint32_t> awaiting_;  // types; see `awaits_worker`
   bool node_leaves_ = false;
 };
 

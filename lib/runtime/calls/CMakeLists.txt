@@ -1,2 +1,2 @@
-shardbus_module(data SOURCES attempts.cpp
+shardbus_module(data SOURCES attempts.cpp interrupted_tells.cpp
   calls.cpp memory_history.cpp)

@@ -43,7 +43,8 @@ struct Call {
   std::uint32_t keep_ms = 0;           // see wire::Headers
   std::weak_ptr<CallHistory> history;  // with an operation
   std::optional<Attempt> attempt;
-  core::ReplyBudget* budget = nullptr;  // of its method, if a client has asked
+  std::unique_ptr<store::OutboxMessage> tell;  // a copy of a durable one; see InterruptedTells
+  core::ReplyBudget* budget = nullptr;         // of its method, if a client has asked
   std::unique_ptr<core::ReplyBudget::Reservation> reserved;
 };
 using CallPtr = std::shared_ptr<Call>;

@@ -177,7 +177,11 @@ void Calls::finish(const CallPtr& call, const ReplyView& reply) {
 void Calls::fail(Call& call, Errc code, std::string_view text) {
   close_slot(call);
   forget_operation(call);
-  if (call.is_tell) asks_.refuse(kNoNode, 0, code, text);
+  if (const auto tell = std::move(call.tell); tell != nullptr && code != Errc::store_corrupt) {
+    interrupted_.add(std::move(*tell), text);
+  } else if (call.is_tell) {
+    asks_.refuse(kNoNode, 0, code, text);
+  }
   answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/asks/ask_table.hpp"
 #include "runtime/calls/attempts.hpp"
 #include "runtime/calls/call.hpp"
+#include "runtime/calls/interrupted_tells.hpp"
 
 namespace shardbus::runtime {
 
@@ -56,6 +57,7 @@ class Calls {
                                       std::optional<std::uint64_t> shard, std::string_view text);
   // The caller's deadline has passed, so it gets no answer from here.
   void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
+  [[nodiscard]] InterruptedTells& interrupted() { return interrupted_; }
 
  private:
   void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);
@@ -68,6 +70,7 @@ class Calls {
   DataContext& context_;
   AskTable& asks_;
   Attempts attempts_;
+  InterruptedTells interrupted_{context_};
 };
 
 }  // namespace shardbus::runtime

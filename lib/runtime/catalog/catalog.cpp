@@ -222,6 +222,10 @@ void Catalog::note_releases() {
   }
   for (TypeInfo& type : types_) {
     const HostedType* const others = known(type.name);
+    if (type.hosted() || others != nullptr) {
+      type.was_durable =
+          (type.hosted() ? type.placement : others->placement).persistence != Persistence::none;
+    }
     Workforce all = others == nullptr ? Workforce{} : others->workers;
     for (const Profile& profile : type.workers.profiles) all.add(profile);
     type.releases.set_running(context_.now, all.profiles);

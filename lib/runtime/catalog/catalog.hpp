@@ -51,6 +51,7 @@ struct TypeInfo {
   PlacementSettings placement{};                   // meaningful while it is hosted
   bool local = false;                              // hosted by this process
   bool attached = false;                           // hosted by workers of this node
+  bool was_durable = false;                        // when a member last hosted it
   bool owned_elsewhere = false;                    // another node has some of its shards
   const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
   bool indirect = false;                           // it has a partitioner or cuts

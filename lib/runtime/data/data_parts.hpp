@@ -23,7 +23,7 @@ struct DataParts {
   RemoteBackend remote{context, catalog, sessions, entities};
   ShardTable shards{context, catalog, links};
   HeldQueues held{context, shards, asks};
-  Regions regions{context, links, asks, shards, entities};
+  Regions regions{context, links, asks, shards, held, entities};
   PressureGauge gauge{context, links, shards, held, entities};
   RoutingParts routing{links, sessions, asks, shards, held, regions, gauge};
   Router router{context, routing};

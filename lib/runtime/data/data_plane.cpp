@@ -98,12 +98,18 @@ void DataPlane::run(std::size_t& budget) {
       parts_.watchers.step();
       if (budget > 0) --budget;
     }
+    if (parts_.entities.calls.interrupted().any()) send_interrupted_tells();
     for (const CallCycles::Tell& probe : std::exchange(parts_.entities.cycles.outbox(), {})) {
       // A probe takes no room in a mailbox, and may be what lets a full one go on.
       const Raised accepted(parts_.context.accepted);
       (void)tell({probe.type, probe.id, probe.method, probe.payload, probe.headers});
     }
   }
+}
+
+[[gnu::cold]] void DataPlane::send_interrupted_tells() {
+  for (const store::OutboxMessage& notice : parts_.entities.calls.interrupted().take())
+    (void)take_tell(view_of(notice));
 }
 
 void DataPlane::tick() {
@@ -235,6 +241,7 @@ void DataPlane::abandon(Errc code, std::string_view text) {
   parts_.abandoned = true;
   parts_.partition_owner.abandon();
   if (parts_.storage) parts_.storage->abandon(text);
+  send_interrupted_tells();  // which counts them as dropped
   parts_.front.dispatch().abandon();
   parts_.watched.close();
   parts_.watchers.close();

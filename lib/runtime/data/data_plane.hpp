@@ -105,10 +105,11 @@ class DataPlane {
   [[nodiscard]] bool has_work() {
     return parts_.asks.has_deferred() || parts_.front.withdrawals().any() ||
            !parts_.entities.table.ready().empty() || parts_.entities.dispatcher.has_news() ||
-           !parts_.entities.cycles.outbox().empty() || parts_.watched.has_work() ||
-           parts_.watchers.has_work();
+           !parts_.entities.cycles.outbox().empty() || parts_.entities.calls.interrupted().any() ||
+           parts_.watched.has_work() || parts_.watchers.has_work();
   }
   Errc tell_under_pressure(wire::Message& message);
+  void send_interrupted_tells();
   void run(std::size_t& budget);
   void tick();
   [[nodiscard]] bool repartitions() const {

@@ -202,6 +202,23 @@ void DurableRuntime::commit(Turn& turn, TurnResult& result) {
   }
 }
 
+void DurableRuntime::store_dead_letter(Work& work, store::OutboxMessage notice) {
+  const CallPtr call = late_reply({}, {});  // sends the notice again if this commit fails too
+  call->is_tell = true;
+  call->tell = std::make_unique<store::OutboxMessage>(notice);
+  const std::optional<std::string> why = InterruptedTells::unwrap(notice);
+  if (!why) return context_.drop_tell(Errc::no_such_method, notice.method);
+  context_.count(Count::dead_letters);
+  context_.listener->log(
+      LogLevel::warn, "delivery.dead_letter",
+      describe(*work.shard, *work.cell) + " method=" + notice.method + " error=" + *why);
+  Record& record = record_of(work);
+  notice.created_ms = link_.store_time(context_.app_now());
+  store::EntityWrite& write = table_.write(record, bytes_of(notice));
+  write.dead_letters.push_back({std::move(notice), Errc::unknown_outcome, *why});
+  table_.hold(record, call);
+}
+
 void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {
   const auto found = shard.durable->records.find(id);
   if (found == shard.durable->records.end()) return;

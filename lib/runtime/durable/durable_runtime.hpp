@@ -59,6 +59,7 @@ class DurableRuntime final : public DurablePort {
   void on_activate_request(Work& work, const Letter& request) override {
     recorder_.on_activate_request(record_of(work), *work.cell, request);
   }
+  void store_dead_letter(Work& work, store::OutboxMessage notice) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
  private:

@@ -24,7 +24,8 @@ StoredHistory& DurableTable::history(Record& record, const std::vector<std::stri
 void DurableTable::hold(Record& record, CallPtr call) {
   if (!call->operation.empty()) history(record).write(*call);
   Batch& open = batch(record.shard);
-  open.usage.add(1, sizeof(Call) + (call->reply ? call->reply->data.size() : 0));
+  open.usage.add(1, sizeof(Call) + (call->reply ? call->reply->data.size() : 0) +
+                        (call->tell ? bytes_of(*call->tell) : 0));
   outputs_.submit(record.shard.entities.output, open.barrier, std::move(call));
 }
 

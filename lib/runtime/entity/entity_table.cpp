@@ -23,6 +23,17 @@ void Letter::look_up_method() {
   progress.method = &kind->methods.of(message().method);
 }
 
+bool Letter::is_durable_tell() const {
+  const std::string_view name = message().method;
+  return kind->durable != nullptr && kept.asker() == kNoNode && progress.tick == 0 &&
+         (!name.starts_with('$') || name == InterruptedTells::kMethod);
+}
+
+store::OutboxMessage Letter::copy() const {
+  const wire::Message& own = message();
+  return owned_message({kind->info->name, own.id, own.method, own.payload, own.headers});
+}
+
 LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   LetterTraits traits;
   if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;

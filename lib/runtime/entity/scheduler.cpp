@@ -226,6 +226,12 @@ bool Scheduler::ends_unhandled(Work& work, Letter& letter) {
     skip_reindex(turns_, work, letter);
     return true;
   }
+  if (letter.message().method == InterruptedTells::kMethod && letter.is_durable_tell()) {
+    // An operation that is on record was committed after all.
+    if (!is_repeat(work, letter)) work.shard->kind.durable->store_dead_letter(work, letter.copy());
+    table_.recycle(work.mailbox.take(letter));
+    return true;
+  }
   if (work.meter != nullptr) [[unlikely]] {
     if (const auto refusal = shedder_.judge_head(work, letter, {})) {
       turns_.refuse(work.mailbox.take(letter), refusal->view());
@@ -359,6 +365,8 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   if (letter.call == nullptr) return false;
   letter.progress.operation_slot = letter.call->slot;
   letter.call->budget = budget;
+  if (letter.call->is_tell && letter.is_durable_tell())
+    letter.call->tell = std::make_unique<store::OutboxMessage>(letter.copy());
   if (bytes > 0)
     letter.call->reserved =
         std::make_unique<core::ReplyBudget::Reservation>(*budget, letter.client(), bytes);

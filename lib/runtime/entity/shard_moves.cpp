@@ -335,6 +335,17 @@ void ShardMoves::lose_saved(EntityShard& shard) {
   lost_.add(*shard.kind.info, shard.id, states);
 }
 
+Letters ShardMoves::take_durable_tells(EntityShard& shard) {
+  Letters all;
+  if (shard.kind.durable == nullptr) return all;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr) continue;
+    Letters own = cell->work->mailbox.take_if(std::mem_fn(&Letter::is_durable_tell));
+    while (!own.empty()) all.push(own.pop());
+  }
+  return all;
+}
+
 void ShardMoves::drop(EntityShard& shard, bool fenced) {
   const Raised queue_only(context_.in_user_code);
   if (shard.watched != nullptr) shard.watched->on_lost(shard);

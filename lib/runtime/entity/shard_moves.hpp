@@ -64,6 +64,8 @@ class ShardMoves {
   void adopt(EntityShard& shard);
   void turn_away(EntityShard& shard);
 
+  // The queued messages for which Letter::is_durable_tell holds, in order for each entity.
+  Letters take_durable_tells(EntityShard& shard);
   // The shard has another owner already (`fenced`), or none.
   void drop(EntityShard& shard, bool fenced);
   // The entity's worker is gone. Queued messages and a saved state stay.

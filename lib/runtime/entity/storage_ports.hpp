@@ -49,6 +49,8 @@ class DurablePort {
   virtual void commit(Turn& turn, TurnResult& result) = 0;
   // The active, prepared entity got `$activate`, which stores a new entity as a write does.
   virtual void on_activate_request(Work& work, const Letter& request) = 0;
+  // For a prepared entity; see InterruptedTells.
+  virtual void store_dead_letter(Work& work, store::OutboxMessage notice) = 0;
   // The entity is inactive and has no messages.
   virtual void on_removed(EntityShard& shard, std::string_view id) = 0;
 };

@@ -71,6 +71,9 @@ struct Letter {
     return *progress.method;
   }
   void look_up_method();
+  // A sender's tell to a durable entity, which outlasts an outage of its workers or its store.
+  [[nodiscard]] bool is_durable_tell() const;
+  [[nodiscard]] store::OutboxMessage copy() const;
   [[nodiscard]] Caller caller() const {
     return {{kept.asker().value, kept.slot()}, kept.deadline()};
   }

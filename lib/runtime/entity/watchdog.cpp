@@ -98,7 +98,9 @@ Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) cons
   if (letter.progress.give_up != Time{}) return letter.progress.give_up;
   if (why == Pause::no_host) {  // with a host elsewhere, the shard is about to move there
     const DataConfig& config = context_.config;
-    return since + (shard.kind.info->owned_elsewhere ? config.held_wait : config.unknown_type_wait);
+    return since +
+           (shard.kind.info->owned_elsewhere ? config.held_wait : config.unknown_type_wait) +
+           (letter.is_durable_tell() ? config.durable_tell_wait : Duration{});
   }
   // A caller on another node should hear the reason before its own timeout, which tells nothing.
   const bool remote = letter.kept.asker() != kNoNode && letter.kept.asker() != context_.self();

@@ -117,22 +117,25 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
 // What is told of an end may come back with a new message at once: first everything is taken out.
 void HeldQueues::expire_held() {
   std::vector<HeldMessage> over;
-  const auto take = [&](HeldMessages& queue, bool keeps_tells) {
+  const auto take = [&](HeldMessages& queue, bool keeps_tells, bool durable) {
+    const Duration longer = durable ? context_.config.durable_tell_wait : Duration{};
     std::erase_if(queue, [&](HeldMessage& held) {
       if (keeps_tells && held.slot == 0) held.until = context_.now + context_.config.held_wait;
       const bool ended = held.slot != 0 && asks_.slots().find(held.slot) == nullptr;
-      if (!ended && held.until > context_.now) return false;
+      if (!ended && held.until > context_.now - (held.slot == 0 ? longer : Duration{}))
+        return false;
       took_out(held);
       over.push_back(std::move(held));
       return true;
     });
   };
-  for (auto& [name, queue] : unknown_) take(queue, false);
+  for (auto& [name, queue] : unknown_) take(queue, false, !queue.empty() && was_hosted(name));
   std::erase_if(unknown_, [](const auto& entry) { return entry.second.empty(); });
   for (Type& type : shards_.types()) {
     for (Shard& shard : type.shards) {
       // A fence waits behind all earlier messages, however long those take.
-      if (!shard.held.empty()) take(shard.held, shard.route.fence_id() != 0);
+      if (!shard.held.empty())
+        take(shard.held, shard.route.fence_id() != 0, type.info->was_durable);
     }
   }
   end(over);
@@ -185,7 +188,7 @@ void HeldQueues::drop_held_tells(Errc code) {
 void HeldQueues::drop_tells_for_unknown_types() {
   for (auto& [type, queue] : unknown_) {
     for (HeldMessage& held : queue) {
-      if (held.slot == 0) held.until = context_.now;
+      if (held.slot == 0) held.until = context_.now - context_.config.durable_tell_wait;
     }
   }
   expire_held();

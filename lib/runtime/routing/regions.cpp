@@ -324,10 +324,27 @@ void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) 
             context_.listener->log(o.fenced ? LogLevel::warn : LogLevel::debug,
                                    o.fenced ? "region.fenced" : "region.dropped",
                                    "type=" + type.name + " shard=" + std::to_string(id.value));
+            rescue_tells(entities_of(type, id), o.fenced);
             entities_.moves.drop(entities_of(type, id), o.fenced);
           },
       },
       output);
+}
+
+// Tells that this node has routed wait again, ahead of its later ones. Any others could overtake
+// those of their senders, or fall behind them, so they become dead letters.
+void Regions::rescue_tells(EntityShard& shard, bool fenced) {
+  std::vector<std::string> own;
+  for (Letters tells = entities_.moves.take_durable_tells(shard); !tells.empty();) {
+    std::unique_ptr<Letter> tell = tells.pop();
+    if (!fenced && (tell->kept.sender() == context_.self().value || links_.size() == 0)) {
+      own.push_back(tell->kept.parked(shard.kind.info->name).envelope);
+    } else {
+      entities_.calls.interrupted().add(tell->copy(), "its shard lost its owner before it started");
+    }
+    entities_.table.recycle(std::move(tell));
+  }
+  held_.put_back(own);
 }
 
 void Regions::deliver_parked(Type& type, ShardId id, const core::Parked& parked) {

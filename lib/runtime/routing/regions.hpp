@@ -7,6 +7,7 @@
 #include "runtime/entity/entity_runtime.hpp"
 #include "runtime/routing/arrivals.hpp"
 #include "runtime/routing/departures.hpp"
+#include "runtime/routing/held_queues.hpp"
 #include "runtime/routing/shard_table.hpp"
 
 namespace shardbus::runtime {
@@ -24,12 +25,13 @@ class LocalSender {
 
 class Regions {
  public:
-  Regions(DataContext& context, Links& links, AskTable& asks, ShardTable& shards,
+  Regions(DataContext& context, Links& links, AskTable& asks, ShardTable& shards, HeldQueues& held,
           EntityRuntime& entities)
       : context_(context),
         links_(links),
         asks_(asks),
         shards_(shards),
+        held_(held),
         entities_(entities),
         departures_(context, links, shards, entities),
         arrivals_(context, links, shards, entities) {}
@@ -91,6 +93,7 @@ class Regions {
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
+  void rescue_tells(EntityShard& shard, bool fenced);
   void deliver_parked(Type& type, ShardId id, const core::Parked& parked);
   void send_item(Type& type, ShardId id, core::SendItem& send);
   void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);
@@ -102,6 +105,7 @@ class Regions {
   Links& links_;
   AskTable& asks_;
   ShardTable& shards_;
+  HeldQueues& held_;
   EntityRuntime& entities_;
   Departures departures_;
   Arrivals arrivals_;

@@ -58,6 +58,8 @@ struct DataConfig {
   Duration unknown_type_wait = std::chrono::seconds(2);
   // How long a message waits at its sender for an owner; an ask at most until its own deadline.
   Duration held_wait = std::chrono::seconds(30);
+  // How much longer than either a tell to a durable type waits, so that its workers can come back.
+  Duration durable_tell_wait = std::chrono::minutes(5);
   Duration handoff_timeout = std::chrono::seconds(5);
   std::function<Time()> clock = [] { return Time::max(); };  // for strict types: none may run
   // A coarse clock that another thread advances. Reading it for every handler costs one load.
