@@ -244,7 +244,9 @@ Task<> LocalTurn::deactivate() {
     if (type_->definition.hooks) {
       co_await cell->entity->run_deactivation_hook(environment_.context, reason);
     }
-    if (type_->definition.hooks || (durable && !durable->late_replies.empty())) capture();
+    const bool unsaved = durable && (!durable->late_replies.empty() ||
+                                     (!durable->stores_events && durable->guard.object->disturbed));
+    if (type_->definition.hooks || unsaved) capture();
   } catch (...) {
     (durable ? result().error : report_.hook_error) = caught_text();
   }

@@ -23,6 +23,15 @@ bool starts_as_draft(const Record& record, const Turn& turn) {
   return !record.is_stored() && !turn.shard->kind.is_singleton(record.id);
 }
 
+// Null if that activation has ended.
+const Cell* active_cell(const DurableShard& shard, const ActivationName& name) {
+  const Cell* const cell = shard.entities.cells.find(name.id);
+  const auto record = shard.records.find(name.id);
+  const bool alive = cell != nullptr && cell->phase() == core::Phase::active &&
+                     record != shard.records.end() && record->second->activation == name.number;
+  return alive ? cell : nullptr;
+}
+
 }  // namespace
 
 DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links,
@@ -108,6 +117,7 @@ void DurableRuntime::abandon(std::string_view why) {
   abandoned_ = true;
   entities_.outputs.close();
   for (DurableShard& shard : table_.shards()) shard.releasing = true;  // nothing more is written
+  for (DurableShard& shard : table_.shards()) (void)std::exchange(shard.late_sends, {});
   link_.completions()->close();
   add_databases();
   for (Committer& committer : committers_) committer.abandon(why);
@@ -121,6 +131,8 @@ void DurableRuntime::set_owned(EntityShard& shard, bool owned) {
 
 bool DurableRuntime::vacate(EntityShard& shard) {
   if (shard.durable == nullptr) return true;
+  while (!shard.durable->late_sends.empty())
+    release_sends(shard, std::string(shard.durable->late_sends.begin()->first), false);
   leases_.release(*shard.durable);
   const std::uint32_t database = shard.durable->database;
   return shard.durable->epoch == 0 &&
@@ -131,14 +143,39 @@ bool DurableRuntime::vacate(EntityShard& shard) {
 void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holder,
                                  Changes::Reply late) {
   DurableShard& durable = table_.shard(shard);
-  const Cell* const cell = shard.cells.find(holder.id);
-  const auto record = durable.records.find(holder.id);
-  const bool alive = cell != nullptr && cell->phase() == core::Phase::active &&
-                     record != durable.records.end() && record->second->activation == holder.number;
-  if (!alive) return entities_.outputs.fail_unsaved({std::move(late)});
+  const Cell* const cell = active_cell(durable, holder);
+  if (cell == nullptr) return entities_.outputs.fail_unsaved({std::move(late)});
   std::vector<Changes::Reply>& waiting = durable.late_replies[holder.id];
   waiting.push_back(std::move(late));
   if (waiting.size() == 1) entities_.request_save(shard, *cell);
+}
+
+void DurableRuntime::after_save(EntityShard& shard, const ActivationName& sender, Send send) {
+  DurableShard& durable = table_.shard(shard);
+  if (const auto earlier = durable.late_sends.find(sender.id); earlier != durable.late_sends.end())
+    return earlier->second.push_back(std::move(send));
+  const Cell* const cell = active_cell(durable, sender);
+  if (cell == nullptr || shard.kind.behaviour.persistence != Persistence::state ||
+      (cell->work != nullptr && !cell->work->turns.empty()))
+    return entities_.outputs.after_commit(shard.output, std::move(send));
+  durable.late_sends[sender.id].push_back(std::move(send));
+  entities_.request_save(shard, *cell);
+  if (shard.draining()) return;
+  // It goes first, or the rollback of another message could take the change along.
+  Letters& mailbox = cell->work->mailbox;
+  std::unique_ptr<Letter> save =
+      mailbox.take(*mailbox.find([](const Letter& one) { return one.next == nullptr; }));
+  save->sequence = 0;
+  mailbox.put_back(std::move(save));
+}
+
+void DurableRuntime::release_sends(EntityShard& shard, std::string_view id, bool saved) {
+  auto& waiting = shard.durable->late_sends;
+  const auto found = waiting.find(id);
+  if (found == waiting.end()) return;
+  const auto taken = waiting.extract(found);
+  for (Send& send : taken.mapped())
+    saved ? entities_.outputs.after_commit(shard.output, std::move(send)) : send(false);
 }
 
 Pause DurableRuntime::check(EntityShard& shard) {
@@ -192,8 +229,12 @@ void DurableRuntime::open(Turn& turn) {
 }
 
 void DurableRuntime::commit(Turn& turn, TurnResult& result) {
-  if (!abandoned_ && turn.shard->durable->serves())
-    return recorder_.record(record_of(*turn.cell->work), turn, result);
+  if (!abandoned_ && turn.shard->durable->serves()) {
+    recorder_.record(record_of(*turn.cell->work), turn, result);
+    if (turn.shard->durable->late_sends.empty()) return;
+    return release_sends(*turn.shard, turn.cell->id(),
+                         result.outcome == TurnOutcome::done && !turn.activates);
+  }
   entities_.outputs.fail_unsaved(turn.durable->late_replies);
   for (Letter& letter : turn.letters) {
     if (turn.kind == Turn::Kind::invoke)

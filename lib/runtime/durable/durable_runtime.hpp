@@ -43,6 +43,7 @@ class DurableRuntime final : public DurablePort {
   void set_owned(EntityShard& shard, bool owned) override;
   bool vacate(EntityShard& shard) override;
   void save_before(EntityShard& shard, const ActivationName& holder, Changes::Reply late) override;
+  void after_save(EntityShard& shard, const ActivationName& sender, Send send) override;
   Pause check(EntityShard& shard) override;
   Obstacle obstacle(EntityShard& shard) override;
   bool prepare(Work& work, const Letter* letter) override {
@@ -69,6 +70,7 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] Loader::Parts read_parts() {
     return {entities_, link_, table_, leases_, outbox_, reminders_};
   }
+  void release_sends(EntityShard& shard, std::string_view id, bool saved);
   void add_databases();
   void release_when_idle();
 

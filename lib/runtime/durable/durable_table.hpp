@@ -157,6 +157,7 @@ struct DurableShard {
   Records records;
   // By entity, until its next turn. One for each open ask at most.
   std::map<std::string, std::vector<Changes::Reply>> late_replies;
+  std::map<std::string, std::vector<Send>, std::less<>> late_sends;  // likewise until then
   std::unique_ptr<Batch> open;
   Batch* sent = nullptr;
   std::unique_ptr<Batch> bounced;  // `sent`, until it can go to the shard's new database

@@ -66,10 +66,13 @@ void EntityMessenger::after_commit(std::size_t bytes, Send send) {
   };
   inlet_->bytes += bytes;
   const std::shared_ptr<Send> waiting(new Send(std::move(send)), finish);
-  inlet_->completions->post([this, waiting] {
-    inlet_->outputs.after_commit(shard_.output, [this, waiting](bool committed) {
+  auto owner = started_by() == nullptr ? std::nullopt : started_by()->unsaved_owner();
+  inlet_->completions->post([this, waiting, owner = std::move(owner)] {
+    Send go = [this, waiting](bool committed) {
       (void)failure_of([&] { std::exchange(*waiting, {})(committed && is_open()); });
-    });
+    };
+    owner ? shard_.kind.durable->after_save(shard_, *owner, std::move(go))
+          : inlet_->outputs.after_commit(shard_.output, std::move(go));
   });
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/outputs.hpp"
 #include "runtime/entity/turn.hpp"
 
 namespace shardbus::runtime {
@@ -27,6 +28,9 @@ class DurablePort {
   // ended.
   virtual void save_before(EntityShard& shard, const ActivationName& holder,
                            Changes::Reply late) = 0;
+  // The same for a message from a callback. It does not wait for a handler in progress, because
+  // that may be waiting for the message.
+  virtual void after_save(EntityShard& shard, const ActivationName& sender, Send send) = 0;
 
   virtual Pause check(EntityShard& shard) = 0;
   // The error text for Pause::no_store.

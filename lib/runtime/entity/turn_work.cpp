@@ -10,7 +10,9 @@ TurnWork*& TurnWork::slot() {
 const std::shared_ptr<TurnWork>& TurnWork::of(const HandlerEnvironment& handler) {
   DurableTurn& turn = *handler.durable;
   if (turn.work == nullptr)
-    turn.work = std::make_shared<TurnWork>(handler.context.messenger(), turn.guard.object);
+    turn.work = std::make_shared<TurnWork>(
+        handler.context.messenger(), turn.guard.object,
+        ActivationName{std::string(handler.context.id()), turn.activation});
   return turn.work;
 }
 

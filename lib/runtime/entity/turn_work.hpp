@@ -26,8 +26,9 @@ class TurnWork final : public Messenger, public std::enable_shared_from_this<Tur
     TurnWork* before_;
   };
 
-  TurnWork(std::shared_ptr<Messenger> via, std::shared_ptr<GuardedObject> object)
-      : via_(std::move(via)), object_(std::move(object)) {}
+  TurnWork(std::shared_ptr<Messenger> via, std::shared_ptr<GuardedObject> object,
+           ActivationName owner)
+      : via_(std::move(via)), object_(std::move(object)), owner_(std::move(owner)) {}
   // That of a durable handler, on its own thread. It is made on first use.
   static const std::shared_ptr<TurnWork>& of(const HandlerEnvironment& handler);
   // Null unless this thread acts for a turn that sends through `via`.
@@ -39,6 +40,10 @@ class TurnWork final : public Messenger, public std::enable_shared_from_this<Tur
   void collect(Changes& changes, bool last);
   void undo() { undone_ = true; }
   [[nodiscard]] bool is_undone() const { return undone_; }
+  // Its entity, if a callback may have changed that since it was last saved.
+  [[nodiscard]] std::optional<ActivationName> unsaved_owner() const {
+    return object_->disturbed ? std::optional(owner_) : std::nullopt;
+  }
   // The result acts for the turn, and has the object's state examined afterwards.
   ReplyCallback adopt(ReplyCallback callback);
 
@@ -56,6 +61,7 @@ class TurnWork final : public Messenger, public std::enable_shared_from_this<Tur
 
   const std::shared_ptr<Messenger> via_;
   const std::shared_ptr<GuardedObject> object_;
+  const ActivationName owner_;
   std::atomic<bool> undone_{false};
   std::mutex mutex_;
   std::vector<store::OutboxMessage> held_;

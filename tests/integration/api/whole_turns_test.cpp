@@ -56,6 +56,14 @@ struct Account {
     if (has("blocking")) co_await ctx.blocking(tell);
     if (has("keep")) world->kept = ctx.entity("account", "other");
     if (has("callback")) ctx.entity("account", "gate").ask<bool>("gate", Gate(), 60s, callback);
+    if (has("announce")) {
+      const auto other = ctx.entity("account", "other");
+      other.ask<std::int64_t>("run", std::string(), 60s,
+                              [this, other](const Result<std::int64_t>&) {
+                                state.balance += 5;
+                                other.tell("gate", Gate()).check();
+                              });
+    }
     if (has("reject")) throw shardbus::Rejected("no");
     co_return has("serial") ? state.serial : state.balance + std::ssize(state.seats);
   }
@@ -194,6 +202,21 @@ TEST_F(WholeTurns, ACallbacksChangeIsCommittedBeforeAReadShowsIt) {
   recover();
   EXPECT_EQ(run("", "look").value(), 5);
   EXPECT_THAT(reports_, testing::IsEmpty());
+}
+
+TEST_F(WholeTurns, ACallbacksChangeIsCommittedBeforeItsTellLeaves) {
+  start(Persistence::state);
+  run("announce").value();
+  world_.gate.get_future().wait();
+  EXPECT_EQ(error_of("debit reject"), "no");
+  EXPECT_EQ(run("", "look").value(), 5);
+}
+
+TEST_F(WholeTurns, ACallbacksChangeSurvivesAPassivation) {
+  start(Persistence::state);
+  run_callback();
+  recover();
+  EXPECT_EQ(run("", "look").value(), 5);
 }
 
 TEST_F(WholeTurns, ACallbacksChangeOutsideApplyIsUndone) {
