@@ -11,9 +11,9 @@ import subprocess
 from collections.abc import Callable, Iterator
 
 import programs
-from run import BIN, Cluster, Postgres, check_totals, cpu_seconds, write_for
+from run import BIN, TYPES, Cluster, Postgres, check_totals, cpu_seconds, write_for
 
-BUILDERS = {"python": programs.python, **programs.BUILDERS}
+BUILDERS = programs.PROGRAMS
 # Java and Node.js compile while they run.
 WARM_UP = {"python": 2, "typescript": 6, "go": 2, "java": 20}
 RELEASES = ["0.3.0"]  # those that can run these programs
@@ -24,8 +24,8 @@ Play = Callable[[float], dict[str, float]]  # writes for some seconds; gives CPU
 def package_side(command: list[str], url: str, in_flight: int) -> Iterator[Play]:
     with Cluster() as cluster:
         node = cluster.add("a", "--store", url)
-        worker = cluster.spawn(*command, "worker", node.address)
-        cluster.wait(types=["wallet"])
+        worker = cluster.spawn(*command, "worker", node.address, node.address)
+        cluster.wait(types=TYPES)
         client = cluster.spawn(*command, "shardbus", node.address)
 
         def play(seconds: float) -> dict[str, float]:

@@ -7,6 +7,7 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path += [str(HERE.parents[1] / name) for name in ("support", "conformance", "compat")]
 import packages  # noqa: E402
+import pypi  # noqa: E402
 from packages import TODAY  # noqa: E402
 from runners import language  # noqa: E402
 from toolchain import ROOT, cached, run  # noqa: E402
@@ -78,13 +79,13 @@ def java(version: str = TODAY) -> list[str]:
     return ["java", "-cp", f"{classes}:{libraries}:{driver}/*", "WalletBench"]
 
 
-def python(version: str) -> list[str]:
-    """It has no `sql` role, because python.py measures asyncpg."""
-    return ["env", f"PYTHONPATH={packages.source('python', version)}", sys.executable,
-            str(HERE / "wallet_program.py")]
+def python(version: str = TODAY) -> list[str]:
+    path = f"{packages.source('python', version)}:{pypi.install('asyncpg==0.30.0')}"
+    return ["env", f"PYTHONPATH={path}", sys.executable, str(HERE / "wallet_program.py")]
 
 
 BUILDERS = {"typescript": typescript, "go": go, "java": java}
+PROGRAMS = {"python": python, **BUILDERS}
 
 
 def lint(name: str) -> None:

@@ -1,38 +1,58 @@
 #!/usr/bin/python3
 """Measures the README's wallet in each language, beside that language's PostgreSQL driver.
 
-A program is started as `worker NODE`, `shardbus NODE` or `sql URL`, and prints a line when it is
-ready. The last two answer each line `WRITERS SECONDS` with `WRITES SECONDS`. At the end of their
-input they read all totals, and fail unless those equal the acknowledged writes.
+A program is started as `worker NODE PROXY`, `shardbus NODE` or `sql URL`, and prints a line when it
+is ready. The last two answer each line `WRITERS FIRST_WALLET WALLETS SECONDS` with `WRITES
+SECONDS`. At the end of their input they read all totals, and fail unless those equal the
+acknowledged writes. Wallet 1000 has the type "viewed". Wallet 1001 has the type "distant", which
+the worker hosts through the proxy.
 """
 
 import argparse
 import pathlib
 import statistics
-import subprocess
 import sys
+import threading
 import time
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parents[1] / "support"))
+sys.path += [str(HERE.parents[1] / "support"), str(HERE.parents[2] / "bindings/python")]
 from cluster import Cluster  # noqa: E402
 from daemons import BIN, Process  # noqa: E402
+from delay import DelayingProxy  # noqa: E402
 from postgres import Postgres  # noqa: E402
-from programs import BUILDERS  # noqa: E402
+from programs import PROGRAMS  # noqa: E402
+from waiting import wait_until  # noqa: E402
 
-WALLETS, CONNECTIONS, PATIENCE = 1000, 32, 120
-DRIVERS = {"python": "asyncpg", "typescript": "pg", "go": "pgx", "java": "JDBC"}
-COLUMNS = ("Language", "Driver", "In flight", "Writes/s", "Driver's writes/s", "Ratio",
-           "Client CPU us", "Worker CPU us")
+CONNECTIONS, PATIENCE = 32, 120
+TYPES = ("wallet", "viewed", "distant")
+MANY, HOT, VIEWED, DISTANT = range(1000), range(1), range(1000, 1001), range(1001, 1002)
+# Java and Node.js compile while they run.
+WARM_UP = {"python": 4, "typescript": 10, "go": 4, "java": 36}
+
+
+class Case(NamedTuple):
+    wallets: range
+    driver: bool = False
+    lone: bool = False  # one write at a time
+
+
+CASES = {"rows": Case(MANY, driver=True), "wallets": Case(MANY),
+         "hot-row": Case(HOT, driver=True), "hot": Case(HOT),
+         "watched": Case(VIEWED), "distant": Case(DISTANT),
+         "lone-row": Case(MANY, driver=True, lone=True), "lone": Case(MANY, lone=True)}
+GOALS = {("wallets", "rows"): "2.5", ("hot", "wallets"): "0.8", ("hot", "hot-row"): "5",
+         ("watched", "hot"): "0.5", ("distant", "hot"): "0.5", ("lone", "lone-row"): ""}
 
 
 class Round(NamedTuple):
-    in_flight: int
-    driver_rate: float
     rate: float
-    client_us: float  # of CPU per write
-    worker_us: float
+    cpu_us: list[float]  # per write: of the client, and of the worker and the node if they are used
+
+
+Rounds = dict[str, list[Round]]  # by case
 
 
 def cpu_seconds(program: Process) -> float:
@@ -40,9 +60,10 @@ def cpu_seconds(program: Process) -> float:
     return time.clock_gettime(~program.process.pid << 3 | 2)
 
 
-def write_for(program: Process, writers: int, seconds: float) -> tuple[int, float]:
+def write_for(program: Process, writers: int, seconds: float,
+              wallets: range = MANY) -> tuple[int, float]:
     """Returns the number of writes and their rate."""
-    program.write(f"{writers} {seconds}")
+    program.write(f"{writers} {wallets.start} {len(wallets)} {seconds}")
     writes, taken = program.line(seconds + PATIENCE).split()
     return int(writes), int(writes) / float(taken)
 
@@ -53,69 +74,98 @@ def check_totals(program: Process) -> None:
         raise SystemExit(program.log())
 
 
-def measure(command: list[str], options: argparse.Namespace) -> list[Round]:
+class Watcher:
+    """Reads the viewed wallet's balances as fast as they come."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._client = cluster.client
+        self._wallet = self._client.entity("viewed", str(VIEWED.start))
+        watch = cluster.enter_context(self._wallet.watch("balance"))
+        self._seen = [watch.next(PATIENCE)]
+        threading.Thread(target=self._follow, args=[watch], daemon=True).start()
+
+    def _follow(self, watch: Iterable[int]) -> None:
+        for balance in watch:
+            self._seen.append(balance)
+
+    def check(self) -> None:
+        total = self._wallet.ask("balance", timeout=PATIENCE)
+        wait_until(lambda: self._seen[-1] == total, f"the watcher sees the total of {total}")
+        if self._seen != sorted(self._seen):
+            raise SystemExit("the watcher saw the balance go back")
+        if (views := [row.view for row in self._client.query("viewed")]) != [{"total": total}]:
+            raise SystemExit(f"the views are {views}, but the total is {total}")
+
+
+def measure(name: str, command: list[str], options: argparse.Namespace) -> Rounds:
     with Postgres() as database, Cluster() as cluster:
         if database.sql("SHOW fsync; SHOW synchronous_commit") != [["on"], ["on"]]:
             raise SystemExit("the database acknowledges writes that are not on its disk")
         url = database.new_database()
         database.sql("CREATE TABLE wallets (id int PRIMARY KEY, total bigint); INSERT INTO wallets "
-                     f"SELECT generate_series(0, {WALLETS - 1}), 0", url)
+                     f"SELECT generate_series(0, {DISTANT.start}), 0", url)
         node = cluster.add("a", "--store", database.new_database())
-        worker = cluster.spawn(*command, "worker", node.address)
-        cluster.wait(types=["wallet"])
+        proxy = cluster.enter_context(DelayingProxy(node.address, options.delay_ms / 1000))
+        worker = cluster.spawn(*command, "worker", node.address, proxy.address)
+        cluster.wait(types=TYPES)
         client = cluster.spawn(*command, "shardbus", node.address)
         driver = cluster.spawn(*command, "sql", url)
+        watcher = Watcher(cluster)
 
-        def play(in_flight: int, seconds: float) -> Round:
-            _, driver_rate = write_for(driver, min(in_flight, CONNECTIONS), seconds)
-            before = {program: cpu_seconds(program) for program in (client, worker)}
-            writes, rate = write_for(client, in_flight, seconds)
-            costs = [(cpu_seconds(each) - used) * 1e6 / writes for each, used in before.items()]
-            return Round(in_flight, driver_rate, rate, *costs)
+        def play(case: Case, seconds: float) -> Round:
+            writers = 1 if case.lone else options.in_flight
+            programs = [client, worker, node.daemon]
+            if case.driver:
+                writers, programs = min(writers, CONNECTIONS), [driver]
+            before = {program: cpu_seconds(program) for program in programs}
+            writes, rate = write_for(programs[0], writers, seconds, case.wallets)
+            return Round(rate, [(cpu_seconds(program) - used) * 1e6 / writes
+                                for program, used in before.items()])
 
-        play(max(options.in_flight), options.warm_up)
-        rounds = [play(in_flight, options.seconds)
-                  for in_flight in options.in_flight for _ in range(options.rounds)]
+        for case in options.only * 2:
+            play(CASES[case], (options.warm_up or WARM_UP[name]) / len(options.only) / 2)
+        rounds: Rounds = {case: [] for case in options.only}
+        for case in options.only * options.rounds:
+            rounds[case].append(play(CASES[case], options.seconds))
         check_totals(client)
         check_totals(driver)
+        watcher.check()
         return rounds
 
 
-def measure_python(options: argparse.Namespace) -> list[Round]:
-    loads = [in_flight for in_flight in options.in_flight for _ in range(options.rounds)]
-    table = subprocess.check_output(
-        [sys.executable, HERE / "python.py", "--only", "async", "--seconds", str(options.seconds),
-         "--in-flight", *map(str, loads)], text=True)
-    rows = [[float(cell.replace(",", "")) for cell in line.split("|")[3:-1]]
-            for line in table.splitlines()[2:]]
-    return [Round(in_flight, driver[0], ours[0], *ours[2:4])
-            for in_flight, driver, ours in zip(loads, rows[::2], rows[1::2])]
+def print_row(cells: Sequence[str], heading: bool = False) -> None:
+    print(f"| {' | '.join(cells)} |" + heading * f"\n{'|---' * len(cells)}|", flush=True)
 
 
-def row(name: str, rounds: list[Round]) -> str:
-    ratios = [each.rate / each.driver_rate for each in rounds]
-    median = Round(*map(statistics.median, zip(*rounds)))
-    return (f"| {name} | {DRIVERS[name]} | {median.in_flight:.0f} | {median.rate:,.0f} "
-            f"| {median.driver_rate:,.0f} "
-            f"| {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f}) "
-            f"| {median.client_us:.1f} | {median.worker_us:.1f} |")
+def print_rates(name: str, measured: Rounds) -> None:
+    for case, rounds in measured.items():
+        rates, costs = zip(*rounds)
+        cpu = [f"{statistics.median(one):.1f}" for one in zip(*costs)]
+        print_row([name, case, f"{statistics.median(rates):,.0f}", *cpu, *[""] * (3 - len(cpu))])
+
+
+def ratio(above: list[Round], below: list[Round]) -> str:
+    ratios = [one.rate / other.rate for one, other in zip(above, below)]
+    return f"{statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})"
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description=__doc__.splitlines()[0],
         epilog="SHARDBUS_BIN_DIR locates the programs, and TMPDIR the data.")
-    parser.add_argument("languages", nargs="*", default=list(DRIVERS),
-                        help=f"any of {', '.join(DRIVERS)} (default: all)")
-    parser.add_argument("--in-flight", nargs="+", type=int, default=[256, 1],
-                        help="concurrent writes (default: 256 1)")
-    parser.add_argument("--rounds", type=int, default=3, help="per row (default: 3)")
-    parser.add_argument("--seconds", type=float, default=3, help="per round and side (default: 3)")
-    parser.add_argument("--warm-up", type=float, default=20, help="seconds per side (default: 20)")
+    parser.add_argument("languages", nargs="*", default=list(PROGRAMS),
+                        help=f"any of {', '.join(PROGRAMS)} (default: all)")
+    parser.add_argument("--only", nargs="+", choices=CASES, default=list(CASES), help="cases")
+    parser.add_argument("--in-flight", type=int, default=256, help="writes (default: 256)")
+    parser.add_argument("--delay-ms", type=float, default=1,
+                        help="to the distant worker, in each direction (default: 1)")
+    parser.add_argument("--rounds", type=int, default=3, help="per case (default: 3)")
+    parser.add_argument("--seconds", type=float, default=1.2, help="per round (default: 1.2)")
+    parser.add_argument("--warm-up", type=float, help="seconds per language (default: 4 to 36)")
     options = parser.parse_args()
-    for name in set(options.languages) - set(DRIVERS):
-        parser.error(f"there is no wallet in {name}; choose from {', '.join(DRIVERS)}")
-    if (least := min(*options.in_flight, options.rounds, options.seconds, options.warm_up)) <= 0:
+    for name in set(options.languages) - set(PROGRAMS):
+        parser.error(f"there is no wallet in {name}; choose from {', '.join(PROGRAMS)}")
+    if (least := min(one for one in vars(options).values() if isinstance(one, (int, float)))) <= 0:
         parser.error(f"an option is {least}; use a number above zero")
     if not (BIN / "shardbusd").exists():
         parser.error(f"{BIN} has no shardbusd; build it, or set SHARDBUS_BIN_DIR")
@@ -124,12 +174,19 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
-    commands = {name: BUILDERS[name]() for name in options.languages if name in BUILDERS}
-    print(f"| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|", flush=True)
-    for name in options.languages:
-        rounds = measure_python(options) if name == "python" else measure(commands[name], options)
-        for in_flight in options.in_flight:
-            print(row(name, [each for each in rounds if each.in_flight == in_flight]), flush=True)
+    commands = {name: PROGRAMS[name]() for name in options.languages}
+    print_row(["Language", "Case", "Writes/s", "Client CPU us", "Worker CPU us", "Node CPU us"],
+              heading=True)
+    measured = {}
+    for name, command in commands.items():
+        measured[name] = measure(name, command, options)
+        print_rates(name, measured[name])
+    print()
+    print_row(["Ratio", "Goal", *measured], heading=True)
+    for (above, below), goal in GOALS.items():
+        if above in options.only and below in options.only:
+            print_row([f"{above} / {below}", goal,
+                       *(ratio(rounds[above], rounds[below]) for rounds in measured.values())])
 
 
 if __name__ == "__main__":

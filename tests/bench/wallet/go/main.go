@@ -17,7 +17,9 @@ import (
 )
 
 const (
-	wallets     = 1000
+	viewed      = 1000
+	distant     = 1001
+	wallets     = 1002
 	connections = 32
 	update      = "UPDATE wallets SET total = total + $2 WHERE id = $1 RETURNING total"
 )
@@ -36,14 +38,36 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func host(ctx context.Context, config shardbus.Config) {
-	kind := &shardbus.Type[state]{Name: "wallet", Persistence: shardbus.PersistState}
+func typeOf(wallet int) string {
+	switch wallet {
+	case viewed:
+		return "viewed"
+	case distant:
+		return "distant"
+	}
+	return "wallet"
+}
+
+func define(name string) *shardbus.Type[state] {
+	kind := &shardbus.Type[state]{Name: name, Persistence: shardbus.PersistState}
 	shardbus.Handle(kind, "add",
 		func(_ context.Context, e *shardbus.Entity[state], amount int64) (int64, error) {
 			e.State().Total += amount
 			return e.State().Total, nil
 		})
-	must(shardbus.StartWorker(ctx, config, kind))
+	shardbus.HandleRead(kind, "balance",
+		func(_ context.Context, e *shardbus.Entity[state], _ any) (int64, error) {
+			return e.State().Total, nil
+		})
+	return kind
+}
+
+func host(ctx context.Context, config shardbus.Config, proxy string) {
+	withView := define("viewed")
+	withView.View = func(s *state) any { return s }
+	must(shardbus.StartWorker(ctx, config, define("wallet"), withView))
+	config.Addresses = []string{proxy}
+	must(shardbus.StartWorker(ctx, config, define("distant")))
 	fmt.Println("ready")
 	must(io.ReadAll(os.Stdin))
 }
@@ -52,7 +76,7 @@ func throughBroker(ctx context.Context, config shardbus.Config) adder {
 	client := must(shardbus.Connect(ctx, config))
 	var refs [wallets]shardbus.Ref
 	for wallet := range refs {
-		refs[wallet] = client.Entity("wallet", strconv.Itoa(wallet))
+		refs[wallet] = client.Entity(typeOf(wallet), strconv.Itoa(wallet))
 	}
 	return func(_, wallet int, amount int64) int64 {
 		return must(shardbus.Ask[int64](ctx, refs[wallet], "add", amount))
@@ -75,9 +99,9 @@ func measure(add adder) {
 	var totals [wallets]atomic.Int64
 	fmt.Println("ready")
 	for {
-		var writers int
+		var writers, first, count int
 		var seconds float64
-		if _, err := fmt.Scanln(&writers, &seconds); err != nil {
+		if _, err := fmt.Scanln(&writers, &first, &count, &seconds); err != nil {
 			break
 		}
 		var writes atomic.Int64
@@ -86,7 +110,7 @@ func measure(add adder) {
 		for writer := range writers {
 			group.Go(func() {
 				for more := true; more; more = time.Since(start).Seconds() < seconds {
-					wallet := int(writes.Add(1) % wallets)
+					wallet := first + int(writes.Add(1))%count
 					add(writer, wallet, 1)
 					totals[wallet].Add(1)
 				}
@@ -107,7 +131,7 @@ func main() {
 	config := shardbus.Config{Addresses: []string{target}, Timeout: time.Minute}
 	switch role {
 	case "worker":
-		host(ctx, config)
+		host(ctx, config, os.Args[3])
 	case "sql":
 		measure(throughDriver(ctx, target))
 	default:

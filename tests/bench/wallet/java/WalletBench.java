@@ -11,6 +11,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -18,7 +19,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
 
 /** The wallet with shardbus and with JDBC. ../run.py describes the arguments and the input. */
 public final class WalletBench {
-  private static final int WALLETS = 1000;
+  private static final int WALLETS = 1002;
+  private static final Map<Integer, String> OTHER_TYPES = Map.of(1000, "viewed", 1001, "distant");
   private static final int CONNECTIONS = 32;
   private static final String UPDATE =
       "UPDATE wallets SET total = total + ? WHERE id = ? RETURNING total";
@@ -29,6 +31,8 @@ public final class WalletBench {
   }
 
   record Balance(long total) {}
+
+  private record Load(int first, int count, long end) {}
 
   private static final class Wallet {
     Balance balance = new Balance(0);
@@ -47,10 +51,16 @@ public final class WalletBench {
     this.adder = adder;
   }
 
-  private static void host(String address) throws InterruptedException, IOException {
-    Worker.start(address, EntityType.of("wallet", Wallet::new).durable()
+  private static EntityType<Wallet> define(String name) {
+    return EntityType.of(name, Wallet::new).durable()
         .state(Balance.class, wallet -> wallet.balance, (wallet, saved) -> wallet.balance = saved)
-        .handler("add", Long.class, Wallet::add));
+        .handler("add", Long.class, Wallet::add)
+        .reader("balance", Void.class, (wallet, context, nothing) -> wallet.balance.total());
+  }
+
+  private static void host(String address, String proxy) throws InterruptedException, IOException {
+    Worker.start(address, define("wallet"), define("viewed").view(wallet -> wallet.balance));
+    Worker.start(proxy, define("distant"));
     System.out.println("ready");
     System.in.readAllBytes();
   }
@@ -59,7 +69,8 @@ public final class WalletBench {
     Client client = Client.connect(address);
     EntityRef[] refs = new EntityRef[WALLETS];
     Arrays.setAll(refs, wallet ->
-        client.entity("wallet", String.valueOf(wallet)).withTimeout(Duration.ofMinutes(1)));
+        client.entity(OTHER_TYPES.getOrDefault(wallet, "wallet"), String.valueOf(wallet))
+            .withTimeout(Duration.ofMinutes(1)));
     return (writer, wallet, amount) -> refs[wallet].ask("add", amount, Long.class);
   }
 
@@ -86,10 +97,11 @@ public final class WalletBench {
   }
 
   /** JDBC blocks, and so stays in this loop. An ask continues from its future's callback. */
-  private void write(int writer, long end, CompletableFuture<Void> done) {
+  private void write(int writer, Load load, CompletableFuture<Void> done) {
+    long end = load.end();
     CompletableFuture<Long> total;
     do {
-      int wallet = (int) (writes.getAndIncrement() % WALLETS);
+      int wallet = load.first() + (int) (writes.getAndIncrement() % load.count());
       totals.incrementAndGet(wallet); // a write that is not acknowledged fails the run
       total = adder.add(writer, wallet, 1);
     } while (total.isDone() && !total.isCompletedExceptionally() && System.nanoTime() < end);
@@ -97,19 +109,20 @@ public final class WalletBench {
       if (error != null) {
         done.completeExceptionally(error);
       } else if (System.nanoTime() < end) {
-        write(writer, end, done);
+        write(writer, load, done);
       } else {
         done.complete(null);
       }
     });
   }
 
-  private void round(int writers, double seconds) {
+  private void round(int writers, int first, int count, double seconds) {
     long start = System.nanoTime();
+    Load load = new Load(first, count, start + (long) (seconds * 1e9));
     CompletableFuture<?>[] all = new CompletableFuture<?>[writers];
     Arrays.setAll(all, writer -> {
       CompletableFuture<Void> done = new CompletableFuture<>();
-      new Thread(() -> write(writer, start + (long) (seconds * 1e9), done)).start();
+      new Thread(() -> write(writer, load, done)).start();
       return done;
     });
     CompletableFuture.allOf(all).join();
@@ -120,7 +133,7 @@ public final class WalletBench {
     System.out.println("ready");
     Scanner input = new Scanner(System.in);
     while (input.hasNext()) {
-      round(input.nextInt(), Double.parseDouble(input.next()));
+      round(input.nextInt(), input.nextInt(), input.nextInt(), Double.parseDouble(input.next()));
     }
     for (int wallet = 0; wallet < WALLETS; wallet++) {
       long total = adder.add(0, wallet, 0).join();
@@ -134,7 +147,7 @@ public final class WalletBench {
   /** Takes a role and an address. */
   public static void main(String[] args) throws Exception {
     switch (args[0]) {
-      case "worker" -> host(args[1]);
+      case "worker" -> host(args[1], args[2]);
       case "sql" -> new WalletBench(throughDriver(URI.create(args[1]))).measure();
       default -> new WalletBench(throughBroker(args[1])).measure();
     }

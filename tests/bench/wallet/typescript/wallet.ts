@@ -4,7 +4,9 @@ import { createInterface } from "node:readline";
 import pg from "pg";
 import { Client, defineEntity, Worker } from "shardbus";
 
-const WALLETS = 1000;
+const VIEWED = 1000;
+const DISTANT = 1001;
+const WALLETS = 1002;
 const CONNECTIONS = 32;
 const UPDATE = "UPDATE wallets SET total = total + $2 WHERE id = $1 RETURNING total";
 const PATIENT = { timeoutMs: 60_000 };
@@ -12,17 +14,21 @@ const PATIENT = { timeoutMs: 60_000 };
 /** Resolves to the new total. */
 type Add = (writer: number, wallet: number, amount: number) => Promise<number>;
 
-const walletType = defineEntity("wallet", {
+const define = (name: string) => defineEntity(name, {
   persistence: "state",
   state: () => ({ total: 0 }),
   handlers: { add: ({ state }, amount: number) => state.total += amount },
+  queries: { balance: ({ state }) => state.total },
+  ...name === "viewed" && { storedView: ({ total }: { total: number }) => ({ total }) },
 });
 
+const [plain, viewed, distant] = [define("wallet"), define("viewed"), define("distant")];
+const typeOf = (wallet: number) => ({ [VIEWED]: viewed, [DISTANT]: distant })[wallet] ?? plain;
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 
 async function throughBroker(address: string): Promise<Add> {
   const client = await Client.connect(address, PATIENT);
-  const refs = range(WALLETS).map((wallet) => client.entity(walletType, String(wallet)));
+  const refs = range(WALLETS).map((wallet) => client.entity(typeOf(wallet), String(wallet)));
   return (_, wallet, amount) => refs[wallet]!.ask("add", amount, PATIENT);
 }
 
@@ -40,12 +46,13 @@ async function measure(add: Add): Promise<void> {
   const totals = range(WALLETS).fill(0);
   console.log("ready");
   for await (const line of createInterface(process.stdin)) {
-    const [writers, seconds] = line.split(" ").map(Number) as [number, number];
+    const [writers, first, count, seconds] =
+      line.split(" ").map(Number) as [number, number, number, number];
     const start = performance.now();
     let writes = 0;
     await Promise.all(range(writers).map(async (writer) => {
       do {
-        const wallet = writes++ % WALLETS;
+        const wallet = first + writes++ % count;
         await add(writer, wallet, 1);
         totals[wallet]!++;
       } while (performance.now() < start + seconds * 1000);
@@ -60,7 +67,8 @@ async function measure(add: Add): Promise<void> {
 
 const [role, target] = process.argv.slice(2) as [string, string];
 if (role === "worker") {
-  await Worker.start(target, [walletType], PATIENT);
+  await Worker.start(target, [plain, viewed], PATIENT);
+  await Worker.start(process.argv[4]!, [distant], PATIENT);
   console.log("ready");
   await process.stdin.toArray();
 } else {
