@@ -65,6 +65,8 @@ if(TARGET shardbus_tools)
                           NEEDS shardbusd shardbusctl FULL ALONE COST 20)
   endif()
   shardbus_python_test(bench growth SCRIPT growth/growth_test.py NEEDS shardbusd shardbusctl)
+  shardbus_python_test(bench overload SCRIPT overload/overload_bench_test.py
+                       NEEDS shardbusd shardbusctl)
 endif()
 
 # The peers themselves are measured by hand: peers/run.
