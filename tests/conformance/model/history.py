@@ -10,7 +10,9 @@ STEPS = ("change", "emit", "tell", "reminder", "cancel_reminder", "due_reminder"
          "wait", "erase", "stop", *FAILURES)
 DISRUPTIONS = ("move", "kill")  # they reach all histories that are played together
 ACTIONS = ("ask", "send", "read", "cancel", "repeat", "watch", "activate", "passivate", "release",
-           *DISRUPTIONS)
+           "burst", *DISRUPTIONS)
+CALLS = ("ask", "send", "read")  # in the script of a burst, such a step begins the next call
+UNORDERED = ("task", "timer", "due_reminder")  # their effects have no fixed place in a burst
 
 
 class Step(NamedTuple):
@@ -32,6 +34,12 @@ class Action(NamedTuple):
 
     def has(self, *kinds):
         return any(step.do in kinds for step in self.script)
+
+    def calls(self):
+        """Splits a burst. Gives each call's first step, and the call as an action."""
+        starts = [index for index, step in enumerate(self.script) if step.do in CALLS]
+        return [(self.script[start], Action(self.script[start].do, self.script[start + 1:end]))
+                for start, end in zip(starts, [*starts[1:], None])]
 
     def __str__(self):
         return f"{self.do:9} {', '.join(map(str, self.script))}".rstrip()
@@ -69,6 +77,11 @@ def all_pairs():
 def is_valid(options, action):
     """Whether a correct program could do this, and the result has only one right order."""
     kinds = [step.do for step in action.script]
+    if action.do == "burst":
+        return (set(kinds[:1]) <= set(CALLS) and not action.has(*UNORDERED)
+                and all(is_valid(options, call) for _, call in action.calls()))
+    if set(kinds[:-1]) & set(FAILURES) or (action.do == "read" and {*kinds} - {"wait", *FAILURES}):
+        return False
     interrupted = action.do in ("cancel", "kill")
     if kinds.count("wait") > 1 or kinds.count("timer") + kinds.count("due_reminder") > 1:
         return False

@@ -1,6 +1,7 @@
 """Plays one history on a real entity and on the oracle."""
 
 import contextlib
+import time
 from typing import NamedTuple
 
 from .audit import Audit, expect
@@ -9,6 +10,8 @@ from .history import DISRUPTIONS, Action, Step
 from .oracle import ERRORS, Oracle, Outcome, write_step
 
 INTERRUPTIONS = {"cancel": "Cancelled", "kill": "UnknownOutcome"}
+QUICK_CALLS = 24  # of each method before a burst, so that the node sends the burst ahead
+LONG_WAIT = 0.3  # seconds; after 0.2, the node recalls the calls behind a method that was quick
 
 
 class Task(NamedTuple):
@@ -67,10 +70,10 @@ class Playback:
                 for index in range(len(action.script)):
                     self._deployment.runner.start("open", name=gate_name(name, index))
 
-    def _start(self, method, script=(), name=None):
+    def _start(self, method, script=(), name=None, with_id=True):
         steps = payload(self.history.options, script, self._id, name)
         return self._entity.ask_future(method, steps, 3 * self._deployment.patience,
-                                       None if method == "read" else name)
+                                       name if with_id and method != "read" else None)
 
     def _await(self, event, gate):
         self._deployment.runner.take_event(self._deployment.patience, event=event, name=gate)
@@ -130,6 +133,39 @@ class Playback:
         self._audit.check_answer(answer, self.oracle.read(action.script).answer)
         for read in queued:
             self._audit.check_answer(read, self.oracle.value)
+
+    def _burst(self, action, name):
+        write = (Step("ask"), write_step(self.history.options, "quick", 1))
+        self._together(Action("burst", (*write, Step("read")) * QUICK_CALLS), f"{name}.quick")
+        # The last read shows that the tells before it have been handled.
+        self._together(Action("burst", (*action.script, Step("read"))), name)
+
+    def _together(self, burst, name):
+        """All calls are in flight at once, and must end as if each had waited for the last."""
+        answers, gates, runner = [], {}, self._deployment.runner
+        for number, (first, call) in enumerate(burst.calls()):
+            own = f"{name}.call{number}"
+            outcome = (self.oracle.read if call.do == "read" else self.oracle.write)(call.script)
+            gates |= {gate_name(own, index): step for index, step in enumerate(outcome.reached)
+                      if step.do == "wait"}
+            if call.do == "send":
+                self._entity.tell("run", payload(self.history.options, call.script, self._id, own))
+                continue
+            method, with_id = "read" if call.do == "read" else "run", first.name == "with_id"
+            answers.append((self._start(method, call.script, own, with_id), outcome.answer))
+            if with_id:
+                self._last = Call(own, method, call, outcome)
+        try:
+            for gate, step in list(gates.items()):
+                self._await("waiting", gate)
+                time.sleep(LONG_WAIT * (step.name == "long"))
+                runner.call("open", name=gate)
+                del gates[gate]
+        finally:
+            for gate in gates:  # a waiting handler would hold up other histories
+                runner.start("open", name=gate)
+        for answer, expected in answers:
+            self._audit.check_answer(answer, expected, is_current=False)
 
     def _repeat(self, *_):
         if self._last is None:

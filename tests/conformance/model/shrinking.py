@@ -13,8 +13,12 @@ def _smaller(history):
     options, actions = history
     lists = [actions[start:] for start in range(2, len(actions))] + _without_each(actions)
     for index, action in enumerate(actions):
+        scripts = _without_each(action.script)
+        if len(calls := [(first, *call.script) for first, call in action.calls()]) > 1:
+            halves = calls[:len(calls) // 2], calls[len(calls) // 2:]
+            scripts += [sum(fewer, ()) for fewer in (*halves, *_without_each(calls))]
         lists += [(*actions[:index], action._replace(script=script), *actions[index + 1:])
-                  for script in _without_each(action.script)]
+                  for script in scripts]
     candidates = [history._replace(actions=one) for one in lists]
     for name in sorted(options):
         candidates += [history._replace(options=fewer)
