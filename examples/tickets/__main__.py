@@ -1,7 +1,10 @@
 """The shop's command line."""
 
 import argparse
+import asyncio
 import sys
+import uuid
+from collections import Counter
 from decimal import Decimal
 
 import shardbus
@@ -9,6 +12,7 @@ import shardbus
 from . import settings, values
 from .client import BoxOffice
 from .order import Line, OrderState, Status
+from .rush import Rush, WaitingRoom
 
 
 def row(text: str) -> dict[str, Decimal]:
@@ -38,6 +42,9 @@ def parse_arguments() -> argparse.Namespace:
                          help='"declined" is declined, and "transfer" pays through the webhook')
     commands.add_parser("order", help="print the order of a cart").add_argument("cart")
     commands.add_parser("issue", help="print its tickets (release 2)").add_argument("cart")
+    command = commands.add_parser("rush", help="let many buyers compete for the seats of a show")
+    command.add_argument("show")
+    command.add_argument("--buyers", type=int, default=1000, help="default: %(default)s")
     return parser.parse_args()
 
 
@@ -59,6 +66,16 @@ def print_report(office: BoxOffice) -> None:
         print("order", order.id, "needs review")
 
 
+async def rush(show: str, buyers: int) -> None:
+    room, carts = WaitingRoom(), [uuid.uuid4().hex for _ in range(buyers)]
+    async with await shardbus.connect_async(settings.NODES, client_key=settings.CLIENT_KEY,
+                                            server_key=settings.SERVER_KEY) as bus:
+        told = await Rush(bus, show, room).run(carts)
+    for outcome, count in sorted(Counter(told.values()).items()):
+        print(count, outcome)
+    print(f"buyers were asked to wait {room.refusals} times", file=sys.stderr)
+
+
 def run(office: BoxOffice, options: argparse.Namespace) -> int:
     if options.command == "open":
         prices = {seat: price for seats in options.rows for seat, price in seats.items()}
@@ -76,6 +93,8 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
     elif options.command == "checkout":
         office.checkout(options.cart, options.card)
         return print_order(office.wait_for_order(options.cart))
+    elif options.command == "rush":
+        asyncio.run(rush(options.show, options.buyers))
     elif options.command == "issue":
         print(*office.tickets(options.cart), sep="\n")
     else:

@@ -49,7 +49,14 @@ class Cart:
     async def _hold(self, show: str, seats: list[str]) -> Decimal:
         # An ask is not part of the cart's commit. A hold that a crash leaves behind just expires.
         # If the show rejects the hold, the cart's caller gets that rejection.
-        price: Decimal = await self.ctx.entity("show", show).ask_async(
-            "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30, reply_type=Decimal,
-            retry=shardbus.RetryPolicy())
+        try:
+            price: Decimal = await self.ctx.entity("show", show).ask_async(
+                "hold", {"cart": self.ctx.id, "seats": seats}, timeout=30, reply_type=Decimal,
+                retry=shardbus.RetryPolicy(max_attempts=2))
+        except shardbus.ShardbusError as error:
+            if error.retry == "no":
+                raise
+            # Left alone, this would be `handler_failed`, which no front end tries again.
+            busy = shardbus.Overloaded(f"{show} is busy ({error.name}); try again")
+            raise shardbus.Refusal(error if error.may_have_happened else busy) from error
         return price

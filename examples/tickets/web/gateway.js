@@ -5,10 +5,14 @@ const PAUSE_MS = 1000;
 const TRANSIENT = [429, 502, 503, 504];
 
 export class Problem extends Error {
-  /** @param {{status: number, code: string, detail: string, name?: string, details?: any}} body */
-  constructor(body) {
+  /**
+   * @param {{status: number, code: string, detail: string, name?: string, details?: any}} body
+   * @param {string | null} retryAfter in seconds
+   */
+  constructor(body, retryAfter = null) {
     super(body.name ? `${body.name.replaceAll("_", " ")}: ${body.details}` : body.detail);
     this.status = body.status;
+    this.pauseMs = Number(retryAfter) * 1000 || PAUSE_MS;
     // A restarted broker may not know a type until its worker is back.
     this.transient = TRANSIENT.includes(body.status) || body.code === "no_such_type";
   }
@@ -26,7 +30,14 @@ const pathOf = (parts) => `/v1/${parts.map(encodeURIComponent).join("/")}`;
 /** @param {unknown} error */
 const isFinal = (error) => error instanceof Problem && !error.transient;
 
-const pause = () => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+/**
+ * The random part keeps browsers that were refused together from coming back together.
+ * @param {unknown} error
+ */
+function pause(error) {
+  const least = error instanceof Problem ? error.pauseMs : PAUSE_MS;
+  return new Promise((resolve) => setTimeout(resolve, least * (1 + Math.random() / 2)));
+}
 
 /** @param {string} url @param {RequestInit} options */
 async function send(url, options) {
@@ -34,7 +45,7 @@ async function send(url, options) {
   const token = sessionStorage.getItem("token");
   if (token) headers.set("Authorization", `Bearer ${token}`);
   const response = await fetch(url, { ...options, headers, cache: "no-store" });
-  if (!response.ok) throw new Problem(await response.json());
+  if (!response.ok) throw new Problem(await response.json(), response.headers.get("Retry-After"));
   return response;
 }
 
@@ -45,8 +56,8 @@ async function retried(url, options = {}) {
       return await (await send(url, options)).json();
     } catch (error) {
       if (isFinal(error) || attempt === ATTEMPTS) throw error;
+      await pause(error);
     }
-    await pause();
   }
 }
 
@@ -102,13 +113,15 @@ async function* valuesOf(response) {
 export async function* watch(target, signal, disconnected = () => {}) {
   const headers = { Accept: "text/event-stream" };
   while (!signal.aborted) {
+    let failure;
     try {
       yield* valuesOf(await send(pathOf(target), { headers, signal }));
     } catch (error) {
       if (signal.aborted) return;
       if (isFinal(error)) throw error;
+      failure = error;
     }
     disconnected();
-    await pause();
+    await pause(failure);
   }
 }
