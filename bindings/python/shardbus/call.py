@@ -21,6 +21,7 @@ class Origin(NamedTuple):
 
     epoch: int  # of the session in which that number is valid
     durable: bool
+    holds_ask: Callable[[Call], bool] | None = None  # true if the entity will send it later
 
 
 class AskHandle:

@@ -65,6 +65,21 @@ class TestWorkerProgram:
         assert r"a\x1b[2J\x0d\xe2\x80\xae\xc2\x9b" in log and "\x1b" not in log
 
 
+@pytest.mark.parametrize("install", ["signal.signal", "loop.add_signal_handler"])
+def test_a_child_does_not_inherit_the_programs_own_handler_of_sigterm(node, install):
+    program = f"""
+import asyncio, shardbus, signal
+from process_models_app import BUS, Parent
+loop = asyncio.new_event_loop()
+{install}(signal.SIGTERM, print)
+with shardbus.Worker({node.address!r}, [Parent]):
+    print(BUS.entity("parent", "p").ask("terminate_at_once", 10, 60))
+loop.close()
+"""
+    assert subprocess.check_output([sys.executable, "-c", program], env=settings(node),
+                                   timeout=PATIENCE) == b"10\n"
+
+
 def run(node, program):
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
                           env=settings(node, pypi.install(*SERVERS)), timeout=PATIENCE, check=False)

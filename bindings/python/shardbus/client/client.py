@@ -197,7 +197,9 @@ class Caller:
             call = with_older_form(link, policy, call, older)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
             call = first_attempt(link, policy, call)
-        link.queue.put(call)
+        origin = call.origin
+        if not (origin and origin.holds_ask and origin.holds_ask(call)):
+            link.queue.put(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
         link = self._own_link()

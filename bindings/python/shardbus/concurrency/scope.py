@@ -69,7 +69,7 @@ class Scope:
                                  "ran; finish handlers within the node's handoff_timeout, or "
                                  "look for lease.lost in its log")
             headers["$act"] = context._activation
-            origin = Origin(context.epoch, self.durable)
+            origin = call.origin or Origin(context.epoch, self.durable)
         if waits and self._handler_waits_here():
             port = self.port
             caller_waits = port is None or not port._answered or self.durable

@@ -65,9 +65,14 @@ class Outbox:
             self.waiting.append(call)
             self.tell_bytes += len(call.payload)
             return
-        self.waiting.append(self.asks.add(call))
+        self.waiting.append(self.open_ask(call))
+
+    def open_ask(self, call: Call) -> int:
+        """Returns its correlation, and does not queue it."""
+        number = self.asks.add(call)
         if call.handle is not None:
-            call.handle.outbox, call.handle.correlation = self, self.asks.newest
+            call.handle.outbox, call.handle.correlation = self, number
+        return number
 
     def send_run(self, source: collections.deque[Any], now: float, welcome: wire.Welcome) -> int:
         """Moves a run of calls from the head of `source` into frames. Returns their payload size.

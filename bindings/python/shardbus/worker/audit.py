@@ -18,6 +18,8 @@ UNREPEATABLE = ("`apply` gives {place} another value each time for an event of {
                 "times and random values into the event")
 IN_BACKGROUND = ("background work changed {place} outside `apply`, which is undone; have it send "
                  "the entity a message")
+BESIDE_BACKGROUND = ("{method} or background work changed {place} outside `apply`, which is "
+                     "undone; emit an event from a handler")
 
 
 class UnstoredChange(RuntimeError):

@@ -10,10 +10,22 @@ from typing import Any
 
 from ..values.compare import attributes_of
 from ..values.images import changed_place, image_of_attributes
+from ..values.packing import unpack
 from ..values.stand_in import stand_in_for
 from .binding import EntityClass
 from .context import Context
 from .journal import Journal
+
+
+def _adds_only_empty_entries(old: Any, new: Any) -> bool:
+    if type(new) is dict and (old is None or type(old) is dict):
+        old = old or {}
+        return old.keys() <= new.keys() and all(
+            (key not in old and not item) or _adds_only_empty_entries(old.get(key), item)
+            for key, item in new.items())
+    if type(old) is type(new) is list and len(old) == len(new):
+        return all(map(_adds_only_empty_entries, old, new))
+    return bool(old == new)
 
 
 class Baseline:
@@ -63,6 +75,11 @@ class Baseline:
         if before is None or not self.exact or (now := self.image()) == before:
             return []
         return ["state"] if now is None else changed_place(before, now)
+
+    def has_only_grown_by_look_ups(self, before: bytes | None) -> bool:
+        """True for what reading a `defaultdict` does, which changes no program's result."""
+        now = self.image()
+        return bool(before and now and _adds_only_empty_entries(unpack(before), unpack(now)))
 
     def unrepeatable(self, event: object, context: Context) -> list[str]:
         """Applies the event to two copies, as if on different days. Returns where they differ."""

@@ -255,6 +255,9 @@ class Context:
 
     # --- internals ---
 
+    def _fail_late_asks(self) -> None:
+        """Only a durable entity has any."""
+
     def _handling(self) -> Scope | None:
         scope = SCOPE.get()
         return scope if scope and scope.context is self and scope.is_invoke else None

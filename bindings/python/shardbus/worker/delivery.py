@@ -85,6 +85,7 @@ class Delivery(abc.ABC):
         if slot.running:
             self._count_as_lost(slot)
         slot.activation.context._discarded = True
+        slot.activation.context._fail_late_asks()
         for turn in slot.running:
             if turn.signal is not None:
                 turn.signal.set()

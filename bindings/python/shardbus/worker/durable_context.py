@@ -18,6 +18,7 @@ from . import audit
 from .background import Background, Holders, Work
 from .changes import Changes, Port
 from .context import _PASSIVATE, TIMER_NAME_BYTES, Context, ReplyPort
+from .late_asks import LateAsks
 
 if TYPE_CHECKING:
     from .baseline import Baseline
@@ -48,6 +49,8 @@ class DurableContext(Context):
         self._late: list[tuple[Port, Answer]] = []  # wait for the next `save`; one per open ask
         self._kept_ports: weakref.WeakSet[ReplyPort] | None = None
         self._late_tells: Changes | None = None  # once one has waited, all do, to keep their order
+        # Each group waits for the report of that turn, or for the next one that saves.
+        self._late_asks: dict[DurableTurn | None, LateAsks] = {}
         self._background = Background()
         self._holders: Holders | None = None  # while the entity is active
         self._exposed = False  # background work may have changed it since the last turn
@@ -194,7 +197,7 @@ class DurableContext(Context):
 
     @property
     def _awaits_save(self) -> bool:
-        return bool(self._late or (self._late_tells and self._late_tells.tells))
+        return bool(self._late or self._late_asks or (self._late_tells and self._late_tells.tells))
 
     def _find_outside_change(self) -> None:
         """For a type with events, only a new object can undo such a change."""
@@ -209,14 +212,55 @@ class DurableContext(Context):
         self._refuse_in_apply("ask")
         lost = self._discarded or self.epoch != self._worker._protocol.epoch
         if lost or (self._rolled_back and SCOPE.get() not in self._open):
-            raise StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the "
-                             "store; stop its background work")
+            raise self._replaced()
         if self._is_abandoned():
             raise StaleOwner(f"the handler of {self.type} {self.id!r} that started this work was "
                              "rolled back; stop the work")
         self._flush_reports()
         return call._replace(headers={**(call.headers or {}), "$act": self._activation},
-                             origin=Origin(self.epoch, True))
+                             origin=Origin(self.epoch, True, self._hold_ask))
+
+    def _hold_ask(self, call: Call) -> bool:
+        """An ask from outside a turn waits for a save, unless that save may be waiting for it."""
+        if not self._exposed or call.type.startswith("$"):
+            return False
+        with self._emitting:
+            running = [turn for turn in [*self._open] if turn.runner is not None]
+            if (self._stopped or SCOPE.get() in running or any(turn.may_wait for turn in running)
+                    or self._worker._classes[self.type].state.save_may_wait(self._journal.entity)):
+                return False
+            if self._journal.has_events and not running:
+                self._find_outside_change()
+            waits = self._late_asks or running or not (
+                self._journal.has_events or self._baseline.is_intact())
+            with self._lock:
+                if self._rolled_back or self._discarded:
+                    raise self._replaced()
+                if not waits or self._stopped:
+                    self._flush_reports()  # a turn may have ended since `_fence`
+                    return False
+                if None not in self._late_asks:
+                    self._late_asks[None] = LateAsks(self._worker.link, self._worker._session)
+                    self._request_save()
+                self._late_asks[None].add(call)
+                return True
+
+    def _send_late_asks(self, turn: DurableTurn | None = None) -> None:
+        """Sends those that waited for this turn's report, or all."""
+        with self._lock:
+            self._flush_reports()
+            for key in [*self._late_asks]:
+                if turn is None or key is turn:
+                    self._late_asks.pop(key).send()
+
+    def _fail_late_asks(self) -> None:
+        with self._lock:
+            while self._late_asks:
+                self._late_asks.popitem()[1].fail()
+
+    def _replaced(self) -> StaleOwner:
+        return StaleOwner(f"this object of {self.type} {self.id!r} was replaced from the store; "
+                          "stop its background work")
 
     def _send_effect(self, envelope: bytes) -> None:
         with self._lock:

@@ -63,6 +63,13 @@ class DurableTurn(Turn):
     def is_last(self) -> bool:
         return self.reason is not None or self.changes.erase or self.changes.passivates
 
+    @property
+    def may_wait(self) -> bool:
+        """Whether it has a handler or hook to finish, which may be waiting for background work."""
+        if self.sealed or self.method in (SAVE_METHOD, VIEW_METHOD):
+            return False
+        return self.reason is None or bool(self.subject.kind.on_deactivate)
+
     def own_work(self) -> Work:
         if self.work is None:
             self.work = Work(self.context._background)
@@ -82,6 +89,8 @@ class DurableTurn(Turn):
         else:
             return False
         self.sealed = False
+        if context._late_asks and self.may_wait:
+            context._send_late_asks()
         if len(self.calls) > 1:  # a failure must answer those of later runs too
             self._expect_answers()
         return True
@@ -260,6 +269,9 @@ class DurableTurn(Turn):
                     self.hold_answer(port, answer)
             if self.context._late_tells and self.writes and self.failure is None:
                 self.context._hand_over_tells(self.changes)
+            asks = self.context._late_asks
+            if None in asks and self.writes and self.failure is None:
+                asks[self] = asks.pop(None)
 
     def refused_by(self, error: BaseException) -> Failure | None:
         self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
@@ -341,6 +353,8 @@ class DurableTurn(Turn):
             unsteady = baseline.exact is False and self.context._exposed
             baseline.known = baseline.image() if unsteady else None
         journal.save(state, self.changes)
+        if journal.has_events and self.context._exposed and baseline.change_since(baseline.known):
+            self.changes.state = None  # a thread has been at work since the turn's last check
 
     async def _save_start(self) -> None:
         self.context._journal.needs_start = False
@@ -381,6 +395,11 @@ class DurableTurn(Turn):
             if self.reason is not None:
                 context._stopped = True
                 context._fail_late_answers()
+            if context._late_asks:
+                if not context._rolled_back:
+                    context._send_late_asks(self)
+                if context._rolled_back or context._stopped:
+                    context._fail_late_asks()
             context._open.pop(self, None)
         self.check = None
         answers, self.changes = self.answers, _REPORTED  # tasks may keep the turn for long

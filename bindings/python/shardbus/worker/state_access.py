@@ -108,7 +108,8 @@ class SavedState:
 
     @functools.cached_property
     def _save_locks(self) -> bool:
-        return any(isinstance(node, ast.With) or getattr(node, "attr", "") == "acquire"
+        return any(isinstance(node, (ast.With, ast.AsyncWith))
+                   or getattr(node, "attr", "") == "acquire"
                    for node in source_nodes(getattr(self._cls, "save", None)))
 
     def codec(self, entity: Any) -> SavedStateCodec:

@@ -22,6 +22,7 @@ class TurnCheck:
         self._testing = context._worker._protocol.test_time is not None
         self._before = before
         self._steps = context._background.steps
+        self._shared = context._exposed and context._journal.has_events and bool(method)
         self._budget = _BYTES_PER_TURN
         self.changed = False  # by the handler
         self.problem = ""
@@ -44,6 +45,9 @@ class TurnCheck:
         place = context._baseline.change_since(self._before)
         steps, self._steps = self._steps, context._background.steps
         if place and steps == self._steps:
+            # Nothing tells a thread's change from the handler's own.
+            if self._shared and not context._baseline.has_only_grown_by_look_ups(self._before):
+                self.problem = audit.describe(audit.BESIDE_BACKGROUND, self._method, place)
             self.changed = True
             self._blame(audit.OUTSIDE_APPLY if self._writes else audit.IN_READ, place)
         elif place and context._journal.has_events:

@@ -108,6 +108,7 @@ class TurnDelivery(Delivery):
     def drop_all(self) -> None:
         for slot in self._slots.values():
             self._count_as_lost(slot)
+            slot.activation.context._fail_late_asks()
         super().drop_all()
 
     def session_lost(self) -> None:
