@@ -20,6 +20,7 @@ class ShardbusError(Exception):
     name = "unknown_error"
     retry = "no"
     may_have_happened = True
+    retry_after: float | None = None  # seconds, if a node has advised them with `overloaded`
     _from_call = False  # the outcome of an ask or tell, as opposed to an error a handler created
 
     def __init_subclass__(cls, **options: Any) -> None:

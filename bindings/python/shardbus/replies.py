@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import copy
+import math
+import random
 import re
 from typing import Any
 
@@ -71,7 +73,10 @@ def pack_rejection(error: Rejected) -> bytes:
 
 def decode_error(answer: wire.Reply) -> ShardbusError:
     if answer.code != Rejected.code:
-        return error_from_code(answer.code, answer.text)
+        failure = error_from_code(answer.code, answer.text)
+        if answer.retry_after_ms is not None:
+            failure.retry_after = answer.retry_after_ms / 1000
+        return failure
     try:
         return Rejected(answer.text, packing.unpack(answer.payload))
     except DecodeFailed as error:
@@ -82,4 +87,12 @@ def copy_error(error: ShardbusError, text: str) -> ShardbusError:
     """Returns a new error of the same kind. A rejection keeps its name instead of taking `text`."""
     if isinstance(error, Rejected):
         return Rejected(error.reason, copy.deepcopy(error.details))
-    return error_from_code(error.code, text)
+    other = error_from_code(error.code, text)
+    other.retry_after = error.retry_after
+    return other
+
+
+def advised_pause(error: ShardbusError, time_left: float = math.inf) -> float:
+    """Adds a random part to `retry_after`, but none that would use up the caller's time."""
+    advised = error.retry_after or 0
+    return advised + random.uniform(0, max(0, min(advised, time_left - advised)) / 2)

@@ -88,3 +88,37 @@ def test_a_cancelled_ask_is_not_repeated(node):
 
     asyncio.run(main())
     assert [method for method, _, _ in node.messages[-4:]] == ["y"] * 4
+
+
+@pytest.mark.parametrize("advice, seconds", [
+    (400, 0.4), (0, 0), (86_400_001, None), (-1, None), (True, None), ("soon", None)])
+def test_a_refusal_has_the_time_to_retry(node, advice, seconds):
+    node.advice = [advice]
+    with pytest.raises(Overloaded) as refusal:
+        ask(node, Overloaded, retry=RetryPolicy(max_attempts=1))
+    assert refusal.value.retry_after == seconds
+
+
+def test_a_retry_waits_as_advised(node):
+    node.advice = [200]
+    assert ask(node, Overloaded, timeout=60) == 5
+    assert node.messages[1][1] <= 60_000 - 200
+
+
+@pytest.mark.parametrize("errors", [[Overloaded], [UnknownOutcome, Overloaded]])
+def test_a_call_with_less_time_than_advised_ends_at_once(node, errors):
+    node.advice = [7_200_000]
+    with pytest.raises(errors[0]):
+        ask(node, *errors, timeout=3600)
+
+
+def test_a_watch_that_waits_as_advised_holds_up_no_other(node):
+    with shardbus.connect(node.address) as bus:
+        node.errors, node.advice = [Overloaded.code] * 2, [3_600_000]
+        with pytest.raises(shardbus.Timeout):
+            bus.entity("echo", "patient").watch("x").next(0.3)
+        node.wait_until(lambda: len(node.errors) == 1)
+        node.advice = []
+        with pytest.raises(shardbus.ShardbusError, match="watch"):
+            bus.entity("echo", "other").watch("x").next(60)
+        assert len(node.messages) == 3

@@ -1,5 +1,6 @@
 """A FakeBroker with the `lifecycle` feature, which sends exactly the turns that a test dictates."""
 
+import contextlib
 import itertools
 
 import msgpack
@@ -15,9 +16,14 @@ class TurnBroker(FakeBroker):
         self.features = ["lifecycle"]
         self.deduplicates = True
         self.reports = {}  # turn -> (outcome, data), in order of arrival
+        self.times = {}  # turn -> microseconds, with the `slots` feature
+        self.releases = []  # turns
         self.answers = {}  # turn -> {index of the call: value, or ("error", code)}
         self.messages = []  # (method, time_left_ms, headers) of the tells and asks received
+        self.advice = []  # further elements of the errors below
         self.errors = []  # codes with which the next asks fail
+        self.activation, self.id = 7, b"p"  # of the next turns
+        self._frame = None
         self._turns = itertools.count(1)
 
     def invoke(self, method, *payloads, concurrent=False, left=0, headers=None):
@@ -47,8 +53,16 @@ class TurnBroker(FakeBroker):
         self.outcome(turn)
         return [value for _, value in sorted(self.answers.get(turn, {}).items())]
 
+    @contextlib.contextmanager
+    def one_frame(self):
+        self._frame = frame = []
+        yield
+        self._frame = None
+        self.send_to_all(b"".join(frame))
+
     def _turn(self, kind, turn, *rest):
-        self.send_to_all(pack([kind, 0, None, turn, 7, "probe", b"p", *rest]))
+        send = self.send_to_all if self._frame is None else self._frame.append
+        send(pack([kind, 0, None, turn, self.activation, "probe", self.id, *rest]))
         return turn
 
     def _send(self, peer, envelope, empty=False):
@@ -59,9 +73,13 @@ class TurnBroker(FakeBroker):
     def _take(self, peer, envelope, size, empty):
         kind, _, correlation, *body = envelope
         if kind == COMPLETED:
-            for turn, *report in body[0]:
+            for turn, _ in body[1] if body[1:] else ():
+                assert turn not in self.releases and turn not in self.reports
+                self.releases.append(turn)
+            for turn, outcome, data, *time in body[0]:
                 assert turn not in self.reports
-                self.reports[turn] = report
+                self.times.update(zip([turn], time))
+                self.reports[turn] = [outcome, data]
         elif kind in (REPLY, ERROR):
             turn, index = divmod(correlation[1], 1000)
             value = msgpack.unpackb(body[0]) if kind == REPLY else ("error", body[0])
@@ -74,5 +92,5 @@ class TurnBroker(FakeBroker):
         if type_name == "$node":
             return REPLY, pack(self.deduplicates)
         if self.errors:
-            return ERROR, self.errors.pop(0), ""
+            return ERROR, self.errors.pop(0), "", *self.advice
         return super()._own_entity(type_name, entity_id, method, payload)

@@ -213,7 +213,7 @@ class Caller:
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
         handle, link = AskHandle(), self._own_link()
         link.check_threads()
-        result = AskFuture(address, functools.partial(link.queue.cancel, handle))
+        result = AskFuture(address, functools.partial(link.queue.cancel, handle), waits)
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 

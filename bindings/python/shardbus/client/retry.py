@@ -20,6 +20,7 @@ from ..error_table import (
     UnknownOutcome,
 )
 from ..errors import ShardbusError
+from ..replies import advised_pause
 from ..session.link import Link
 
 _LONGEST_RETENTION = checks.YEAR_DAYS * 86_400  # of an operation id on any node, in seconds
@@ -118,7 +119,9 @@ class RetriedAsk:
 
     def _failed(self, error: ShardbusError) -> None:
         self._attempts_left -= 1
-        due = clock.now() + self._backoff * random.uniform(0.5, 1)
+        now = clock.now()
+        due = now + max(self._backoff * random.uniform(0.5, 1),
+                        advised_pause(error, self._deadline - now))
         self._backoff = min(2 * self._backoff, self._policy.backoff_max)
         transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
         if (transient and self._link.session.state != "stopped"

@@ -16,7 +16,7 @@ from typing import Any
 from ..error_table import UnknownOutcome
 from . import pool
 from .loop_relay import RELAYS, LoopRelay
-from .scope import held_gate
+from .scope import SCOPE, held_gate
 
 LOG = logging.getLogger("shardbus")
 
@@ -32,8 +32,9 @@ def _relay() -> LoopRelay | None:
 class Event(threading.Event):
     """An event that a handler thread, or a task on a worker's loop, can safely wait for."""
 
-    def __init__(self, *targets: Hashable) -> None:
+    def __init__(self, *targets: Hashable, chained: bool = False) -> None:
         super().__init__()
+        self._chained = chained  # the node knows that a handler waits for the targets
         self.targets = list(targets)  # the entities that must run before it is set
 
     def wait(self, timeout: float | None = None) -> bool:
@@ -41,7 +42,11 @@ class Event(threading.Event):
             return self.is_set()
         threads, relay = pool.current(), _relay()
         if threads is not None:
-            with threads.waiting_for(self.targets):
+            scope = SCOPE.get()
+            unseen = bool(scope and not self._chained and scope.hosts_any(self.targets))
+            with threads.waiting_for(self.targets, unseen):
+                if scope is not None:  # a single thread gets no help for unrelated entities
+                    scope.waits(releases=unseen or threads.size > 1)
                 return self._wait_on_thread(timeout)
         return super().wait(timeout) if relay is None else self._wait_on_loop(relay, timeout)
 
@@ -68,6 +73,8 @@ class Event(threading.Event):
             relay.warned = True
             LOG.warning("a blocking ask to %r on the event loop occupies a thread; "
                         "use `await entity.ask_async(...)`", self.targets[0])
+        if (scope := SCOPE.get()) and scope.runner is asyncio.current_task():
+            scope.waits(releases=True)
         left = None if timeout is None else end - time.monotonic()
         return relay.block(asyncio.get_running_loop(), lambda: wait(left))
 
@@ -87,9 +94,10 @@ class _Waiters(list[Any]):
 class AskFuture(Future[Any]):
     """The result of `ask_future`."""
 
-    def __init__(self, target: Hashable, withdraw: Callable[[], None]) -> None:
+    def __init__(self, target: Hashable, withdraw: Callable[[], None],
+                 chained: bool = False) -> None:
         super().__init__()
-        self.withdraw = withdraw
+        self.withdraw, self._chained = withdraw, chained
         waiters = _Waiters()
         self._target = waiters.target = target
         self._waiters = waiters
@@ -112,7 +120,7 @@ class AskFuture(Future[Any]):
         if self.done() or (pool.current() is None and _relay() is None):
             return timeout
         if self._finished is None:
-            finished = self._finished = Event(self._target)
+            finished = self._finished = Event(self._target, chained=self._chained)
             self.add_done_callback(lambda _: finished.set())
         self._finished.wait(timeout)
         return 0

@@ -6,7 +6,7 @@ import asyncio
 import collections
 import threading
 import types
-from collections.abc import Coroutine, Generator
+from collections.abc import Generator
 from concurrent.futures import Future
 from typing import Any
 
@@ -14,11 +14,10 @@ from typing import Any
 class Gate:
     """A fair lock for both threads and coroutines. It queues at most one ticket for each."""
 
-    __slots__ = ("_lock", "_taken", "_thread", "_tickets")
+    __slots__ = ("_lock", "_thread", "_tickets")
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._taken = False
         self._thread: int | None = None
         self._tickets: collections.deque[Future[None]] = collections.deque()
 
@@ -32,16 +31,13 @@ class Gate:
         self._thread = threading.get_ident()
 
     def release(self) -> None:
-        with self._lock:
-            self._thread = None
-            if not self._tickets:
-                self._taken = False
-                return
-            ticket = self._tickets.popleft()
-        ticket.set_result(None)
+        self._thread = None
+        self._lock.release()
+        if self._tickets:
+            self._hand_on()
 
     @types.coroutine
-    def guard(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, None, Any]:
+    def guard(self, coroutine: Any) -> Generator[Any, None, Any]:
         """Awaits the coroutine, holding the gate except while it is suspended."""
         error: BaseException | None = None
         while True:
@@ -70,11 +66,17 @@ class Gate:
                 error = thrown
 
     def _request(self) -> Future[None] | None:
-        with self._lock:
-            if not self._taken:
-                self._taken = True
-                return None
-            ticket: Future[None] = Future()
-            ticket.set_running_or_notify_cancel()  # from now on it cannot be cancelled
-            self._tickets.append(ticket)
-            return ticket
+        if not self._tickets and self._lock.acquire(False):
+            return None
+        ticket: Future[None] = Future()
+        ticket.set_running_or_notify_cancel()  # from now on it cannot be cancelled
+        self._tickets.append(ticket)
+        self._hand_on()  # the holder may have left before it could see the ticket
+        return ticket
+
+    def _hand_on(self) -> None:
+        while self._tickets and self._lock.acquire(False):
+            if self._tickets:
+                self._tickets.popleft().set_result(None)
+                return
+            self._lock.release()

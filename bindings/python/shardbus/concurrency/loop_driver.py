@@ -48,7 +48,7 @@ class LoopDriver:
         self.loop = loop
         self._step = step  # returns whether another one is due
         self._stepping = threading.Lock()
-        self._stepped = self._scheduled = False
+        self._stepped = self._scheduled = self._timed = False
         self._ended = threading.Event()
         self._variables = contextvars.Context()
         self._pid = os.getpid()
@@ -78,6 +78,16 @@ class LoopDriver:
             self._scheduled = True
             self.loop.call_soon(self._run, False, context=self._variables)
         return True
+
+    def step_after(self, seconds: float) -> None:
+        """Only on the loop. An earlier request stands."""
+        if not self._timed:
+            self._timed = True
+            self.loop.call_later(seconds, self._run_timed, context=self._variables)
+
+    def _run_timed(self) -> None:
+        self._timed = False
+        self._run()
 
     def _attach(self) -> None:
         if self._close.alive:

@@ -45,11 +45,16 @@ class Pool:
     - in place of a thread that is stuck in work which the node has given up.
 
     The worker queues at most one item per entity.
+
+    `run_extra` replaces `run` on a thread that exists for one item. `in_the_way` gets each item
+    that is queued while a thread waits unseen: the awaited item may not come before it has left.
     """
 
     def __init__(self, threads: int, name: str,
-                 run: Callable[[Any], None] = lambda item: item()) -> None:
-        self._run = run
+                 run: Callable[[Any], None] = lambda item: item(),
+                 run_extra: Callable[[Any], None] | None = None,
+                 in_the_way: Callable[[Any], None] = lambda item: None) -> None:
+        self._run, self._run_extra, self._in_the_way = run, run_extra or run, in_the_way
         self.size = threads
         self._name = name
         self._lock = threading.RLock()  # guards everything below
@@ -64,7 +69,7 @@ class Pool:
         self._busy: set[int] = set()
         self._covered: set[int] = set()  # stuck threads, each of which has a substitute
         self._extra = self._rescuers = 0  # temporary threads
-        self._blocked = 0
+        self._blocked = self._unseen = 0
         self._taken = 0
         self._overflow = 0
         self._overflow_until = 0.0
@@ -92,9 +97,15 @@ class Pool:
                 self._wake_one()
             if self._blocked:
                 self._add_threads()
+                if self._unseen and self._saturated():
+                    self._in_the_way(item)
             if not self._watching and self._saturated():
                 self._watching = self._spawn("watch", self._watch)
         return True
+
+    @property
+    def has_queue(self) -> bool:
+        return bool(self._queue)
 
     def discard(self, item: Item) -> None:
         """Removes an item from the queue, if it is still there."""
@@ -103,17 +114,22 @@ class Pool:
                 self._take(item)
 
     @contextlib.contextmanager
-    def waiting_for(self, keys: Sequence[Hashable]) -> Iterator[None]:
+    def waiting_for(self, keys: Sequence[Hashable], unseen: bool) -> Iterator[None]:
         """Declares that the calling pool thread is waiting for these entities."""
         with self._lock:
             self._blocked += 1
             self._awaited.update(keys)
             self._add_threads()
+            self._unseen += unseen
+            if unseen and self._unseen == 1 and self._saturated():
+                for item in self._queue:
+                    self._in_the_way(item)
         try:
             yield
         finally:
             with self._lock:
                 self._blocked -= 1
+                self._unseen -= unseen
                 for key in keys:
                     self._awaited[key] -= 1
                     if not self._awaited[key]:
@@ -207,9 +223,9 @@ class Pool:
 
     # --- thread bodies ---
 
-    def _perform(self, item: Item) -> None:
+    def _perform(self, run: Callable[[Any], None], item: Item) -> None:
         try:
-            self._run(item)
+            run(item)
         except BaseException:
             LOG.exception("a handler thread failed")
 
@@ -227,11 +243,11 @@ class Pool:
                 if item is None:
                     return
                 self._busy.add(thread)
-            self._perform(item)
+            self._perform(self._run, item)
             del item  # an idle thread must not keep it alive
 
     def _work_extra(self, item: Item) -> None:
-        self._perform(item)
+        self._perform(self._run_extra, item)
         with self._lock:
             self._extra -= 1
             self._add_threads()
@@ -243,7 +259,7 @@ class Pool:
                     self._rescuers -= 1
                     return
                 item = self._take(next(iter(self._urgent)))
-            self._perform(item)
+            self._perform(self._run_extra, item)
 
     def _watch(self) -> None:
         taken, first_urgent = -1, None

@@ -53,6 +53,13 @@ class Scope:
         """Only a durable turn follows the tasks that it starts."""
         return None
 
+    def waits(self, releases: bool) -> None:
+        """The handler has begun to wait. It `releases` its slot if others can run in its place."""
+
+    def hosts_any(self, entities: list[Any]) -> bool:
+        return any(type(key) is tuple and key[0] in self.context._worker._classes
+                   for key in entities)
+
     def holds(self, call: Call, caller: object) -> bool:
         """True if the turn keeps this tell for its outbox."""
         return False

@@ -31,6 +31,7 @@ from .watch_queue import WatchQueue
 LOG = logging.getLogger("shardbus")
 
 IDLE_WAIT = 60.0
+TICK_SECONDS = 0.001  # between steps, while handlers keep finishing
 LAST_WAIT = 2.0  # seconds to close the sockets after the final flush
 
 
@@ -44,7 +45,8 @@ class Link(threading.Thread):
     """Runs one session, or the sessions of a client that goes to the owners, one step at a time.
 
     Its thread runs the steps, except while it lends the link to an event loop that keeps using it.
-    "The link's thread" in this package means whichever of the two is running the step.
+    "The link's thread" in this package means whichever of the two is running the step, or a guest
+    in `run_calls_here`. There is never more than one.
     """
 
     def __init__(self, session: Union[Session, Owners]):
@@ -60,7 +62,7 @@ class Link(threading.Thread):
         self.calls: collections.deque = collections.deque()  # of functions and accepted Calls
         self.timers: list = []  # heap of (time, number, function, bytes)
         self._timer_numbers = itertools.count()
-        self._awake = self._looping = False
+        self.awake = self._looping = False
         self._stopping = False
         self._final: Optional[final_flush.FinalFlush] = None  # exists once it is told to stop
         self._last_words = self._released = False
@@ -76,6 +78,12 @@ class Link(threading.Thread):
         self.on_loop: Optional[asyncio.AbstractEventLoop] = None  # while it is in a step
         self._stepping: Optional[int] = None  # the thread that is in a step
         self._dealers: dict = {}  # by session
+        self.before_send: Callable[[], None] = lambda: None  # once in each step
+        self.guest: Optional[list] = None  # what was passed to `run_calls_here`, meanwhile
+        # Guests never wait for the first lock. Whoever gets a lock by waiting holds it without the
+        # interpreter lock, and from then on the threads would take turns for every call.
+        self._state_lock, self._step_lock = threading.Lock(), threading.Lock()
+        self._ticking = self._keeps_ticking = False  # the next step comes without a `wake`
 
     # --- from any thread ---
 
@@ -118,14 +126,51 @@ class Link(threading.Thread):
         self.calls.append(function)
         if self._closed:
             self._run_calls()  # nobody else does any more; the stopped session refuses it
-        if not self._awake:
+        if not self.awake:
             self.wake()
 
     def wake(self) -> None:
-        if not self._awake and self._stepping != threading.get_ident():
-            self._awake, driver = True, self._driver
+        if not self.awake and self._stepping != threading.get_ident():
+            self.awake, driver = True, self._driver
             if driver is None or not driver.step_soon():
                 self._poller.wake()
+
+    def wake_soon(self) -> None:
+        """Like `wake`, but what follows within a tick may share the step."""
+        self._keeps_ticking = True
+        if not self._ticking:
+            self.wake()
+
+    def call_soon(self, function: Callable[[], None]) -> None:
+        """Like `call`, but it leaves the step to the next tick if one is coming."""
+        if self._closed or asyncio._get_running_loop() is not None:
+            self.call(function)
+            return
+        self.calls.append(function)
+        if not self._ticking:
+            self.wake()
+
+    def run_calls_here(self, guest: Optional[list] = None) -> None:
+        """Runs the waiting calls on this thread, if it can. A step must follow, to send.
+
+        No signal may interrupt the caller.
+        """
+        if not self._state_lock.acquire(False):
+            if self._step_lock.acquire(timeout=WATCH_SECONDS):
+                self._step_lock.release()
+            if not self._state_lock.acquire(False):
+                return
+        try:
+            self._stepping, self.guest = threading.get_ident(), guest
+            if not self._stopping:
+                self._run_calls(self.futures)
+        finally:
+            self._stepping = self.guest = None
+            self._state_lock.release()
+
+    def is_driven_by(self, loop: asyncio.AbstractEventLoop) -> bool:
+        driver = self._driver
+        return driver is not None and driver.loop is loop
 
     def take_over(self) -> None:
         """Makes the thread run the steps, because the caller may keep the event loop from it."""
@@ -203,6 +248,10 @@ class Link(threading.Thread):
         heapq.heappush(self.timers, (when, next(self._timer_numbers), function, size))
         self.timer_bytes += size
 
+    def start_ticking(self) -> None:
+        """Saves the first `wake_soon` its step."""
+        self._ticking = True
+
     def _queue_timers(self, now: float) -> None:
         while self.timers and self.timers[0][0] <= now:
             _, _, function, size = heapq.heappop(self.timers)
@@ -214,10 +263,14 @@ class Link(threading.Thread):
         try:
             due = True
             while not self._stopping:
-                due = self._step(0 if due else self._wait_seconds())
+                with self._step_lock, self._state_lock:
+                    wait = 0 if due else self._wait_seconds()
+                due = self._step(wait)
                 if self.invited is not None:
                     due |= self._lend()
         finally:
+            with self._state_lock:  # the last guest has left
+                self._stopping = True
             self.queue.close()
             self.watches.close()
             self.session.stop()
@@ -286,7 +339,10 @@ class Link(threading.Thread):
         if self._needs_thread():
             self.take_over()
             return False
-        return self._step(0 if readable else None, self._driver.loop)
+        due = self._step(0 if readable else None, self._driver.loop)
+        if self._ticking:
+            self._driver.step_after(TICK_SECONDS)
+        return due
 
     def _step(self, wait: Optional[float],
               loop: Optional[asyncio.AbstractEventLoop] = None) -> bool:
@@ -295,13 +351,17 @@ class Link(threading.Thread):
         Without `wait`, it reads only the sockets that are known to have input.
         """
         ready = self._poller.poll(wait)
+        self._step_lock.acquire()
+        self._state_lock.acquire()
         try:
-            self._stepping, self._awake, self.on_loop = threading.get_ident(), False, loop
+            self._ticking, self._keeps_ticking = self._keeps_ticking, False
+            self._stepping, self.awake, self.on_loop = threading.get_ident(), False, loop
             for dealer in self._dealers.values() if ready else ():
                 dealer.receive(ready)
             now = clock.now()
             self._queue_timers(now)
             self._run_calls()
+            self.before_send()
             if loop is None or now >= self._upkeep_at:  # the thread catches up once a loop is idle
                 self._upkeep(clock.now())
             self.queue.admit_blocked()
@@ -311,6 +371,8 @@ class Link(threading.Thread):
                 dealer.send()
         finally:
             self._stepping = self.on_loop = None
+            self._state_lock.release()
+            self._step_lock.release()
         return self._poller.has_input() or bool(self.calls) or more_watches
 
     def _upkeep(self, now: float) -> None:
@@ -350,11 +412,15 @@ class Link(threading.Thread):
             wait = min(wait, max(0.0, self.watches.next_deadline() - clock.now()))
         if self._final is not None or any(dealer.blocked for dealer in self._dealers.values()):
             wait = min(wait, 0.01)  # something has to go out yet
-        return min(wait, IDLE_WAIT)
+        return min(wait, TICK_SECONDS if self._ticking else IDLE_WAIT)
 
-    def _run_calls(self) -> None:
+    def _run_calls(self, futures: Optional[set] = None) -> None:
+        """With `futures`, it stops at a call that could run the callbacks of one."""
         while self.calls:
             try:
+                if futures and (self.session.waiting
+                                or not getattr(self.calls[0], "ends_no_ask", False)):
+                    return
                 item = self.calls.popleft()
             except IndexError:
                 return  # another thread took the last one, after the end

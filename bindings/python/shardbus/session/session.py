@@ -346,7 +346,7 @@ class Session:
             fields["features"].append(wire.MAPS)
         if own.role == "worker":
             fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS,
-                                   wire.CLOCK)
+                                   wire.CLOCK, wire.SLOTS)
             if dict(own.needs).get(wire.VIEWS):
                 fields["features"].append(wire.VIEWS)
             fields["types"] = [list(hosted) for hosted in own.types]
@@ -536,7 +536,7 @@ class Session:
             self.flush(now)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
-        correlation, code, text, payload = answer = envelope.value
+        correlation, code, text, payload, _ = answer = envelope.value
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
         ask, tells_before = self._asks.pop(correlation)

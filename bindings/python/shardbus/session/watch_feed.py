@@ -8,6 +8,7 @@ from .. import wire
 from ..call import AskHandle, Call
 from ..error_table import DecodeFailed, Malformed, NoSuchType, Stopped, VersionMismatch
 from ..errors import ShardbusError
+from ..replies import advised_pause
 from ..values.packing import unpack
 
 if TYPE_CHECKING:
@@ -94,4 +95,4 @@ class WatchFeed:
         elif isinstance(error, NoSuchType) or not transient:
             listener.ended(error)
         elif listener.interrupted():
-            self.link.watches.add_after_pause(self, listener)
+            self.link.watches.add_after_pause(self, listener, advised_pause(error))

@@ -7,6 +7,7 @@ capacity for the application's own calls.
 from __future__ import annotations
 
 import collections
+import heapq
 import math
 import threading
 from typing import TYPE_CHECKING
@@ -31,7 +32,7 @@ class WatchQueue:
         self._share = max(1, min(MAX_UNSENT, link.session.settings.max_waiting // 8))
         self._lock = threading.RLock()  # a signal handler or a finalizer may close a watch
         self._due: collections.OrderedDict[WatchFeed, Listener] = collections.OrderedDict()
-        self._paused: collections.deque[tuple[float, WatchFeed, Listener]] = collections.deque()
+        self._paused: list[tuple[float, int, WatchFeed, Listener]] = []  # a heap
         self._unsent: list[WatchFeed] = []  # in the session, without credit or a connection
 
     # --- from any thread ---
@@ -50,8 +51,9 @@ class WatchQueue:
 
     # --- on the link's thread ---
 
-    def add_after_pause(self, feed: WatchFeed, listener: Listener) -> None:
-        self._paused.append((clock.now() + RETRY_PAUSE, feed, listener))
+    def add_after_pause(self, feed: WatchFeed, listener: Listener, advised: float) -> None:
+        due = clock.now() + max(RETRY_PAUSE, advised)
+        heapq.heappush(self._paused, (due, id(feed), feed, listener))
 
     def next_deadline(self) -> float:
         return self._paused[0][0] if self._paused else math.inf
@@ -59,7 +61,7 @@ class WatchQueue:
     def send(self, now: float) -> bool:
         """Returns whether more could be sent at once."""
         while self.next_deadline() <= now:
-            self.add(*self._paused.popleft()[1:])
+            self.add(*heapq.heappop(self._paused)[2:])
         if not self._due:
             return False
         self._unsent = [feed for feed in self._unsent if feed.is_unsent]
@@ -79,7 +81,7 @@ class WatchQueue:
         with self._lock:
             self.closed = True
             due, self._due = self._due, collections.OrderedDict()
-        for listener in (*due.values(), *(entry[2] for entry in self._paused)):
+        for listener in (*due.values(), *(entry[3] for entry in self._paused)):
             listener.ended(Stopped("the client is closed"))
         self._paused.clear()
         while self._unsent:

@@ -20,10 +20,12 @@ from .kinds import (
     MAX_UINT64,
     METHOD_BYTES,
     OVERFLOW,
+    OVERLOADED,
     PATCHES,
     PAYLOAD_BYTES,
     REJECTED,
     RESUME,
+    SLOTS,
     STOP_REASONS,
     TEXT_BYTES,
     TIME_LEFT_MS,
@@ -68,6 +70,7 @@ class Reply(NamedTuple):
     code: int
     text: str
     payload: bytes
+    retry_after_ms: int | None = None
 
 
 class NodeInfo(NamedTuple):
@@ -94,6 +97,7 @@ class Welcome(NamedTuple):
     workers: bool = False
     views: bool = False
     maps: bool = False
+    slots: bool = False
 
 
 class Refusal(NamedTuple):
@@ -180,7 +184,9 @@ def parse_reply(envelope: Envelope) -> Reply:
         text = as_text(body[1], TEXT_BYTES) if len(body) > 1 else ""
         if code == INVALID_ARGUMENT and len(body) > 2 and isinstance(body[2], bytes):
             return Reply(envelope.correlation, REJECTED, text, as_bytes(body[2], DETAILS_BYTES))
-        return Reply(envelope.correlation, code, text, b"")
+        advised = (code == OVERLOADED and len(body) > 2 and type(body[2]) is int
+                   and 0 <= body[2] <= TIME_LEFT_MS)
+        return Reply(envelope.correlation, code, text, b"", body[2] if advised else None)
     empty = not body or body[0] is None
     return Reply(envelope.correlation, 0, "",
                  b"" if empty else as_bytes(body[0], PAYLOAD_BYTES))
@@ -219,7 +225,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS, SLOTS)))
 
 
 def _refuse_zero() -> int:
@@ -294,8 +300,10 @@ def parse_part_ack(envelope: Envelope) -> int:
     return as_int(as_list(envelope.body, 1)[0])
 
 
-def parse_abort(envelope: Envelope) -> int:
-    return as_int(as_list(envelope.body, 1)[0], MAX_UINT64)
+def parse_abort(envelope: Envelope) -> tuple[int, bool]:
+    """Returns the turn, and whether this is a recall."""
+    body = as_list(envelope.body, 1)
+    return as_int(body[0], MAX_UINT64), len(body) > 1 and body[1] is True
 
 
 def parse_clock(envelope: Envelope) -> tuple[int, int]:

@@ -91,7 +91,7 @@ class Activation:
         method = turn.method
         if not kind.has_handler(method):
             return LINK, refuse_method
-        if not self.pinned:
+        if not self.pinned and self.place(method) is turn.pool:
             kind.places[method] = self.place(method)
         turn.urgent = self.place(method) is LOOP
         return self.place(method) if active else THREAD, None

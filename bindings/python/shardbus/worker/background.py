@@ -12,11 +12,9 @@ import functools
 import operator
 import types
 from collections.abc import Callable, Coroutine, Generator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
 from ..client.client import Entity
-from ..concurrency.scope import SCOPE
 from ..values.compare import attributes_of
 from ..values.records import record_of
 from ..values.sharing import is_mutable, owned_by, references
@@ -60,25 +58,6 @@ class Work:
 
         return run
 
-    async def in_thread(self, call: Callable[[], Any]) -> Any:
-        """Like `asyncio.to_thread`, on any loop. A call counts until it really ends."""
-        ended: Future[None] = Future()
-        call = self.once(call)
-
-        def run() -> Any:
-            if not ended.set_running_or_notify_cancel():
-                return None
-            try:
-                return call()
-            finally:
-                ended.set_result(None)
-
-        self.add(ended)
-        try:
-            return await asyncio.to_thread(run)
-        finally:
-            ended.cancel()
-
     @types.coroutine
     def follow(self, steps: Coroutine[Any, Any, Any]) -> Generator[Any, None, Any]:
         """Awaits the task's coroutine, and counts the steps that it takes after its turn."""
@@ -98,17 +77,6 @@ class Work:
                 raise
             except BaseException as thrown:
                 error = thrown
-
-
-class FollowingExecutor(ThreadPoolExecutor):
-    """The default executor of a worker's own loop. It adds each call to the work of its turn."""
-
-    def submit(self, function: Any, /, *arguments: Any, **named: Any) -> Future[Any]:
-        call = functools.partial(function, *arguments, **named)
-        if not ((scope := SCOPE.get()) and (work := scope.own_work())):
-            return super().submit(call)
-        work.add(future := super().submit(work.once(call)))
-        return future
 
 
 class Background:

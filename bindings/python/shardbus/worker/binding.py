@@ -250,6 +250,8 @@ class EntityClass:
         self.state = state_access(cls, self.scope, self.durability)
         self._bindings: dict[str, Binding] = {}
         self.places: dict[str, Any] = {}  # by handler: where an active entity runs it
+        self.on_loop: frozenset[str] = frozenset()  # the methods that are declared for that pool
+        self.limited = bool(settings.get("max_concurrency"))
         self._is_async: dict[str, bool] = {}
         self._takes_reason: dict[str, bool] = {}
         marks = marks_in(cls)
@@ -270,7 +272,7 @@ class EntityClass:
         self.cancellable = {name for name, mark in marks.items() if mark.cancellable}
         self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
         self.read_only = {name for name, mark in marks.items() if mark.access == "read_only"}
-        self.overlaps = any(mark.access for mark in marks.values())
+        self.overlaps = {name for name, mark in marks.items() if mark.access}
         self.restarts = bool(settings.get("on_failure"))
         self.behaviour = behaviour.with_methods(settings, marks, self.on_dead_letter)
         self._rules = Rules(checked=validate,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import functools
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, TypeVar, overload
@@ -193,9 +192,6 @@ class Context:
     async def blocking(self, function: Callable[..., _Result], /, *arguments: Any,
                        **named: Any) -> _Result:
         """Calls `function` on a thread of the event loop's default executor."""
-        if (scope := SCOPE.get()) and (work := scope.own_work()):
-            result: _Result = await work.in_thread(functools.partial(function, *arguments, **named))
-            return result
         return await asyncio.to_thread(function, *arguments, **named)
 
     def passivate(self) -> None:

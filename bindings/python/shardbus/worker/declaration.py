@@ -5,25 +5,40 @@ from __future__ import annotations
 import inspect
 import os
 import socket
+import types
 from collections.abc import Mapping
 from typing import Any
 
 from .. import behaviour, wire
 from ..version import __version__
 from .binding import EntityClass
+from .durable_context import SAVE_METHOD
 from .placement import Placement
 
 MAX_HANDLERS = 1024
+_LOOP_POOL, _THREAD_POOL = range(2)
 _HOST_BYTES = 100  # leaves room for the process id
 _FEATURE_OF = {"persistence": wire.DURABLE, "remember": wire.DURABLE,
                "max_concurrency": wire.CALLS, "redelivery": wire.WORKERS,
                "on_dead_letter": wire.WORKERS, "several roles": wire.WORKERS, "view": wire.VIEWS}
 
 
-def process(addresses: int, max_pause_ms: int) -> dict[str, Any]:
+def process(addresses: int, max_pause_ms: int, threads: int,
+            classes: Mapping[str, EntityClass]) -> dict[str, Any]:
     host = socket.gethostname().encode(errors="replace")[:_HOST_BYTES].decode(errors="ignore")
     return {"id": f"{host}:{os.getpid()}", "language": "python", "package": __version__,
-            "addresses": addresses, "max_pause_ms": max_pause_ms}
+            "addresses": addresses, "max_pause_ms": max_pause_ms, "slots": [1, threads],
+            "pools": {name: {"": _THREAD_POOL, **dict.fromkeys(sorted(kind.on_loop), _LOOP_POOL)}
+                      for name, kind in classes.items()}}
+
+
+def methods_on_loop(kind: EntityClass) -> frozenset[str]:
+    """Those that need no thread. One that is missed releases the slot that it was given."""
+    functions = {name: member.__func__ if type(member) in (staticmethod, classmethod) else member
+                 for name, member in _members(kind).items()}
+    names = [name for name, function in functions.items()
+             if type(function) is types.FunctionType and inspect.iscoroutinefunction(function)]
+    return frozenset([*[SAVE_METHOD] * kind.durable, *names][:MAX_HANDLERS - 1])
 
 
 def behaviour_of(kind: EntityClass) -> dict[str, Any]:
@@ -57,12 +72,14 @@ def _handlers(kind: EntityClass) -> list[str] | None:
     if any(hook in vars(meta) for meta in inspect.getmro(type(kind.cls))
            if meta not in (type, object) for hook in ("__getattr__", "__getattribute__")):
         return None
-    members = {name: member for base in reversed(kind.cls.__mro__)
-               for name, member in vars(base).items()}
-    names = sorted(name for name, member in members.items()
-                   if kind.may_name_handler(name) and len(name.encode()) <= wire.METHOD_BYTES
-                   and _may_be_method(member))
+    names = sorted(name for name, member in _members(kind).items() if _may_be_method(member))
     return names if len(names) <= MAX_HANDLERS else None
+
+
+def _members(kind: EntityClass) -> dict[str, Any]:
+    return {name: member for base in reversed(kind.cls.__mro__)
+            for name, member in vars(base).items()
+            if kind.may_name_handler(name) and len(name.encode()) <= wire.METHOD_BYTES}
 
 
 def _may_be_method(member: object) -> bool:

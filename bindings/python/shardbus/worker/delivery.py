@@ -23,6 +23,8 @@ class Delivery(abc.ABC):
         self._session = protocol.session
         self._executor = executor
         self.post = protocol.worker.link.call
+        self.calls = protocol.worker.link.calls  # like `post`, for a caller that wakes the link
+        self.has_slots = False  # the session has that feature
         self.busy: dict[Slot, None] = {}  # those that a stopping worker waits for
         self.stalled: dict[Slot, None] = {}  # waiting for the lease, or for room for replies
         # Starting a turn and withdrawing it compete for its entry, since `pop` is atomic.
@@ -58,12 +60,15 @@ class Delivery(abc.ABC):
         if self._withdraw(turn):
             self._advance(turn.slot)
 
-    def handler_started(self, turn: Turn) -> None:
-        if turn.slot.starting is turn:
-            turn.slot.starting = None
-            self._advance(turn.slot)
+    def released(self, turn: Turn, microseconds: int) -> None:  # noqa: B027
+        """Only turns of a session that `has_slots` hold one."""
+
+    def let_overtake(self, slot: Slot) -> None:
+        self._advance(slot)
 
     def finished(self, turn: Turn) -> None:
+        if turn.blocking is not None and self._waits_for_work(turn):
+            return
         slot = turn.slot
         slot.stop_running(turn)
         if turn.calls:
@@ -75,6 +80,19 @@ class Delivery(abc.ABC):
         self._advance(slot)
 
     # --- internals ---
+
+    def _waits_for_work(self, turn: Turn) -> bool:
+        """A thread cannot be stopped, so `max_concurrency` must go on counting the turn."""
+        work = turn.given_up_work()
+        if work is None:
+            turn.ended = clock.now()
+            return False
+        turn.release()
+        if not turn.durable:
+            turn.close(turn.outcome, self._session)
+            turn.reply = None
+        work.add_done_callback(lambda _: self.post(turn))
+        return True
 
     def _count_as_lost(self, slot: Slot) -> None:
         if self._protocol.leaving and not slot.activation.context._discarded:
@@ -93,6 +111,7 @@ class Delivery(abc.ABC):
             given_up = turn.reason is not None or self._protocol.test_time is not None
             if given_up and isinstance(thread := turn.runner, int):
                 self._executor.pool.cover_for(thread)
+                turn.release()
         self._interrupt(slot)
 
     def _interrupt(self, slot: Slot) -> None:
@@ -116,6 +135,8 @@ class Delivery(abc.ABC):
             else:
                 slot.put_back(turn)
                 self.stalled[slot] = None
+                if self._session.answers.full:  # tells can run in its place
+                    turn.release()
                 return
         if not slot.running:
             self.busy.pop(slot, None)
@@ -130,7 +151,8 @@ class Delivery(abc.ABC):
         place = turn.place = subject.kind.places.get(turn.method)
         if place is None or subject.entity is None or subject.pinned or turn.taken is None:
             turn.plan()
-        self._executor.run(turn)
+            self._executor.release_if_elsewhere(turn)
+        self._executor.start(turn)
 
     def _withdraw(self, turn: Turn) -> bool:
         """Moves a turn from the executor back to its queue, unless it has begun."""
@@ -142,8 +164,8 @@ class Delivery(abc.ABC):
         return True
 
     def _skip_unstarted(self, slot: Slot) -> None:
-        if slot.starting is not None and slot.starting.must_skip():
-            self._withdraw(slot.starting)
+        if (starting := slot.starting) is not None and starting.must_skip():
+            self._withdraw(starting)
         for turn in slot.take_all():
             if turn.must_skip():
                 self._report(turn, turn.outcome if turn.started else SKIPPED)

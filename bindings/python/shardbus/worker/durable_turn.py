@@ -78,7 +78,7 @@ class DurableTurn(Turn):
 
     def admit(self) -> bool:
         context = self.context
-        if context._exposed or context._rolled_back:
+        if (context._exposed or context._rolled_back) and self in self._owner.unclaimed:
             with context._emitting:  # a late tell may be comparing the state
                 self._prepare_for_background()
                 if not Turn.admit(self):
@@ -419,6 +419,7 @@ class DurableTurn(Turn):
                 context._journal.revision += changes.erase
                 context._interrupted = True
             for effect in changes.effects:
+                context._worker._protocol.turns.flush()  # or it would pass for an earlier turn's
                 session.send(effect)
             if self.reply is not None and session.state == "open":
                 session.outbox.send_now(session.outbox.pack(self.reply))

@@ -18,7 +18,8 @@ from ..concurrency.inbox import Inbox
 from ..concurrency.loop_relay import RELAYS, LoopRelay
 from ..concurrency.scope import CHILD_TASK, SCOPE, held_gate
 from ..error_table import HandlerFailed
-from .background import FollowingExecutor, Work
+from .background import Work
+from .blocking_calls import FollowedCalls
 
 LOG = logging.getLogger("shardbus")
 
@@ -81,13 +82,13 @@ class HandlerLoop(Inbox):
         self._factory = factory if isinstance(factory, _TaskFactory) else _TaskFactory(factory)
         self._factory.users += 1
         self.loop.set_task_factory(self._factory)
+        FollowedCalls.attach(self.loop)
         self.has_queue = False  # turns wait for a task
         self.tasks: set[asyncio.Task[None]] = set()  # running handlers; `close` cancels them
         RELAYS.setdefault(self.loop, LoopRelay()).users.add(self)
         self._closed: asyncio.Future[None] = self.loop.create_future()
         self._thread: threading.Thread | None = None
         if loop is None:
-            self.loop.set_default_executor(FollowingExecutor(thread_name_prefix="asyncio"))
             self._thread = threading.Thread(target=self._run, name="shardbus-loop", daemon=True)
             self._thread.start()
 
@@ -102,6 +103,7 @@ class HandlerLoop(Inbox):
         self._closed.set_result(None)
         for task in self.tasks:
             task.cancel()
+        FollowedCalls.detach(self.loop)
         self._factory.users -= 1
         if not self._factory.users and self.loop.get_task_factory() is self._factory:
             self.loop.set_task_factory(self._factory.previous)

@@ -13,6 +13,7 @@ import weakref
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any
 
+from .. import clock
 from ..concurrency.pool import Pool
 from ..session.link import Link
 from .event_loop import HandlerLoop
@@ -30,6 +31,7 @@ class Place(enum.Enum):
 THREAD, LOOP, LINK = Place  # faster to look up
 MOVING, _ENDED = object(), object()
 BATCH = 256  # turns per iteration of the loop, so that I/O and timers are not starved
+SLICE_SECONDS = 0.002  # of consecutive turns; then their results leave, and aborts are read
 # Without reference counts, no two results are equal, so no task is used twice.
 _references = getattr(sys, "getrefcount", lambda _: object())
 
@@ -43,15 +45,35 @@ class Executor:
 
     Most coroutines never suspend, and a task costs more than they do. So a task runs turn after
     turn, until one of them suspends, blocks or keeps the task. New tasks then take the rest.
+
+    When a turn ends and its entity has more, the same task or thread does the link's work for it.
+    That starts the next turn of the run, by the same rules as always.
     """
 
     def __init__(self, threads: int, loop: HandlerLoop, link: Link) -> None:
-        self.pool = Pool(threads, "shardbus-entity", self._run_here)
+        self.pool = Pool(threads, "shardbus-entity", self._run_on_thread, self._run_on_extra_thread,
+                         lambda turn: turn.release())
         self._loop = loop
         self._link = link
         self._closed = False
         self._budget = 0  # turns that may still start in this iteration
         self._for_loop: collections.deque[Turn] = collections.deque()
+
+    def start(self, turn: Turn) -> None:
+        """Only on the link's thread."""
+        guest = self._link.guest
+        if guest is not None and guest[-1] is turn.slot and turn.place is THREAD:
+            guest.append(turn)
+        else:
+            self.run(turn)
+
+    def release_if_elsewhere(self, turn: Turn) -> None:
+        if turn.holds_slot and turn.place is not turn.pool:
+            if turn.place is LOOP:
+                turn.release()
+            elif turn.place is THREAD:
+                # Only a loop that is free has a slot to give. By then, most constructors are done.
+                self._loop.post(lambda: turn.release() if turn.place is THREAD else None)
 
     def run(self, turn: Turn) -> None:
         if turn.place is LOOP:
@@ -70,6 +92,35 @@ class Executor:
         self.pool.stop()
         self._loop.close()
 
+    def _run_on_thread(self, turn: Turn) -> None:
+        link, until = self._link, clock.now() + SLICE_SECONDS
+        more = False
+        try:
+            while True:
+                self._run_here(turn)
+                if not (turn.slot.queue and 0 < turn.ended < until):
+                    more = turn.ended < until and self.pool.has_queue
+                    return
+                guest: list[Any] = [turn.slot]  # `start` adds the next turn
+                link.run_calls_here(guest)
+                if len(guest) == 1:
+                    return
+                turn = guest[1]
+                link.wake_soon()
+        finally:
+            if more:
+                link.wake_soon()
+            else:
+                link.wake()
+
+    def _run_on_extra_thread(self, turn: Turn) -> None:
+        if turn.pool is THREAD:
+            turn.release()
+        try:
+            self._run_here(turn)
+        finally:
+            self._link.wake()
+
     def _run_here(self, turn: Turn) -> None:
         steps, variables = turn.enter(threading.get_ident())
         if variables.run(next, steps, _ENDED) is MOVING:
@@ -77,6 +128,7 @@ class Executor:
 
     def _move(self, turn: Turn, steps: Steps, variables: contextvars.Context) -> None:
         turn.paused, turn.runner = (steps, variables), MOVING
+        self.release_if_elsewhere(turn)
         self.run(turn)
 
     def _add_tasks(self, count: int) -> None:
@@ -96,15 +148,28 @@ class Executor:
         task: Any = asyncio.current_task(self._loop.loop)
         self._loop.tasks.add(task)
         queue, alone = self._for_loop, (_references(task), weakref.getweakrefcount(task))
-        name = task.get_name()
+        name, link, until = task.get_name(), self._link, clock.now() + SLICE_SECONDS
+        ready = getattr(self._loop.loop, "_ready", ())
+        safe = link.is_driven_by(self._loop.loop)  # from signals
         try:
             while queue and self._budget and not self._closed:
                 self._budget -= 1
-                turn = queue.popleft()
+                turn, callbacks = queue.popleft(), len(ready)
                 steps, variables = turn.enter(task)
                 awaited = variables.run(next, steps, _ENDED)
                 if awaited is not _ENDED:
                     return await self._resume(turn, steps, variables, awaited)
+                if turn.ended >= until:
+                    self._budget = 0
+                # The tasks that a handler has started or woken go before the entity's next turn.
+                elif turn.slot.queue and len(ready) == callbacks and (
+                        safe or (safe := self._loop.may_drive())):
+                    link.run_calls_here()
+                if not link.awake:
+                    if link.is_driven_by(self._loop.loop):
+                        link.wake()
+                    else:
+                        link.wake_soon()
                 if (task._must_cancel or task._callbacks or task.get_name() != name
                         or (_references(task), weakref.getweakrefcount(task)) != alone):
                     return
@@ -112,11 +177,13 @@ class Executor:
             self.run(turn)
         finally:
             self._loop.tasks.discard(task)
+            link.wake()
 
     @types.coroutine
     def _resume(self, turn: Turn, steps: Steps, variables: contextvars.Context,
                 awaited: Any) -> Generator[Any, None, None]:
         while awaited is not MOVING:
+            turn.waits(releases=True)
             thrown = None
             try:
                 yield awaited

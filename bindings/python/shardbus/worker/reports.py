@@ -9,7 +9,7 @@ from .. import replies
 from ..session.outbox import FLUSH_BYTES
 
 DONE, FAILED, SKIPPED, INACTIVE, EXPIRED, REFUSED = range(6)
-_ENTRY_OVERHEAD = 16
+_ENTRY_OVERHEAD = 24
 
 
 class Failure(NamedTuple):
@@ -24,10 +24,10 @@ class Failure(NamedTuple):
 
 
 class Reports:
-    """Collects reports until the link's thread has run what is already queued for it."""
+    """Collects reports for one envelope. With `post`, it has itself flushed soon."""
 
     def __init__(self, send: Callable[[list[Any]], None],
-                 post: Callable[[Callable[[], None]], None]) -> None:
+                 post: Callable[[Callable[[], None]], None] | None = None) -> None:
         self._send = send
         self._post = post
         self._entries: list[Any] = []
@@ -39,7 +39,7 @@ class Reports:
             self.flush()
         self._entries.append(entry)
         self._size += size
-        if len(self._entries) == 1:
+        if self._post is not None and len(self._entries) == 1:
             self._post(self.flush)
 
     def take(self) -> list[Any]:

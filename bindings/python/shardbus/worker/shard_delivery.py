@@ -158,7 +158,7 @@ class ShardDelivery(Delivery):
 
     def _return_from(self, slot: Slot, too_large: float) -> None:
         """A message too large for RELEASED is handled here, and so are those before it."""
-        if slot.starting is not None and self._withdraw(slot.starting):
+        if (starting := slot.starting) is not None and self._withdraw(starting):
             slot.queue[0] = copy.copy(slot.queue[0])  # the executor may still come to the original
         turns = slot.take_all()
         last_kept = max((turn.arrival for turn in turns if turn.size >= too_large), default=0)

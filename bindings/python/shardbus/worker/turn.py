@@ -8,6 +8,7 @@ import contextvars
 import math
 import types
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
 from .. import clock, wire
@@ -93,7 +94,9 @@ class Turn(Scope):
     __slots__ = ("_owner", "slot", "subject", "size", "arrival", "received", "calls", "state",
                  "reason", "concurrent", "started", "outcome", "data", "earliest", "taken",
                  "dormancy", "state_limit", "place", "_work", "urgent", "paused", "ports", "reply",
-                 "aborted", "refused_tells", "method", "sealed", "checked", "awaited")
+                 "aborted", "refused_tells", "method", "sealed", "checked", "awaited",
+                 "holds_slot", "began", "ended", "blocking", "raised")
+    ends_no_ask = True  # when the link calls it
     place: Any
     method: str
 
@@ -134,6 +137,31 @@ class Turn(Scope):
         self.paused: tuple[Steps, contextvars.Context] | None = None  # on its way to `place`
         self.runner = self.port = self.message_id = None
         self._work: Callable[[Turn], Any] | None = None  # instead of a handler
+        self.holds_slot = owner.has_slots and self.reason is None  # as far as the node knows
+        self.began = self.ended = 0.0
+        self.raised = False
+        # Under `max_concurrency`: the end of each blocking call, and the future of its result.
+        self.blocking: dict[Future[Any], asyncio.Future[Any]] | None = None
+
+    def __call__(self) -> None:
+        """The link takes it back from the executor."""
+        self._owner.finished(self)
+
+    @property
+    def pool(self) -> Place:
+        """Where the node expects it to run."""
+        return LOOP if self.method in self.subject.kind.on_loop else THREAD
+
+    def release(self) -> None:
+        """Lets the node fill its slot again. Any thread may call it, any number of times."""
+        if self.holds_slot:
+            spent = int((clock.now() - self.began) * 1e6) if self.began else 0
+            self._owner.post(lambda: self._owner.released(self, spent))
+
+    def given_up_work(self) -> Future[Any] | None:
+        """Returns a blocking call that still runs although the handler no longer wants it."""
+        return next((ended for ended, result in (self.blocking or {}).copy().items()
+                     if not ended.done() and (self.raised or result.cancelled())), None)
 
     def deadline_of(self, call: wire.TurnCall) -> float:
         return self.received + (call[wire.TIME_LEFT] or math.inf) / 1000
@@ -206,7 +234,7 @@ class Turn(Scope):
             variables.run(_set_scope, self)
         steps = invoke(self) if self._work is None else self._perform(self._work)
         if self.gate is not None and self.place in (LOOP, THREAD):
-            return self.gate.guard(steps), variables  # type: ignore[return-value, unused-ignore]
+            return self.gate.guard(steps), variables
         return steps.__await__(), variables
 
     async def _perform(self, work: Callable[[Turn], Any]) -> None:
@@ -223,7 +251,10 @@ class Turn(Scope):
         now, owner = clock.now(), self._owner
         skipped = (self.context._interrupted or self.slot.failed) and self.must_skip()
         if now < self.earliest and not skipped and owner.may_start(self, now):
-            return owner.unclaimed.pop(self, False)
+            if not owner.unclaimed.pop(self, False):
+                return False
+            self.began = self.began or now
+            return True
         self.runner = None
         owner.post(types.MethodType(owner.not_admitted, self))
         return False
@@ -245,7 +276,17 @@ class Turn(Scope):
         return await value
 
     def handler_starts(self) -> None:
-        self._owner.post(lambda: self._owner.handler_started(self))
+        """Overtakers need the gate, so they start once it waits, unless they hold another pool."""
+        slot, kind = self.slot, self.subject.kind
+        slot.starting = None
+        if slot.overtakers and self.place is THREAD and not kind.on_loop.isdisjoint(kind.overlaps):
+            self.waits(releases=False)
+
+    def waits(self, releases: bool) -> None:
+        if releases:
+            self.release()
+        if self.slot.overtakers:
+            self._owner.post(lambda: self._owner.let_overtake(self.slot))
 
     def open_ports(self) -> Sequence[ReplyPort]:
         """They are made on demand, since most handlers only return a value."""
@@ -281,6 +322,7 @@ class Turn(Scope):
         return isinstance(error, KeyboardInterrupt) and raises_on_ctrl_c()
 
     def fail(self, error: BaseException, judge: Callable[..., Failure | None], *facts: Any) -> None:
+        self.raised = True
         result, interrupted = None, self.is_interrupted_by(error)
         if not (interrupted and isinstance(error, GeneratorExit)):
             try:
@@ -291,7 +333,9 @@ class Turn(Scope):
             raise error
 
     def done(self, result: Failure | bytes | None) -> None:
-        self.runner = self.port = self.state = self.awaited = None
+        """The executor then wakes the link, or runs its calls."""
+        self.port = self.state = self.awaited = None
+        self.ended = clock.now()
         self.calls = () if self.taken is self.calls else self.calls[len(self.taken):]
         self.started, self.taken, self.ports, self.earliest = True, None, (), -math.inf
         self.sealed = True
@@ -299,7 +343,8 @@ class Turn(Scope):
             self._note(result)
         elif self.outcome != FAILED:
             self.outcome, self.data = DONE, result
-        self._owner.post(types.MethodType(self._owner.finished, self))
+        self.runner = None
+        self._owner.calls.append(self)
 
     def _note(self, failure: Failure) -> None:
         self.outcome, self.data = failure.outcome, failure.data

@@ -21,10 +21,11 @@ if TYPE_CHECKING:
     from .worker_protocol import WorkerProtocol
 
 LOG = logging.getLogger("shardbus")
+_MAX_RELEASES = 1024  # in one envelope
 
 
-def _completed(entries: list[object]) -> bytes:
-    return wire.envelope(wire.Kind.COMPLETED, entries)
+def _completed(*arrays: list[Any]) -> bytes:
+    return wire.envelope(wire.Kind.COMPLETED, *arrays)
 
 
 class TurnDelivery(Delivery):
@@ -35,11 +36,27 @@ class TurnDelivery(Delivery):
         self._invokes: dict[int, Turn] = {}  # until they are reported
         # Reports overtake messages that wait for credit: the node may be withholding it until a
         # mailbox drains. Only a state stays behind them, so that its next host cannot overtake.
-        self._reports = Reports(lambda done: session.send(_completed(done)), self.post)
+        self._reports = Reports(self._send_reports)
+        self._releases: list[tuple[int, int]] = []
         self._states = Reports(lambda done: session.answer_free(_completed(done), clock.now()),
                                self.post)
-        self.flush = self._reports.flush
         self.parts = Parts(session)
+
+    def flush(self) -> None:
+        self._reports.flush()
+        if self._releases:
+            self._send_reports([])
+
+    def _send_reports(self, entries: list[object]) -> None:
+        releases, self._releases = self._releases, []
+        self._session.send(_completed(entries, releases) if releases else _completed(entries))
+
+    def released(self, turn: Turn, microseconds: int) -> None:
+        if turn.holds_slot and turn.context.epoch == self._protocol.epoch:
+            turn.holds_slot = False
+            self._releases.append((turn.number, microseconds))
+            if len(self._releases) >= _MAX_RELEASES:
+                self.flush()
 
     def put(self, requests: list[tuple[Any, int]], first_arrival: int) -> None:
         """Takes turns with their sizes. One for an idle entity starts without being queued."""
@@ -62,12 +79,16 @@ class TurnDelivery(Delivery):
                 self._start(turn)
             else:
                 slot.put(turn)
-                self._advance(slot)
+                if not slot.running or turn.concurrent or turn.context._interrupted:
+                    self._advance(slot)
+        if len(requests) > 1 and self._executor.pool.has_queue:
+            self._protocol.worker.link.start_ticking()
 
     def _new_slot(self, request: wire.TurnRequest, size: int) -> Slot | None:
         if request.type not in self._protocol.classes:
             text = f"this worker does not host {request.type}"
-            self._reports.add((request.turn, INACTIVE, text.encode()), len(text))
+            time = (0,) if self.has_slots and request.calls else ()
+            self._reports.add((request.turn, INACTIVE, text.encode(), *time), len(text))
             if request.calls:
                 self._protocol.credit.finished(size)
             return None
@@ -76,9 +97,15 @@ class TurnDelivery(Delivery):
         slot = self._slots[request.activation] = Slot(request.activation, activation)
         return slot
 
-    def abort(self, number: int) -> None:
-        if number in self._invokes:
-            self._invokes[number].abort()
+    def abort(self, number: int, recall: bool) -> None:
+        turn = self._invokes.get(number)
+        if turn is None:
+            return
+        if not recall:
+            turn.abort()
+        elif not turn.started and (turn not in turn.slot.running or self._withdraw(turn)):
+            turn.abort()
+            self._advance(turn.slot)
 
     def cancel(self, cancel: wire.Cancel) -> None:
         slot = self._slots.get(cancel.activation)
@@ -116,6 +143,7 @@ class TurnDelivery(Delivery):
         self._slots.clear()
         self._invokes.clear()
         self._reports.take()
+        self._releases.clear()
         self._states.take()
         self.parts.clear()
 
@@ -126,6 +154,7 @@ class TurnDelivery(Delivery):
 
     def _report(self, turn: Turn, outcome: int) -> None:
         session, slot, number = self._session, turn.slot, turn.number
+        turn.holds_slot = False
         if turn.started and not turn.is_invoke:
             if turn.dormancy == wire.KEEP:
                 slot.dormant = outcome == DONE if turn.reason is None else turn.data is not None
@@ -145,13 +174,16 @@ class TurnDelivery(Delivery):
                 session.answer(error, clock.now())
         data = turn.close(outcome, session)
         if data and len(data) > session.payload_limit and turn.durable:
+            self.flush()
             data = self.parts.send_excess(number, data)
         elif (turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES
               and not turn.durable):
             sent = functools.partial(reports.add, (number, DONE, b""), 0)
             self.parts.send_state(number, data, sent)
             return
-        reports.add((number, outcome, data), len(data) if data else 0)
+        reports.add((number, outcome, data, int((turn.ended - turn.began) * 1e6))
+                    if self.has_slots and turn.is_invoke else (number, outcome, data),
+                    len(data) if data else 0)
         if turn.is_invoke:
             self._invokes.pop(number, None)
             self._protocol.credit.finished(turn.size)

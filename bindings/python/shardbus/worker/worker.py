@@ -170,14 +170,18 @@ class Worker(Caller):
         self._check_unused()
         # Only now: since the constructor, the process may have forked or a class gained methods.
         settings = self._session.settings
+        for kind in self._classes.values():
+            kind.on_loop = declaration.methods_on_loop(kind)
         self._session.settings = settings._replace(
-            process=declaration.process(len(settings.addresses), self._max_pause_ms),
+            process=declaration.process(len(settings.addresses), self._max_pause_ms, self._threads,
+                                        self._classes),
             behaviours={key: declaration.behaviour_of(kind) for key, kind in self._classes.items()})
         handler_loop = loop or HandlerLoop(None)
         self._executor = Executor(self._threads, handler_loop, self.link)
         self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
         self._protocol = self._session.handler = WorkerProtocol(
             self, self._classes, self._executor, handler_variables(), self._backlog)
+        self.link.before_send = self._protocol.turns.flush
         self.link.start()
 
     def _ask_capacity(self) -> int:

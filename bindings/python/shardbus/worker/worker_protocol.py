@@ -96,6 +96,7 @@ class WorkerProtocol(Handler):
         self.epoch = self.session.outbox.epoch
         self.credit = Credit(self.session, self._backlog)
         self.test_time = None
+        self.turns.has_slots = bool(self.session.welcome and self.session.welcome.slots)
 
     def session_lost(self) -> None:
         self.epoch = self.session.outbox.epoch
@@ -137,7 +138,7 @@ class WorkerProtocol(Handler):
         elif isinstance(value, wire.Part):
             self.turns.parts.add(value)
         elif envelope.kind is wire.Kind.ABORT:
-            self.turns.abort(value)
+            self.turns.abort(*value)
         elif envelope.kind is wire.Kind.CLOCK:
             self._set_clock(*value)
         elif envelope.kind is wire.Kind.PART_ACK:
@@ -162,7 +163,7 @@ class WorkerProtocol(Handler):
             self.session.answers.change(0, -len(envelope))
 
         self.session.answers.change(0, len(envelope))  # the link may lag behind the handlers
-        self.worker.link.call(send)
+        self.worker.link.call_soon(send)
 
     def post_effect(self, envelope: bytes, epoch: int) -> None:
         self.worker.link.call(lambda: self.session.send(envelope) if epoch == self.epoch else None)
