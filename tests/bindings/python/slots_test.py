@@ -155,6 +155,21 @@ def test_a_slow_constructor_releases_the_loop():
         node.wait_until(lambda: node.releases == [turn])
 
 
+def test_so_does_an_activation_which_may_have_been_given_the_slot_of_its_call():
+    with hosted() as node:
+        node.turn_to(b"slow")
+        turn = node.activate([])
+        node.wait_until(lambda: node.releases == [turn])
+
+
+def test_reads_that_wait_for_a_thread_of_their_entity_release_the_loop():
+    with hosted() as node:
+        with node.one_frame():
+            node.invoke("plain", "block", concurrent=True)
+            reads = [node.invoke("get", concurrent=True) for _ in range(3)]
+        node.wait_until(lambda: sorted(node.releases) == reads)
+
+
 def test_new_entities_do_not_release_a_loop_that_is_blocked():
     with hosted() as node:
         node.invoke("awaited", "block")

@@ -30,6 +30,12 @@ class Gate:
             ticket.result()
         self._thread = threading.get_ident()
 
+    def try_acquire(self, thread: int) -> bool:
+        if self._tickets or not self._lock.acquire(False):
+            return False
+        self._thread = thread
+        return True
+
     def release(self) -> None:
         self._thread = None
         self._lock.release()
@@ -37,11 +43,23 @@ class Gate:
             self._hand_on()
 
     @types.coroutine
-    def guard(self, coroutine: Any) -> Generator[Any, None, Any]:
-        """Awaits the coroutine, holding the gate except while it is suspended."""
+    def guard(self, coroutine: Any, suspended: bool = False) -> Generator[Any, None, Any]:
+        """Awaits the coroutine, holding the gate except while it is suspended.
+
+        If that is so already, the first step only brings the guard to the same point.
+        """
+        awaited = None
         error: BaseException | None = None
         while True:
-            ticket = self._request()
+            try:
+                if suspended:
+                    yield awaited
+            except GeneratorExit:
+                coroutine.close()
+                raise
+            except BaseException as thrown:
+                error = thrown
+            ticket, suspended = self._request(), True
             if ticket is not None and asyncio._get_running_loop() is None:
                 ticket.result()  # a handler thread is driving the coroutine
             while ticket is not None and not ticket.done():
@@ -57,13 +75,6 @@ class Gate:
             finally:
                 error = None
                 self.release()
-            try:
-                yield awaited
-            except GeneratorExit:
-                coroutine.close()
-                raise
-            except BaseException as thrown:
-                error = thrown
 
     def _request(self) -> Future[None] | None:
         if not self._tickets and self._lock.acquire(False):

@@ -58,20 +58,28 @@ class DeclaredStateCodec(Codec):
         self._proven: set[tuple[Any, ...]] = set()  # names and types of attributes that came back
 
     def encode(self, entity: Any, state: object) -> bytes:
+        if (data := self.encode_proven(state)) is not None:
+            return data
+        data = self._checked(state)
         if type(state) is not self._flat_class:
-            return self._checked(state)
+            return data
         fields = state.__dict__
         shape = (*fields, *map(type, fields.values()))
-        if shape in self._proven:
-            try:
-                return UNNAMED.pack(fields)
-            except (ValueError, OverflowError):
-                pass  # the check says which field it is
-        data = self._checked(state)
         if (len(self._proven) < MAX_SHAPES and compare.ATOMS.issuperset(shape[len(fields):])
                 and data == UNNAMED.pack(fields)):
             self._proven.add(shape)
         return data
+
+    def encode_proven(self, state: object) -> bytes | None:
+        """Returns None unless the state is flat, and one of the same shape has come back."""
+        if type(state) is self._flat_class:
+            fields = state.__dict__
+            if (*fields, *map(type, fields.values())) in self._proven:
+                try:
+                    return UNNAMED.pack(fields)
+                except (ValueError, OverflowError):
+                    pass  # the check says which field it is
+        return None
 
     def _checked(self, state: object) -> bytes:
         data = self.pack(state)

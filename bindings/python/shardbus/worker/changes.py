@@ -21,10 +21,10 @@ class Changes:
 
     def __init__(self) -> None:
         self.state: bytes | None = None
-        self.events: list[bytes] = []
         self.erase = False
         self.view: bytes | None = None  # None: unchanged
         # Most turns have none of these, so `add` makes the lists.
+        self.events: Sequence[bytes] = ()
         self.tells: Sequence[Any] = ()
         self.reminders: Sequence[Any] = ()
         self.replies: Sequence[Any] = ()  # to the ports of other turns

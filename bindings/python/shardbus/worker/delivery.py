@@ -152,7 +152,7 @@ class Delivery(abc.ABC):
         if place is None or subject.entity is None or subject.pinned or turn.taken is None:
             turn.plan()
             self._executor.release_if_elsewhere(turn)
-        self._executor.start(turn)
+        self._executor.run(turn)
 
     def _withdraw(self, turn: Turn) -> bool:
         """Moves a turn from the executor back to its queue, unless it has begun."""

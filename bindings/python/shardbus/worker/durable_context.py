@@ -55,6 +55,8 @@ class DurableContext(Context):
         self._holders: Holders | None = None  # while the entity is active
         self._exposed = False  # background work may have changed it since the last turn
         self._drafted = False  # the node holds what its hook did until a write is done
+        # It has produced more than return values and states. Until then, its turns need no locks.
+        self._has_output = False
         self._served = False  # a handler has been called
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
@@ -112,7 +114,7 @@ class DurableContext(Context):
 
     def _turn(self) -> DurableTurn | None:
         """Threads and older tasks do not know the turn, but a handler may be waiting for them."""
-        scope = SCOPE.get()
+        scope, self._has_output = SCOPE.get(), True
         if scope in self._open:
             return scope
         if self._is_abandoned():
@@ -224,6 +226,7 @@ class DurableContext(Context):
         """An ask from outside a turn waits for a save, unless that save may be waiting for it."""
         if not self._exposed or call.type.startswith("$"):
             return False
+        self._has_output = True
         with self._emitting:
             running = [turn for turn in [*self._open] if turn.runner is not None]
             if (self._stopped or SCOPE.get() in running or any(turn.may_wait for turn in running)

@@ -261,17 +261,21 @@ class DurableTurn(Turn):
         return holders.count(harmless) > self._holders
 
     def seal(self) -> None:
-        with self.context._emitting, self.context._lock:
+        context = self.context
+        if not context._has_output:
             self.sealed = True
-            if self.context._late and self.writes and self.failure is None:
-                late, self.context._late = self.context._late, []
+            # Whoever adds to a turn sets that flag before it looks at `sealed`.
+            if not context._has_output:
+                return
+        with context._emitting, context._lock:
+            self.sealed = True
+            if self.writes and self.failure is None:
+                late, context._late = context._late, []
                 for port, answer in late:
                     self.hold_answer(port, answer)
-            if self.context._late_tells and self.writes and self.failure is None:
-                self.context._hand_over_tells(self.changes)
-            asks = self.context._late_asks
-            if None in asks and self.writes and self.failure is None:
-                asks[self] = asks.pop(None)
+                context._hand_over_tells(self.changes)
+                if None in context._late_asks:
+                    context._late_asks[self] = context._late_asks.pop(None)
 
     def refused_by(self, error: BaseException) -> Failure | None:
         self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
@@ -335,7 +339,9 @@ class DurableTurn(Turn):
         return self.saving
 
     def _save_state(self) -> Any:
-        kind = self.subject.kind
+        kind, context = self.subject.kind, self.context
+        if context._baseline.known is None and context._journal.save_flat(self.changes):
+            return self._save_view() if kind.has_view else None
         state = kind.state.save(self.subject.entity)
         if awaitable(state):
             return self._save_awaited(state)
@@ -388,6 +394,19 @@ class DurableTurn(Turn):
             self._spoil_object()
 
     def close(self, outcome: int, session: Session) -> bytes | None:
+        context, changes = self.context, self.changes
+        if (outcome or self.failure or self.work or self.answers or self.reason or context._drafted
+                or context._has_output or context._rolled_back or context._discarded):
+            return self._close_with_output(outcome, session)
+        del context._open[self]
+        if context._has_output:  # as in `seal`
+            return self._close_with_output(outcome, session)
+        self.changes, self.check = _REPORTED, None
+        if self.reply is not None and session.state == "open":
+            session.outbox.send_now(session.outbox.pack(self.reply))
+        return changes.encode(self.subject.kind.version)
+
+    def _close_with_output(self, outcome: int, session: Session) -> bytes | None:
         context, changes, data = self.context, self.changes, self.data
         with context._lock:
             if context._rolled_back:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import collections
-import contextvars
 import enum
 import sys
 import threading
@@ -29,7 +28,7 @@ class Place(enum.Enum):
 
 
 THREAD, LOOP, LINK = Place  # faster to look up
-MOVING, _ENDED = object(), object()
+MOVING, ENDED = object(), object()
 BATCH = 256  # turns per iteration of the loop, so that I/O and timers are not starved
 SLICE_SECONDS = 0.002  # of consecutive turns; then their results leave, and aborts are read
 # Without reference counts, no two results are equal, so no task is used twice.
@@ -59,14 +58,6 @@ class Executor:
         self._budget = 0  # turns that may still start in this iteration
         self._for_loop: collections.deque[Turn] = collections.deque()
 
-    def start(self, turn: Turn) -> None:
-        """Only on the link's thread."""
-        guest = self._link.guest
-        if guest is not None and guest[-1] is turn.slot and turn.place is THREAD:
-            guest.append(turn)
-        else:
-            self.run(turn)
-
     def release_if_elsewhere(self, turn: Turn) -> None:
         if turn.holds_slot and turn.place is not turn.pool:
             if turn.place is LOOP:
@@ -82,7 +73,11 @@ class Executor:
                 self._loop.has_queue = True
                 self._loop.run(self._add_tasks, 1)
         elif turn.place is THREAD:
-            self.pool.post(turn, turn.subject.key, turn.urgent)
+            guest = self._link.guest
+            if guest is not None and guest[-1] is turn.slot and turn.paused is None:
+                guest.append(turn)  # only the guest itself can be starting a turn
+            else:
+                self.pool.post(turn, turn.subject.key, turn.urgent)
         else:
             self._run_here(turn)
 
@@ -101,7 +96,7 @@ class Executor:
                 if not (turn.slot.queue and 0 < turn.ended < until):
                     more = turn.ended < until and self.pool.has_queue
                     return
-                guest: list[Any] = [turn.slot]  # `start` adds the next turn
+                guest: list[Any] = [turn.slot]  # `run` adds the next turn
                 link.run_calls_here(guest)
                 if len(guest) == 1:
                     return
@@ -122,12 +117,12 @@ class Executor:
             self._link.wake()
 
     def _run_here(self, turn: Turn) -> None:
-        steps, variables = turn.enter(threading.get_ident())
-        if variables.run(next, steps, _ENDED) is MOVING:
-            self._move(turn, steps, variables)
+        thread = threading.get_ident()
+        if turn.enter(thread, thread) is MOVING:
+            self._move(turn)
 
-    def _move(self, turn: Turn, steps: Steps, variables: contextvars.Context) -> None:
-        turn.paused, turn.runner = (steps, variables), MOVING
+    def _move(self, turn: Turn) -> None:
+        turn.runner = MOVING
         self.release_if_elsewhere(turn)
         self.run(turn)
 
@@ -149,16 +144,15 @@ class Executor:
         self._loop.tasks.add(task)
         queue, alone = self._for_loop, (_references(task), weakref.getweakrefcount(task))
         name, link, until = task.get_name(), self._link, clock.now() + SLICE_SECONDS
-        ready = getattr(self._loop.loop, "_ready", ())
+        ready, thread = getattr(self._loop.loop, "_ready", ()), threading.get_ident()
         safe = link.is_driven_by(self._loop.loop)  # from signals
         try:
             while queue and self._budget and not self._closed:
                 self._budget -= 1
                 turn, callbacks = queue.popleft(), len(ready)
-                steps, variables = turn.enter(task)
-                awaited = variables.run(next, steps, _ENDED)
-                if awaited is not _ENDED:
-                    return await self._resume(turn, steps, variables, awaited)
+                awaited = turn.enter(task, thread)
+                if awaited is not ENDED:
+                    return await self._resume(turn, awaited)
                 if turn.ended >= until:
                     self._budget = 0
                 # The tasks that a handler has started or woken go before the entity's next turn.
@@ -180,8 +174,9 @@ class Executor:
             link.wake()
 
     @types.coroutine
-    def _resume(self, turn: Turn, steps: Steps, variables: contextvars.Context,
-                awaited: Any) -> Generator[Any, None, None]:
+    def _resume(self, turn: Turn, awaited: Any) -> Generator[Any, None, None]:
+        assert turn.paused is not None
+        (steps, variables), turn.paused = turn.paused, None
         while awaited is not MOVING:
             turn.waits(releases=True)
             thrown = None
@@ -191,10 +186,11 @@ class Executor:
                 thrown = error
             turn.awaited = thrown or awaited
             try:
-                awaited = (variables.run(next, steps, _ENDED) if thrown is None
+                awaited = (variables.run(next, steps, ENDED) if thrown is None
                            else variables.run(steps.throw, thrown))
             except StopIteration:
                 return
-            if awaited is _ENDED:
+            if awaited is ENDED:
                 return
-        self._move(turn, steps, variables)
+        turn.paused = steps, variables
+        self._move(turn)

@@ -63,8 +63,7 @@ async def invoke(turn: Turn) -> None:
     try:
         if activation.entity is None or turn.aborted:
             await _activate(turn, name)
-        if turn.gate is not None:
-            turn.handler_starts()
+        turn.slot.starting = None  # overtakers need the gate, so `waits` starts them
         # Only now: the entity keeps the context variables that its activation has left.
         if (headers and "traceparent" in headers) or len(calls) > 1:
             tracing.begin_handler(calls)
@@ -88,10 +87,11 @@ async def invoke(turn: Turn) -> None:
         elif type(result) not in ATOMS and awaitable(result):
             result = await turn.result_of(turn.signal.guard(result) if turn.signal else result)
         arguments = None
-        if type(result) in _GENERATORS and batch is None:
-            _refuse_generator(name, binding, result)
-        if isinstance(result, Rejected):
-            raise result
+        if type(result) not in ATOMS:
+            if type(result) in _GENERATORS and batch is None:
+                _refuse_generator(name, binding, result)
+            if isinstance(result, Rejected):
+                raise result
         if batch is not None:
             _reply_to_batch(name, list(batch), result)
         elif turn.port is None:

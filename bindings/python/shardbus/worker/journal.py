@@ -19,12 +19,13 @@ _IN_PATCHER = b"the patcher has the stored state"
 class Journal:
     __slots__ = ("_kind", "_options", "entity", "revision", "_state_revision", "_stored",
                  "applier", "_patches", "_patcher", "_is_state", "has_events", "needs_start",
-                 "has_saved")
+                 "has_saved", "_declared")
 
     def __init__(self, kind: EntityClass, revision: int, state_revision: int,
                  patches: bool = False) -> None:
         self._patches = patches  # the node takes them
         self._patcher: Patcher | None = None
+        self._declared: Any = None  # the codec of a declared state that is stored whole
         self._kind = kind
         self._options = kind.durability
         self._is_state = kind.durability.persistence == "state"
@@ -59,6 +60,8 @@ class Journal:
         self.entity = entity
         if self._is_state:
             self._patcher = self._kind.state.patcher(entity)
+            if self._kind.state.is_declared and not self._patcher:
+                self._declared = self._kind.state.codec(entity)
 
     def record(self, event: object, changes: Changes) -> Any:
         """Returns the value for `apply`. If this raises, nothing has changed."""
@@ -67,8 +70,7 @@ class Journal:
                                "or an on_activate hook")
         data, replayed = self._events(self.entity).encode(event)
         if self._options.persistence == "events":
-            changes.reserve(len(data))
-            changes.events.append(data)
+            changes.add("events", data, len(data))
             self.revision += 1
         return replayed
 
@@ -92,6 +94,18 @@ class Journal:
             self.revision += changes.state is None
             self._stored = data
         changes.state, self._state_revision = data, self.revision
+
+    def save_flat(self, changes: Changes) -> bool:
+        """Does the work of `save` if that needs no check and none of the entity's code."""
+        data = self._declared and self._declared.encode_proven(self.entity.state)
+        if data is None or changes.state is not None:
+            return False
+        self.has_saved = True
+        if data != self._stored:
+            changes.reserve(len(data))
+            self._stored = changes.state = data
+            self._state_revision = self.revision = self.revision + 1
+        return True
 
     def _save_maps(self, patcher: Patcher, state: object, changes: Changes) -> None:
         earlier = changes.state or b"".join(changes.events)  # a turn may save several times

@@ -20,7 +20,7 @@ from ..session.session import Session
 from ..values.packing import pack
 from .activation import Activation, isolated
 from .context import ReplyPort
-from .executor import LOOP, MOVING, THREAD, Place, Steps
+from .executor import ENDED, LINK, LOOP, MOVING, THREAD, Place, Steps
 from .invocation import awaitable, invoke, too_late
 from .reports import DONE, EXPIRED, FAILED, INACTIVE, Failure
 
@@ -134,7 +134,7 @@ class Turn(Scope):
         self.checked = False  # its report need not have all that it changes
         self.sealed = False  # the entity's state is final for this run
         self.ports: Sequence[ReplyPort] = ()
-        self.paused: tuple[Steps, contextvars.Context] | None = None  # on its way to `place`
+        self.paused: tuple[Steps, contextvars.Context] | None = None  # for the executor
         self.runner = self.port = self.message_id = None
         self._work: Callable[[Turn], Any] | None = None  # instead of a handler
         self.holds_slot = owner.has_slots and self.reason is None  # as far as the node knows
@@ -149,8 +149,11 @@ class Turn(Scope):
 
     @property
     def pool(self) -> Place:
-        """Where the node expects it to run."""
-        return LOOP if self.method in self.subject.kind.on_loop else THREAD
+        """Where the node expects it to run. An activation has the slot of an unknown call."""
+        kind = self.subject.kind
+        on_loop = self.method in kind.on_loop if self.is_invoke else any(
+            map(kind.may_name_handler, kind.on_loop))
+        return LOOP if on_loop else THREAD
 
     def release(self) -> None:
         """Lets the node fill its slot again. Any thread may call it, any number of times."""
@@ -223,19 +226,31 @@ class Turn(Scope):
 
     # --- in the executor ---
 
-    def enter(self, runner: object) -> tuple[Steps, contextvars.Context]:
-        """Returns the coroutine that this task or thread is to drive, and its context variables."""
-        self.runner, paused, subject = runner, self.paused, self.subject
-        if paused is not None:
-            self.paused = None
-            return paused
-        variables = isolated(subject.variables) if subject.mutable else subject.variables.copy()
-        if self.context._activation is not None:
-            variables.run(_set_scope, self)
-        steps = invoke(self) if self._work is None else self._perform(self._work)
-        if self.gate is not None and self.place in (LOOP, THREAD):
-            return self.gate.guard(steps), variables
-        return steps.__await__(), variables
+    def enter(self, runner: object, thread: int) -> Any:
+        """Takes its first step on this task or thread. Unless that gives ENDED, see `paused`."""
+        self.runner = runner
+        if self.paused is not None:
+            (steps, variables), self.paused, gate = self.paused, None, None
+        else:
+            subject, gate = self.subject, self.gate
+            variables = isolated(subject.variables) if subject.mutable else subject.variables.copy()
+            if self.context._activation is not None:
+                variables.run(_set_scope, self)
+            steps = (invoke(self) if self._work is None else self._perform(self._work)).__await__()
+            if gate is None or self.place is LINK:
+                gate = None
+            elif not gate.try_acquire(thread):
+                steps, gate = gate.guard(steps), None
+        try:
+            awaited = variables.run(next, steps, ENDED)
+        finally:
+            if gate is not None:
+                gate.release()
+        if awaited is not ENDED:
+            if gate is not None:  # only now, since most turns have a single step
+                next(steps := gate.guard(steps, suspended=True))
+            self.paused = steps, variables
+        return awaited
 
     async def _perform(self, work: Callable[[Turn], Any]) -> None:
         if self.admit():
@@ -249,8 +264,8 @@ class Turn(Scope):
     def admit(self) -> bool:
         """Checks everything again, since the turn may have waited for a thread."""
         now, owner = clock.now(), self._owner
-        skipped = (self.context._interrupted or self.slot.failed) and self.must_skip()
-        if now < self.earliest and not skipped and owner.may_start(self, now):
+        if (now < self.earliest and owner.may_start(self, now)
+                and not ((self.context._interrupted or self.slot.failed) and self.must_skip())):
             if not owner.unclaimed.pop(self, False):
                 return False
             self.began = self.began or now
@@ -274,13 +289,6 @@ class Turn(Scope):
             return asyncio.run(asyncio.wait_for(value, None))
         await self.move_to(LOOP)
         return await value
-
-    def handler_starts(self) -> None:
-        """Overtakers need the gate, so they start once it waits, unless they hold another pool."""
-        slot, kind = self.slot, self.subject.kind
-        slot.starting = None
-        if slot.overtakers and self.place is THREAD and not kind.on_loop.isdisjoint(kind.overlaps):
-            self.waits(releases=False)
 
     def waits(self, releases: bool) -> None:
         if releases:

@@ -57,6 +57,17 @@ class TurnDelivery(Delivery):
             self._releases.append((turn.number, microseconds))
             if len(self._releases) >= _MAX_RELEASES:
                 self.flush()
+            if turn.slot.starting is turn:
+                for waiting in filter(lambda one: one.concurrent, turn.slot.queue):
+                    self.released(waiting, 0)
+
+    def _release_if_held_up(self, turn: Turn) -> None:
+        """An overtaker waits for the turn before it to start, which may need another pool."""
+        queue, starting = turn.slot.queue, turn.slot.starting
+        if turn.holds_slot and starting and turn is not starting and (
+                not starting.holds_slot or starting.pool is not turn.pool
+                or (len(queue) > 1 and not (queue[-2].holds_slot and queue[-2].pool is turn.pool))):
+            self.released(turn, 0)
 
     def put(self, requests: list[tuple[Any, int]], first_arrival: int) -> None:
         """Takes turns with their sizes. One for an idle entity starts without being queued."""
@@ -81,8 +92,28 @@ class TurnDelivery(Delivery):
                 slot.put(turn)
                 if not slot.running or turn.concurrent or turn.context._interrupted:
                     self._advance(slot)
+                    if turn.concurrent and slot.overtakers:
+                        self._release_if_held_up(turn)
         if len(requests) > 1 and self._executor.pool.has_queue:
             self._protocol.worker.link.start_ticking()
+
+    def finished(self, turn: Turn) -> None:
+        """An invoke that has simply succeeded needs none of the checks of `_report`."""
+        slot, context, session = turn.slot, turn.context, self._session
+        if (turn.outcome or turn.calls or turn.refused_tells or turn.blocking is not None
+                or context._interrupted or not turn.is_invoke or slot.starting is turn):
+            super().finished(turn)
+            return
+        slot.running.remove(turn)
+        self._add_report(turn, DONE, turn.close(DONE, session))
+        if slot.running or context._interrupted or self._protocol.leaving:
+            self._advance(slot)
+        elif not slot.queue:
+            del self.busy[slot]
+        elif slot.overtakers or turn.ended >= slot.queue[0].earliest or session.answers.full:
+            self._advance(slot)
+        else:
+            self._start(slot.queue.popleft())  # `admit` checks the lease and the deadline
 
     def _new_slot(self, request: wire.TurnRequest, size: int) -> Slot | None:
         if request.type not in self._protocol.classes:
@@ -166,24 +197,32 @@ class TurnDelivery(Delivery):
             self._protocol.answers_dropped(turn.held_answers)
         if turn.context.epoch != self._protocol.epoch:
             return
-        reports = self._states if turn.reason == "moved" else self._reports
         if outcome == REFUSED and not session.has_calls:
             outcome = FAILED
         if turn.refused_tells and outcome in (DONE, REFUSED) and session.has_calls:
             for error in turn.refused_tells:
                 session.answer(error, clock.now())
         data = turn.close(outcome, session)
+        if turn.is_invoke:
+            self._add_report(turn, outcome, data)
+            return
+        reports = self._states if turn.reason == "moved" else self._reports
         if data and len(data) > session.payload_limit and turn.durable:
-            self.flush()
             data = self.parts.send_excess(number, data)
         elif (turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES
               and not turn.durable):
             sent = functools.partial(reports.add, (number, DONE, b""), 0)
             self.parts.send_state(number, data, sent)
             return
-        reports.add((number, outcome, data, int((turn.ended - turn.began) * 1e6))
-                    if self.has_slots and turn.is_invoke else (number, outcome, data),
-                    len(data) if data else 0)
-        if turn.is_invoke:
-            self._invokes.pop(number, None)
-            self._protocol.credit.finished(turn.size)
+        reports.add((number, outcome, data), len(data) if data else 0)
+
+    def _add_report(self, turn: Turn, outcome: int, data: bytes | None) -> None:
+        """Of an invoke."""
+        number, turn.holds_slot = turn.number, False
+        if data and len(data) > self._session.payload_limit and turn.durable:
+            self.flush()
+            data = self.parts.send_excess(number, data)
+        self._reports.add((number, outcome, data, int((turn.ended - turn.began) * 1e6))
+                          if self.has_slots else (number, outcome, data), len(data) if data else 0)
+        self._invokes.pop(number, None)
+        self._protocol.credit.finished(turn.size)

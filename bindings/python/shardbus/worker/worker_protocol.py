@@ -79,7 +79,7 @@ class WorkerProtocol(Handler):
         self.epoch = 0  # changes with the session; output of an older epoch is discarded
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
-        self._node_has_all = False
+        self.leaving = self._node_has_all = False
         self.losses = Losses()  # since it began to leave
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
@@ -170,10 +170,6 @@ class WorkerProtocol(Handler):
 
     # --- from both modes ---
 
-    @property
-    def leaving(self) -> bool:
-        return self._left is not None
-
     def new_activation(self, type_name: str, entity_id: bytes) -> Activation:
         kind = self.classes[type_name]
         if kind.durable:
@@ -202,7 +198,7 @@ class WorkerProtocol(Handler):
         There may be no other host, so the oldest window of messages is still handled here. The
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
-        self._left = left
+        self._left, self.leaving = left, True
         window = self.session.settings.credit[0]
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
         room = window - len(oldest)
