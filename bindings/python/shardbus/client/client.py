@@ -199,7 +199,7 @@ class Caller:
             call = first_attempt(link, policy, call)
         origin = call.origin
         if not (origin and origin.holds_ask and origin.holds_ask(call)):
-            link.queue.put(call)
+            link.queue.put_ask(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
         link = self._own_link()
@@ -322,16 +322,20 @@ class Entity:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
                              ask.done, ask)
-            if caller._ask_limits or SCOPE.get() is not None:  # a worker, or in a handler
+            plain = (retry is None and operation is None and caller._retry is None
+                     and SCOPE.get() is None and not caller._ask_limits)
+            if not plain:
                 call = caller._stamped(call, True)
-            older = None if operation is None else packing.pack_as_0_2(payload)
-            if caller._ask_limits and loop in caller._ask_limits:
-                limit = caller._ask_limits[loop]
-                group = (self.type, method, len((call.headers or {}).get("$chain", ())))
-                await limit.acquire(group, call.deadline and call.deadline - clock.now())
-                ask.release = functools.partial(limit.release, group)
+                older = None if operation is None else packing.pack_as_0_2(payload)
+                if limit := caller._ask_limits.get(loop):
+                    group = (self.type, method, len((call.headers or {}).get("$chain", ())))
+                    await limit.acquire(group, call.deadline and call.deadline - clock.now())
+                    ask.release = functools.partial(limit.release, group)
             try:
-                caller._submit_ask(link, call, retry, older)
+                if plain:
+                    link.queue.put_ask(call)
+                else:
+                    caller._submit_ask(link, call, retry, older)
             except ShardbusError as refusal:
                 ask.done(None, refusal, True)
             reply = await ask.outcome

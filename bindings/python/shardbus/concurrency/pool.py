@@ -63,7 +63,7 @@ class Pool:
         self._waking = False  # an idle thread was notified and has not run yet
         self._queue: collections.OrderedDict[Item, Hashable] = collections.OrderedDict()
         self._urgent: collections.OrderedDict[Item, None] = collections.OrderedDict()
-        self._by_key: dict[Hashable, Item] = {}
+        self._by_key: dict[Hashable, Item] = {}  # complete only while a thread is blocked
         self._awaited: collections.Counter[Hashable] = collections.Counter()
         self._started = 0  # permanent threads
         self._busy: set[int] = set()
@@ -88,7 +88,6 @@ class Pool:
             if self._stopped:
                 return False
             self._queue[item] = key
-            self._by_key[key] = item
             if urgent:
                 self._urgent[item] = None
             if self._started < self.size and self._spawn(str(self._started), self._work):
@@ -96,6 +95,7 @@ class Pool:
             if self._idle and not self._waking:
                 self._wake_one()
             if self._blocked:
+                self._by_key[key] = item
                 self._add_threads()
                 if self._unseen and self._saturated():
                     self._in_the_way(item)
@@ -117,6 +117,11 @@ class Pool:
     def waiting_for(self, keys: Sequence[Hashable], unseen: bool) -> Iterator[None]:
         """Declares that the calling pool thread is waiting for these entities."""
         with self._lock:
+            # Those that came while no thread was blocked are the newest.
+            for item, key in reversed(self._queue.items()):
+                if self._by_key.get(key) is item:
+                    break
+                self._by_key[key] = item
             self._blocked += 1
             self._awaited.update(keys)
             self._add_threads()
@@ -179,6 +184,9 @@ class Pool:
 
     def _next_for_thread(self, covers: int | None) -> Item | None:
         while covers is None or covers in self._covered:
+            if self._queue and not (self._urgent or self._by_key):
+                self._taken += 1
+                return self._queue.popitem(False)[0]
             if self._queue:
                 # Urgent items go first three times out of four, so that the rest cannot starve.
                 urgent = self._urgent and self._taken % 4
@@ -195,7 +203,7 @@ class Pool:
         key = self._queue.pop(item)
         if self._urgent:
             self._urgent.pop(item, None)
-        if self._by_key.get(key) is item:
+        if self._by_key and self._by_key.get(key) is item:
             del self._by_key[key]
         self._taken += 1
         return item

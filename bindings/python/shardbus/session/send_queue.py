@@ -123,6 +123,20 @@ class SendQueue:
                 call = call.in_batch(self.tells.accept())
         self._link.call(call)
 
+    def put_ask(self, call: Call) -> None:
+        """Like `put`. While nothing has backed up, only the link's own queue needs counting."""
+        link = self._link
+        if len(link.calls) < self._burst and self._started and not (
+                link.timers or self._session.waiting or self._paused.targets):
+            with self._lock:
+                total = self._bytes_in + len(call.payload)
+                if fits := total - self._bytes_out <= self._max_bytes:
+                    self._bytes_in = total
+            if fits:
+                link.call(call)
+                return
+        self.put(call)
+
     def cancel(self, handle: AskHandle) -> None:
         if handle.cancelled or not self._link.runs():
             return

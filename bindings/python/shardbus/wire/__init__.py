@@ -4,6 +4,7 @@ The rest of the package uses these modules only through the names gathered here.
 """
 
 from .bodies import *  # noqa: F403
+from .fast_path import Invokes as Invokes
 from .fast_path import _common_envelope as _common_envelope
 from .frames import *  # noqa: F403
 from .frames import _envelope as _envelope

@@ -19,6 +19,12 @@ from .kinds import (
 _MESSAGE_KINDS = {1: Kind.TELL, 2: Kind.ASK}
 _REPLY = Kind.REPLY
 _new = tuple.__new__  # makes a NamedTuple in half the time
+_INVOKE = b"\x99\x4a\x00\xc0"  # nine elements, kind 74, no flags, no correlation
+_NO_PORT = (1, 0)  # passes the checks
+
+
+class Invokes(list[tuple[tuple[Any, ...], int]]):
+    """Consecutive invokes of one frame, each with its size."""
 
 
 def _common_envelope(value: Any, size: int) -> Envelope | None:
@@ -52,23 +58,45 @@ def _common_message(value: list[Any], size: int) -> Envelope | None:
                     Message(kind, correlation, name, entity_id, method, left, None, payload))
 
 
-def _common_invoke(value: list[Any]) -> tuple[Any, ...] | None:
-    """Returns the fields of a TurnRequest. Plain tuples and lists are faster to make and read."""
-    _, _, _, turn, activation, name, entity_id, concurrent, calls = value
-    if not (type(turn) is type(activation) is int and turn >= 0 and activation >= 0
-            and type(name) is str and name.isascii() and 0 < len(name) <= TYPE_BYTES
-            and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
-            and type(concurrent) is bool and type(calls) is list and calls):
-        return None
-    for call in calls:
-        port, method, left, headers, payload = call
-        if not (type(call) is list
-                and type(method) is str and method.isascii() and len(method) <= METHOD_BYTES
-                and type(left) is int and 0 <= left <= TIME_LEFT_MS and type(payload) is bytes
-                and (headers is None or type(headers) is dict)
-                and (port is None or _is_port_or_generation(port, 2))):
-            return None
-    return turn, activation, name, entity_id, concurrent, calls, None, None, 0, 0
+def _read_invokes(frame: bytes, start: int, unpacker: Any) -> tuple[list[Any], int]:
+    """Gives the fields of TurnRequests. Plain tuples and lists are faster to make and read.
+
+    A name that equals the one before it is not checked again.
+    """
+    invokes, unpack, tell = Invokes(), unpacker.unpack, unpacker.tell
+    good_type = good_method = "?"
+    try:
+        while frame[start:start + 4] == _INVOKE:
+            _, _, _, turn, activation, name, entity_id, concurrent, calls = unpack()
+            if name != good_type:
+                good_type = _name(name, 1, TYPE_BYTES)
+            for port, method, left, headers, payload in calls:
+                if method != good_method:
+                    good_method = _name(method, 0, METHOD_BYTES)
+                node, slot = _NO_PORT if port is None else list.__iter__(port)
+                if not (type(left) is type(node) is type(slot) is int and type(payload) is bytes
+                        and 0 <= left <= TIME_LEFT_MS and node and 0 <= node | slot <= MAX_INTEGER
+                        and (headers is None or type(headers) is dict)):
+                    return invokes, start
+            size = tell() - start
+            if not (type(turn) is type(activation) is int and turn | activation >= 0
+                    and type(entity_id) is bytes and len(entity_id) <= ID_BYTES
+                    and type(concurrent) is bool and size <= PAYLOAD_BYTES
+                    and type(calls[0]) is list
+                    and (len(calls) == 1 or dict not in map(type, calls))):
+                break
+            invokes.append(((turn, activation, name, entity_id, concurrent, calls, None, None, 0,
+                             0), size))
+            start += size
+    except Exception:  # the full parser tells what is wrong
+        pass
+    return invokes, start
+
+
+def _name(value: Any, least: int, most: int) -> str:
+    if type(value) is str and value.isascii() and least <= len(value) <= most:
+        return value
+    raise ValueError("no common name")
 
 
 def _is_port_or_generation(value: Any, length: int) -> bool:

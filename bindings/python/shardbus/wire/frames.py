@@ -9,16 +9,11 @@ import msgpack
 
 from . import exact_values
 from .bodies import parse
-from .fast_path import _common_envelope, _common_invoke
+from .fast_path import _INVOKE, _common_envelope, _read_invokes
 from .kinds import DEPTH, PAYLOAD_BYTES, TABLE_BYTE, Bad, Envelope, Kind, Malformed, TooLarge
 from .values import as_correlation, as_int, as_list
 
 _REPLY = b"\x94\x03\x00"  # four elements, kind 3, no flags
-_INVOKE = b"\x99\x4a\x00\xc0"  # nine elements, kind 74, no flags, no correlation
-
-
-class Invokes(list[tuple[tuple[Any, ...], int]]):
-    """Consecutive invokes of one frame, each with its size."""
 
 
 def unpacker_for(frame: bytes) -> msgpack.Unpacker:
@@ -86,21 +81,6 @@ def _read_replies(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple
     except Exception:  # the full parser tells what is wrong
         pass
     return replies, start
-
-
-def _read_invokes(frame: bytes, start: int, unpacker: msgpack.Unpacker) -> tuple[list[Any], int]:
-    invokes = Invokes()
-    try:
-        while frame[start:start + 4] == _INVOKE:
-            request = _common_invoke(unpacker.unpack())
-            end = unpacker.tell()
-            if request is None or end - start > PAYLOAD_BYTES:
-                break
-            invokes.append((request, end - start))
-            start = end
-    except Exception:
-        pass
-    return invokes, start
 
 
 def _hashable_items(pairs: list[Any]) -> dict[Any, Any]:
