@@ -197,7 +197,9 @@ class Caller:
             call = with_older_form(link, policy, call, older)
         if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
             call = first_attempt(link, policy, call)
-        link.queue.put(call)
+        origin = call.origin
+        if not (origin and origin.holds_ask and origin.holds_ask(call)):
+            link.queue.put_ask(call)
 
     def submit(self, call: Call, waiting: Optional[WaitingTell] = None) -> None:
         link = self._own_link()
@@ -211,7 +213,7 @@ class Caller:
                    retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
         handle, link = AskHandle(), self._own_link()
         link.check_threads()
-        result = AskFuture(address, functools.partial(link.queue.cancel, handle))
+        result = AskFuture(address, functools.partial(link.queue.cancel, handle), waits)
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here, not on the link
 
@@ -320,16 +322,20 @@ class Entity:
             deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
             call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
                              ask.done, ask)
-            if caller._ask_limits or SCOPE.get() is not None:  # a worker, or in a handler
+            plain = (retry is None and operation is None and caller._retry is None
+                     and SCOPE.get() is None and not caller._ask_limits)
+            if not plain:
                 call = caller._stamped(call, True)
-            older = None if operation is None else packing.pack_as_0_2(payload)
-            if caller._ask_limits and loop in caller._ask_limits:
-                limit = caller._ask_limits[loop]
-                group = (self.type, method, len((call.headers or {}).get("$chain", ())))
-                await limit.acquire(group, call.deadline and call.deadline - clock.now())
-                ask.release = functools.partial(limit.release, group)
+                older = None if operation is None else packing.pack_as_0_2(payload)
+                if limit := caller._ask_limits.get(loop):
+                    group = (self.type, method, len((call.headers or {}).get("$chain", ())))
+                    await limit.acquire(group, call.deadline and call.deadline - clock.now())
+                    ask.release = functools.partial(limit.release, group)
             try:
-                caller._submit_ask(link, call, retry, older)
+                if plain:
+                    link.queue.put_ask(call)
+                else:
+                    caller._submit_ask(link, call, retry, older)
             except ShardbusError as refusal:
                 ask.done(None, refusal, True)
             reply = await ask.outcome

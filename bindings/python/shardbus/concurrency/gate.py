@@ -6,7 +6,7 @@ import asyncio
 import collections
 import threading
 import types
-from collections.abc import Coroutine, Generator
+from collections.abc import Generator
 from concurrent.futures import Future
 from typing import Any
 
@@ -14,11 +14,10 @@ from typing import Any
 class Gate:
     """A fair lock for both threads and coroutines. It queues at most one ticket for each."""
 
-    __slots__ = ("_lock", "_taken", "_thread", "_tickets")
+    __slots__ = ("_lock", "_thread", "_tickets")
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._taken = False
         self._thread: int | None = None
         self._tickets: collections.deque[Future[None]] = collections.deque()
 
@@ -31,21 +30,36 @@ class Gate:
             ticket.result()
         self._thread = threading.get_ident()
 
+    def try_acquire(self, thread: int) -> bool:
+        if self._tickets or not self._lock.acquire(False):
+            return False
+        self._thread = thread
+        return True
+
     def release(self) -> None:
-        with self._lock:
-            self._thread = None
-            if not self._tickets:
-                self._taken = False
-                return
-            ticket = self._tickets.popleft()
-        ticket.set_result(None)
+        self._thread = None
+        self._lock.release()
+        if self._tickets:
+            self._hand_on()
 
     @types.coroutine
-    def guard(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, None, Any]:
-        """Awaits the coroutine, holding the gate except while it is suspended."""
+    def guard(self, coroutine: Any, suspended: bool = False) -> Generator[Any, None, Any]:
+        """Awaits the coroutine, holding the gate except while it is suspended.
+
+        If that is so already, the first step only brings the guard to the same point.
+        """
+        awaited = None
         error: BaseException | None = None
         while True:
-            ticket = self._request()
+            try:
+                if suspended:
+                    yield awaited
+            except GeneratorExit:
+                coroutine.close()
+                raise
+            except BaseException as thrown:
+                error = thrown
+            ticket, suspended = self._request(), True
             if ticket is not None and asyncio._get_running_loop() is None:
                 ticket.result()  # a handler thread is driving the coroutine
             while ticket is not None and not ticket.done():
@@ -61,20 +75,19 @@ class Gate:
             finally:
                 error = None
                 self.release()
-            try:
-                yield awaited
-            except GeneratorExit:
-                coroutine.close()
-                raise
-            except BaseException as thrown:
-                error = thrown
 
     def _request(self) -> Future[None] | None:
-        with self._lock:
-            if not self._taken:
-                self._taken = True
-                return None
-            ticket: Future[None] = Future()
-            ticket.set_running_or_notify_cancel()  # from now on it cannot be cancelled
-            self._tickets.append(ticket)
-            return ticket
+        if not self._tickets and self._lock.acquire(False):
+            return None
+        ticket: Future[None] = Future()
+        ticket.set_running_or_notify_cancel()  # from now on it cannot be cancelled
+        self._tickets.append(ticket)
+        self._hand_on()  # the holder may have left before it could see the ticket
+        return ticket
+
+    def _hand_on(self) -> None:
+        while self._tickets and self._lock.acquire(False):
+            if self._tickets:
+                self._tickets.popleft().set_result(None)
+                return
+            self._lock.release()

@@ -53,6 +53,13 @@ class Scope:
         """Only a durable turn follows the tasks that it starts."""
         return None
 
+    def waits(self, releases: bool) -> None:
+        """The handler has begun to wait. It `releases` its slot if others can run in its place."""
+
+    def hosts_any(self, entities: list[Any]) -> bool:
+        return any(type(key) is tuple and key[0] in self.context._worker._classes
+                   for key in entities)
+
     def holds(self, call: Call, caller: object) -> bool:
         """True if the turn keeps this tell for its outbox."""
         return False
@@ -69,7 +76,7 @@ class Scope:
                                  "ran; finish handlers within the node's handoff_timeout, or "
                                  "look for lease.lost in its log")
             headers["$act"] = context._activation
-            origin = Origin(context.epoch, self.durable)
+            origin = call.origin or Origin(context.epoch, self.durable)
         if waits and self._handler_waits_here():
             port = self.port
             caller_waits = port is None or not port._answered or self.durable

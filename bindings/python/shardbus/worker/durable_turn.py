@@ -63,6 +63,13 @@ class DurableTurn(Turn):
     def is_last(self) -> bool:
         return self.reason is not None or self.changes.erase or self.changes.passivates
 
+    @property
+    def may_wait(self) -> bool:
+        """Whether it has a handler or hook to finish, which may be waiting for background work."""
+        if self.sealed or self.method in (SAVE_METHOD, VIEW_METHOD):
+            return False
+        return self.reason is None or bool(self.subject.kind.on_deactivate)
+
     def own_work(self) -> Work:
         if self.work is None:
             self.work = Work(self.context._background)
@@ -71,7 +78,7 @@ class DurableTurn(Turn):
 
     def admit(self) -> bool:
         context = self.context
-        if context._exposed or context._rolled_back:
+        if (context._exposed or context._rolled_back) and self in self._owner.unclaimed:
             with context._emitting:  # a late tell may be comparing the state
                 self._prepare_for_background()
                 if not Turn.admit(self):
@@ -82,6 +89,8 @@ class DurableTurn(Turn):
         else:
             return False
         self.sealed = False
+        if context._late_asks and self.may_wait:
+            context._send_late_asks()
         if len(self.calls) > 1:  # a failure must answer those of later runs too
             self._expect_answers()
         return True
@@ -252,14 +261,21 @@ class DurableTurn(Turn):
         return holders.count(harmless) > self._holders
 
     def seal(self) -> None:
-        with self.context._emitting, self.context._lock:
+        context = self.context
+        if not context._has_output:
             self.sealed = True
-            if self.context._late and self.writes and self.failure is None:
-                late, self.context._late = self.context._late, []
+            # Whoever adds to a turn sets that flag before it looks at `sealed`.
+            if not context._has_output:
+                return
+        with context._emitting, context._lock:
+            self.sealed = True
+            if self.writes and self.failure is None:
+                late, context._late = context._late, []
                 for port, answer in late:
                     self.hold_answer(port, answer)
-            if self.context._late_tells and self.writes and self.failure is None:
-                self.context._hand_over_tells(self.changes)
+                context._hand_over_tells(self.changes)
+                if None in context._late_asks:
+                    context._late_asks[self] = context._late_asks.pop(None)
 
     def refused_by(self, error: BaseException) -> Failure | None:
         self.declined = not isinstance(error, (Refusal, TypeError))  # or wrong arguments
@@ -323,7 +339,9 @@ class DurableTurn(Turn):
         return self.saving
 
     def _save_state(self) -> Any:
-        kind = self.subject.kind
+        kind, context = self.subject.kind, self.context
+        if context._baseline.known is None and context._journal.save_flat(self.changes):
+            return self._save_view() if kind.has_view else None
         state = kind.state.save(self.subject.entity)
         if awaitable(state):
             return self._save_awaited(state)
@@ -341,6 +359,8 @@ class DurableTurn(Turn):
             unsteady = baseline.exact is False and self.context._exposed
             baseline.known = baseline.image() if unsteady else None
         journal.save(state, self.changes)
+        if journal.has_events and self.context._exposed and baseline.change_since(baseline.known):
+            self.changes.state = None  # a thread has been at work since the turn's last check
 
     async def _save_start(self) -> None:
         self.context._journal.needs_start = False
@@ -374,6 +394,19 @@ class DurableTurn(Turn):
             self._spoil_object()
 
     def close(self, outcome: int, session: Session) -> bytes | None:
+        context, changes = self.context, self.changes
+        if (outcome or self.failure or self.work or self.answers or self.reason or context._drafted
+                or context._has_output or context._rolled_back or context._discarded):
+            return self._close_with_output(outcome, session)
+        del context._open[self]
+        if context._has_output:  # as in `seal`
+            return self._close_with_output(outcome, session)
+        self.changes, self.check = _REPORTED, None
+        if self.reply is not None and session.state == "open":
+            session.outbox.send_now(session.outbox.pack(self.reply))
+        return changes.encode(self.subject.kind.version)
+
+    def _close_with_output(self, outcome: int, session: Session) -> bytes | None:
         context, changes, data = self.context, self.changes, self.data
         with context._lock:
             if context._rolled_back:
@@ -381,6 +414,11 @@ class DurableTurn(Turn):
             if self.reason is not None:
                 context._stopped = True
                 context._fail_late_answers()
+            if context._late_asks:
+                if not context._rolled_back:
+                    context._send_late_asks(self)
+                if context._rolled_back or context._stopped:
+                    context._fail_late_asks()
             context._open.pop(self, None)
         self.check = None
         answers, self.changes = self.answers, _REPORTED  # tasks may keep the turn for long
@@ -400,6 +438,7 @@ class DurableTurn(Turn):
                 context._journal.revision += changes.erase
                 context._interrupted = True
             for effect in changes.effects:
+                context._worker._protocol.turns.flush()  # or it would pass for an earlier turn's
                 session.send(effect)
             if self.reply is not None and session.state == "open":
                 session.outbox.send_now(session.outbox.pack(self.reply))
