@@ -19,6 +19,7 @@ namespace {
   register_folder(root + "/region", make_region_player);
   register_folder(root + "/entity", make_entity_player);
   register_folder(root + "/output", make_output_player);
+  register_folder(root + "/scheduler", make_scheduler_player);
   return true;
 }();
 

@@ -16,5 +16,6 @@ std::unique_ptr<Player> make_control_player();
 std::unique_ptr<Player> make_region_player();
 std::unique_ptr<Player> make_entity_player();
 std::unique_ptr<Player> make_output_player();
+std::unique_ptr<Player> make_scheduler_player();
 
 }  // namespace shardbus::golden

@@ -1,5 +1,7 @@
 #include "sim/books.hpp"
 
+#include "wire/headers.hpp"
+
 #include <array>
 
 #include "base/model/text.hpp"
@@ -124,6 +126,13 @@ void Books::landed(const store::EntityWrite& write) {
     fail(accounts_[account].head, "is the last of revision " + std::to_string(write.revision));
   }
   for (const store::DeadLetter& letter : write.dead_letters) {
+    // Only a plain tell may end this way. A stored message has to be sent again.
+    const wire::Headers headers = wire::parse_headers(letter.message.headers);
+    if (!headers.interrupted.empty() && !headers.outbox && letter.message.sequence == 0 &&
+        letter.message.id == write.id) {
+      ledger_.count("interrupted_tells");
+      continue;
+    }
     const std::size_t sender = unpack<PostingValue>(letter.message.payload).value().first;
     ledger_.count("dead_letters");
     if (letter.message.method == "poison" && accounts_[account].poison.erase(sender) == 1) continue;

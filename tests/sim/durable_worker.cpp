@@ -112,7 +112,8 @@ void DurableWorker::on_abort(const wire::Abort& abort) {
   for (auto& [number, activation] : activations_) {
     for (Turn& turn : activation.turns) {
       if (turn.invoke.head.turn != abort.turn || activation.ended) continue;
-      if (turn.started && !method_of(turn).cancellable) return;
+      if (abort.recall) branch_.ledger.count("recalls");
+      if (turn.started && (abort.recall || !method_of(turn).cancellable)) return;
       branch_.ledger.count(turn.started ? "worker_signals" : "worker_turns_aborted");
       turn.aborted = true;
       if (turn.withdraw) std::exchange(turn.withdraw, {})();
@@ -127,6 +128,7 @@ void DurableWorker::start_handlers() {
       Turn& turn = *next++;
       if (turn.started) continue;
       if (!turn.invoke.concurrent && &turn != &activation.turns.front()) break;
+      if (!turn.invoke.calls.empty() && !session_.slots().has_free()) break;
       start(activation, turn);
     }
   }
@@ -156,6 +158,7 @@ void DurableWorker::invoke(Activation& activation, Turn& turn) {
   if (activation.object == nullptr)
     return branch_.ledger.fail(std::string(turn.invoke.head.id) + " is invoked without activate");
   branch_.ledger.count("worker_turns");
+  session_.slots().begin(turn.invoke.head.turn, session_.context().events.now());
   turn.running.emplace(branch_, std::to_string(session_.node().value), turn.invoke.head.id);
   WorkerAccount& object = *activation.object;
   const std::vector<wire::Call>& calls = turn.invoke.calls;
@@ -165,6 +168,7 @@ void DurableWorker::invoke(Activation& activation, Turn& turn) {
   }
   if (calls.at(0).method.starts_with("slow_")) {
     turn.wait = object.account().begin(object, calls[0].payload);
+    session_.release_slot(turn.invoke.head.turn);
     return session_.after(turn.wait->sleep.value_or(milliseconds(0)),
                           [this, &activation, &turn] { audit(activation, turn); });
   }
@@ -247,7 +251,7 @@ void DurableWorker::report(Activation& activation, Turn& turn, TurnOutcome outco
     trace("reports turn " + std::to_string(number) + " of " + std::string(turn.invoke.head.id) +
           " with outcome " + std::to_string(static_cast<int>(outcome)));
   }
-  session_.send(wire::Completed{{{number, outcome, data}}});
+  session_.report(number, outcome, data);
   activation.turns.remove_if([number](const Turn& one) { return one.invoke.head.turn == number; });
 }
 
@@ -269,6 +273,8 @@ MethodOptions DurableWorker::method_of(const Turn& turn) const {
 }
 
 Duration DurableWorker::handler_length() {
+  if (session_.context().workload.is_rush_hour() && !branch_.quiet)
+    return std::chrono::microseconds(branch_.random.below(120'000));
   return std::chrono::microseconds(
       branch_.random.below(branch_.random.chance(0.95) ? 500 : 40'000));
 }

@@ -74,6 +74,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.workers) command += " --workers";
   if (options.versions) command += " --versions";
   if (options.rollbacks) command += " --rollbacks";
+  if (options.overload) command += " --overload";
   if (options.watches) command += " --watches";
   if (options.plain) command += " --plain";
   if (options.autopilot) command += " --autopilot";
@@ -290,6 +291,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--durable", run.scenario.durable, "a bank of durable entities, with store faults");
   app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
   app.add_flag("--versions", run.scenario.versions, "as --workers, with two releases of them");
+  app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");
   app.add_flag("--rollbacks", run.scenario.rollbacks,
                "as --durable, with failovers of the database that lose commits");

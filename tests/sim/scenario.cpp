@@ -112,6 +112,7 @@ class Scenario {
     config.workload.pace = milliseconds(20, 120);
     config.workload.patient = config.lossless;
     config.workload.threaded = random_.chance(0.3);
+    config.workload.overloads = options_.overload;
     if (!config.lossless && random_.chance(0.3)) narrow(config.data);
     if (options_.entities != 0) config.workload.entities = options_.entities;
     if (config.durable) {
@@ -185,7 +186,7 @@ class Scenario {
 
   void draw_bank_workers() {
     Random random(options_.seed ^ kBankWorkersSalt);
-    if (!random.chance(0.5) && !options_.workers) return;
+    if (!random.chance(0.5) && !options_.workers && !options_.overload) return;
     workers_ = static_cast<int>(random.between(1, 4)) + (options_.versions ? 2 : 0);
     types_.back().attached = true;
     if (!random.chance(0.4) && !options_.workers) return;
@@ -211,7 +212,7 @@ class Scenario {
   void draw_peers(WorldConfig& config) {
     Random random(options_.seed ^ kPeersSalt);
     if (random.chance(0.6)) clients_ = static_cast<int>(random.between(1, 3));
-    if (random.chance(0.4)) workers_ = static_cast<int>(random.between(1, 4));
+    if (random.chance(0.4) || options_.overload) workers_ = static_cast<int>(random.between(1, 4));
     if (!config.workload.features.any() && !options_.splits && !options_.autopilot)
       old_workers_ = random.chance(0.5) ? workers_ : workers_ / 2;
     types_.back().attached = workers_ > 0;

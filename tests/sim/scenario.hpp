@@ -26,10 +26,11 @@ struct ScenarioOptions {
   bool workers = false;        // the bank, with all of its accounts in workers
   bool versions = false;       // likewise, during a deployment
   bool rollbacks = false;      // the bank, on a database that loses commits
-  bool watches = false;        // the bank, with watchers
-  bool splits = false;         // shards are split and merged, too
-  bool autopilot = false;      // likewise, by the cluster itself
-  std::string break_name;      // empty, or one of breaks.hpp
+  bool overload = false;
+  bool watches = false;    // the bank, with watchers
+  bool splits = false;     // shards are split and merged, too
+  bool autopilot = false;  // likewise, by the cluster itself
+  std::string break_name;  // empty, or one of breaks.hpp
   // Of static_quorum the size is a majority of the machines where it is 0.
   downing::Rules downing{};
   bool hash_trace = false;

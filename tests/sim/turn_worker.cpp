@@ -35,6 +35,8 @@ void TurnWorker::on_envelope(const wire::Envelope& envelope) {
       found->second.discarded = found->second.discarded || cancel.discard;
       return;
     }
+    case wire::Kind::abort:
+      return on_abort(session_.decoded<wire::Abort>(envelope));
     case wire::Kind::reply:
     case wire::Kind::error:
       return calls_.on_reply(envelope.reply);
@@ -43,6 +45,15 @@ void TurnWorker::on_envelope(const wire::Envelope& envelope) {
     default:
       return session_.context().ledger.fail("a lifecycle worker received an envelope of kind " +
                                             std::to_string(static_cast<int>(envelope.kind)));
+  }
+}
+
+void TurnWorker::on_abort(const wire::Abort& abort) {
+  if (abort.recall) session_.context().ledger.count("recalls");
+  for (auto& [number, activation] : activations_) {
+    for (Turn& turn : activation.turns) {
+      if (turn.invoke.head.turn == abort.turn) turn.deadline = {};
+    }
   }
 }
 
@@ -64,7 +75,10 @@ void TurnWorker::queue(const wire::Envelope& envelope, const wire::TurnHead& hea
 void TurnWorker::start_handlers() {
   if (!session_.leased()) return;
   for (auto& [number, activation] : activations_) {
-    while (!activation.running && !activation.turns.empty()) start(activation);
+    while (!activation.running && !activation.turns.empty() &&
+           (session_.slots().has_free() || activation.turns.front().invoke.calls.empty() ||
+            activation.interrupted))
+      start(activation);
   }
   std::erase_if(activations_, [](const auto& entry) {
     return entry.second.turns.empty() && (entry.second.discarded || entry.second.deactivated);
@@ -109,12 +123,14 @@ void TurnWorker::invoke(Activation& activation) {
       session_.send(wire::EffectRequest{head.activation, effect});
     }
   }
+  session_.slots().begin(head.turn, session_.context().events.now());
   session_.context().ledger.count("worker_turns");
   const Duration length =
       std::max(turn.plans.at(0).sleep, session_.context().workload.handler_length());
   session_.after(length, [this, &activation, &turn] {
     const std::optional<std::uint32_t> callee = turn.plans.front().callee;
     if (!callee || activation.discarded) return reply(activation);
+    session_.release_slot(turn.invoke.head.turn);
     calls_.await(turn.invoke, *callee, [this, &activation] { reply(activation); });
   });
 }
@@ -146,7 +162,7 @@ void TurnWorker::deactivate(Activation& activation) {
 void TurnWorker::report(Activation& activation, TurnOutcome outcome,
                         std::optional<std::string_view> state) {
   const Turn& turn = activation.turns.front();
-  session_.send(wire::Completed{{{turn.invoke.head.turn, outcome, state}}});
+  session_.report(turn.invoke.head.turn, outcome, state);
   activation.turns.pop_front();
   activation.running = false;
 }

@@ -37,6 +37,7 @@ class TurnWorker final : public WorkerSession::Host {
     bool deactivated = false;
   };
 
+  void on_abort(const wire::Abort& abort);
   void queue(const wire::Envelope& envelope, const wire::TurnHead& head);
   void start(Activation& activation);
   void invoke(Activation& activation);

@@ -22,6 +22,11 @@ WorkerSession::WorkerSession(PeerContext context, wire::Hello hello, Host& host)
   hello_.max_batch = random.chance(0.2) ? 1 : wire::kBatchMax;
   // Often small, so that messages also queue at the node.
   hello_.credit = {random.chance(0.5) ? 8U : 256U, kMaxWireInteger};
+  if (context_.workload.overloads() && hello_.lifecycle && random.chance(0.9)) {
+    slots_ = WorkerSlots(static_cast<std::uint32_t>(random.between(1, 4)));
+    hello_.calls = hello_.workers = hello_.slots = true;
+    hello_.process.slots = {slots_.size()};
+  }
   connect();
 }
 
@@ -38,6 +43,7 @@ void WorkerSession::reconnect(int machine) {
   context_.front.close(std::exchange(socket_, 0));
   ready_ = leaving_ = false;
   consumed_ = 0;
+  slots_.clear();
   pings_.clear();
   unsent_.clear();
   machine_ = machine % context_.machines;
@@ -76,6 +82,13 @@ Time WorkerSession::deadline_of(const wire::Invoke& invoke) const {
     deadline = std::max(deadline, context_.events.now() + milliseconds(call.time_left_ms));
   }
   return deadline;
+}
+
+void WorkerSession::release_slot(std::uint64_t turn) {
+  const auto held = slots_.release(turn, context_.events.now());
+  if (!held) return;
+  send(wire::Completed{{}, {{turn, *held}}});
+  after({}, [this] { host_.start_handlers(); });
 }
 
 void WorkerSession::consumed() {

@@ -6,6 +6,7 @@
 
 #include "sim/counter.hpp"
 #include "sim/peer_context.hpp"
+#include "sim/worker_slots.hpp"
 #include "wire/calls_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 
@@ -44,6 +45,12 @@ class WorkerSession final : private FrontWires::Peer {
     if (wire::decode(envelope, body) != Errc::ok) context_.ledger.fail("malformed for a worker");
     return body;
   }
+  [[nodiscard]] WorkerSlots& slots() { return slots_; }
+  // The invoke begins to wait.
+  void release_slot(std::uint64_t turn);
+  void report(std::uint64_t turn, TurnOutcome outcome, std::optional<std::string_view> data) {
+    send(wire::Completed{{{turn, outcome, data, slots_.end(turn, context_.events.now())}}});
+  }
   // Grants credit for one more message.
   void consumed();
   // Runs `what` later, unless this session ends first.
@@ -80,6 +87,7 @@ class WorkerSession final : private FrontWires::Peer {
   Host& host_;
   int machine_;
   FrontWires::Socket socket_ = 0;  // one per session; 0: between two
+  WorkerSlots slots_;
   wire::Welcome welcome_;
   bool ready_ = false;
   bool leaving_ = false;

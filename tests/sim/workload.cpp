@@ -82,6 +82,7 @@ Duration Workload::handler_length() {
     return std::chrono::microseconds(random_.below(us));
   };
   if (config_.floods) return up_to(8000);
+  if (is_rush_hour()) return up_to(120'000);
   // A handler that outlasts a move loses its state.
   const bool brief = config_.patient || config_.increments;
   if (random_.chance(brief ? 0.97 : 0.8)) return up_to(1000);
@@ -105,7 +106,7 @@ void Workload::call(Line via) {
   if (idle() || !via->calling) return;
   increments_.retry(*via);
   if (config_.floods && random_.chance(0.02)) flood(via);
-  const bool burst = random_.chance(0.02);
+  const bool burst = random_.chance(is_rush_hour() ? 0.2 : 0.02);
   const auto count =
       static_cast<int>(burst ? random_.between(4, kBurstMax) : random_.between(1, 3));
   const std::uint32_t favourite = any_entity();
@@ -250,6 +251,7 @@ void Workload::ask(Line via, const Call& call) {
 }
 
 void Workload::ended(Line via, const Ticket& ticket, ReplyView reply, int depth) {
+  if (reply.error == Errc::overloaded && !reply.payload.empty()) ledger_.count("asks_shed");
   if (now_and_then(breaks_.ask_forgotten)) return;
   const bool unknown = reply.error == Errc::timeout || reply.error == Errc::unknown_outcome;
   if (unknown && breaks_.outcome_denied) reply.error = Errc::expired;

@@ -24,6 +24,7 @@ struct WorkloadConfig {
   bool patient = false;        // asks wait for as long as any fault could take
   bool threaded = false;       // handlers run in a pool, and take their time
   bool increments = false;     // only where no host fails or is stopped by force
+  bool overloads = false;      // see Workload::is_rush_hour; most workers declare a few slots
   bool floods = false;  // handlers are slow, and callers send more tells than the buffers hold
   Features features;
 };
@@ -74,6 +75,11 @@ class Workload {
   [[nodiscard]] Ledger& ledger() { return ledger_; }
   [[nodiscard]] LifecycleLedger& lifecycle() { return lifecycle_; }
   [[nodiscard]] Increments& increments() { return increments_; }
+  [[nodiscard]] bool overloads() const { return config_.overloads; }
+  // For one second in four, handlers are slow and calls come in bursts.
+  [[nodiscard]] bool is_rush_hour() const {
+    return overloads() && clock_.now().time_since_epoch() / std::chrono::seconds(1) % 4 == 2;
+  }
 
  private:
   struct Target {

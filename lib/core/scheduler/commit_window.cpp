@@ -16,7 +16,9 @@ void CommitWindow::on_ended(std::int64_t rows, Duration took) {
   const std::int64_t fitting = std::clamp(rows * target / took, kLeastRows, kUnlimited);
   if (took <= target) {
     first_slow_ = {};
-    rows_ = std::max(rows_, fitting);
+    // A short or tiny commit is mostly overhead, and says little about a larger one.
+    const bool telling = took >= target / 8 && rows >= kLeastRows;
+    rows_ = telling ? fitting : std::max(fitting, std::min(rows_ + rows_ / 8, kUnlimited));
     return;
   }
   if (first_slow_.rows < rows) first_slow_ = {rows, took};
@@ -24,7 +26,7 @@ void CommitWindow::on_ended(std::int64_t rows, Duration took) {
 }
 
 void CommitWindow::review() {
-  if (busy_ || std::exchange(used_, false)) return;
+  if (busy_ || std::exchange(used_, false) || has_room()) return;
   taken_ = 0;
   rows_ = std::min(2 * rows_, kUnlimited);
 }

@@ -109,7 +109,7 @@ class FairQueue {
     std::erase_if(waiting_, [](Account* one) { return !(one->listed = !one->line.empty()); });
     Account* next = nullptr;
     for (Account* const one : waiting_) {
-      if ((next == nullptr || one->served < next->served) && may_go(one->flow)) next = one;
+      if ((next == nullptr || one->rank() < next->rank()) && may_go(one->flow)) next = one;
     }
     if (next == nullptr) return nullptr;
     clock_ = next->served = std::max(next->served, clock_);
@@ -137,6 +137,8 @@ class FairQueue {
 
  private:
   struct Account {
+    [[nodiscard]] auto rank() const { return std::pair(served, flow.of); }
+
     Flow flow;
     Line<T> line;
     Duration served{};

@@ -44,6 +44,7 @@ bool Dispatcher::contend(Work& work, Letter& letter, Host& host, Turn::Kind kind
   if (granted_ == &work && grantor_ != nullptr && !host.slots.bounded() && invokes)
     grantor_->queue.charge(letter.method().times.elapsed());
   if (stores_limit_ && invokes && shard.kind.durable != nullptr &&
+      (letter.traits.access != MethodAccess::read_only || letter.traits.has_operation) &&
       !shard.kind.durable->has_open_write(work))
     commit_window(flow.database).take();
   return true;
@@ -105,7 +106,7 @@ void Dispatcher::claim(Work& work, Turn& turn, Letter& cause, Host& host) {
   own.slot = host.slots.take(cost, !turn.follows);
   own.planned = std::max(cost, method.times.elapsed());
   work.hints.planned += own.planned;
-  if (granted_ == &work && grantor_ != nullptr) grantor_->queue.charge(invokes ? cost : cost / 64);
+  if (granted_ == &work && grantor_ != nullptr && invokes) grantor_->queue.charge(cost);
 }
 
 void Dispatcher::leave_slot(Turn& turn, Duration held) {

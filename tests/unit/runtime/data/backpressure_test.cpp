@@ -206,8 +206,8 @@ TEST_F(BackpressureTest, AsksWaitWhileTheirClientDoesNotRead) {
   Sender reader = greet(gateway_);
   gateway_.wire.full = true;
   std::string frame;
-  for (int i = 0; i < 60; ++i) frame += message_to("id", wire::Kind::ask, "big");
-  send(reader, frame + message_to("id"));
+  for (int i = 0; i < 16; ++i) frame += message_to("id", wire::Kind::ask, "big");
+  send(reader, frame);
   carry(gateway_, owner_);
   for (int i = 0; i < 5; ++i) {
     pass(owner_, [&] { pool_.run(); });
@@ -215,6 +215,8 @@ TEST_F(BackpressureTest, AsksWaitWhileTheirClientDoesNotRead) {
     carry(owner_, gateway_);
     step();
   }
+  send(reader, frame + message_to("id"));
+  step();
   EXPECT_EQ(counted("delivered"), 16U);
   frame.clear();
   wire::encode_empty(frame, wire::Kind::goodbye);
@@ -238,31 +240,35 @@ TEST_F(BackpressureTest, TellsBehindTheWaitingAsksOfAnImplicitSessionAreKept) {
     frame[2] = 0;  // the flags
     return frame;
   };
-  for (int i = 0; i < 17; ++i) send(bare, ungreeted(message_to("id", wire::Kind::ask, "silence")));
+  owner_.wire.full = true;
+  for (int i = 0; i < 6; ++i) {
+    send(bare, ungreeted(message_to("id", wire::Kind::ask, "big")));
+    work();
+  }
   for (int i = 0; i < 500; ++i) send(bare, ungreeted(message_to("id")));
-  EXPECT_EQ(counted("delivered"), 16U);
+  EXPECT_EQ(counted("delivered"), 5U);
   pass(owner_, [&] { owner_.plane->abandon(Errc::stopped, "the node stops"); });
   EXPECT_EQ(counted("tells_dropped"), 500U) << "until the node stops";
 }
 
-TEST_F(BackpressureTest, AsksThatWaitForEachOtherStartAfterALargeReplyToo) {
+TEST_F(BackpressureTest, QueuedAsksReserveNothingAfterALargeReply) {
   Sender asker = greet(owner_);
   send(asker, message_to("id", wire::Kind::ask, "big"));
   work();
   std::string frame;
   for (int i = 0; i < 127; ++i) frame += message_to("id", wire::Kind::ask, "big");
   send(asker, frame);
-  EXPECT_EQ(counted("delivered"), 1U + 17);
-  for (int i = 0; i < 4; ++i) step();
   EXPECT_EQ(counted("delivered"), 128U);
 }
 
 TEST_F(BackpressureTest, AClientIsDisconnectedOnlyIfItStopsReadingWithMuchUnread) {
   Sender asker = greet(owner_);
   std::string frame;
-  for (int i = 0; i < 40; ++i) frame += message_to("id", wire::Kind::ask, "big");
+  // The node expects small replies, so it starts them all.
+  DataParts& parts = owner_.plane->parts();
+  parts.entities.table.kind(*parts.catalog.find("echo")).methods.of("big").replies.on_reply(1);
+  for (int i = 0; i < 100; ++i) frame += message_to(std::to_string(i), wire::Kind::ask, "big");
   send(asker, frame);
-  for (int i = 0; i < 4; ++i) step();  // the window widens
   owner_.wire.full = true;
   work();
   EXPECT_EQ(counted("kicked"), 0U);
