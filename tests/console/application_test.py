@@ -24,6 +24,18 @@ def test_failures_and_then_the_missing_worker_are_named(browser: Browser) -> Non
 
 
 @pytest.mark.full
+def test_slots_and_the_load_of_each_method_are_shown(browser: Browser) -> None:
+    with shop() as (node, _):
+        browser.open(node.daemon.fields["http"])
+        browser.wait_for_row("#workers", Slots="0/1, 0/4")
+        browser.wait_for_text("#methods", "No recent calls.")
+        node.ask("cart", "bob", "ship")
+        row = browser.wait_for_row("#methods", Type="cart", Method="ship")
+        assert float(row["Calls/s"]) > 0 and row["Refused/s"] == "0"
+        assert browser.messages() == []
+
+
+@pytest.mark.full
 def test_a_cluster_that_lacks_the_right_worker_is_not_idle(browser: Browser) -> None:
     with shop() as (node, worker):
         worker.stop()

@@ -9,6 +9,7 @@ import { HotKeysPanel } from "./hot_keys.js";
 import { LatencyPanel } from "./latency.js";
 import { LookupPanel } from "./lookup.js";
 import { MembersPanel } from "./members.js";
+import { MethodsPanel } from "./methods.js";
 import { MovesPanel } from "./moves.js";
 import { Poller } from "./poller.js";
 import { ShardMapPanel } from "./shard_map.js";
@@ -36,6 +37,7 @@ const panels = [
   new HotKeysPanel(lookup.open.bind(lookup), showShard),
   new LatencyPanel(),
   new WorkersPanel(),
+  new MethodsPanel(),
   new FailuresPanel(),
   new DeadLettersPanel(cluster.letters, lookup.open.bind(lookup)),
   new MembersPanel(),

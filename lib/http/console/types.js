@@ -48,11 +48,13 @@
  *
  * @typedef {{session: number, name: Bytes, id: Bytes | null, language: Bytes | null,
  *   package: Bytes | null, state: string, uptime_ms: number, entities: number, running: number,
- *   errors: number, rate: number,
+ *   errors: number, rate: number, slots?: [number, number][],
  *   types: {type: Bytes, version: number | null, shards: number}[]}} Worker
  * @typedef {{workers: Worker[], unhosted: Bytes[], failures: unknown[], dead_letters: number,
  *   waiting: {type: Bytes, entities: number, why: Bytes}[],
- *   outbox_oldest_ms: number | null}} Workers
+ *   outbox_oldest_ms: number | null, methods?: MethodLoad[]}} Workers
+ * @typedef {{type: Bytes, method: Bytes, calls: number, wait_seconds: number,
+ *   slot_seconds: number, refusals: number}} MethodLoad
  * @typedef {{type: Bytes, method: Bytes, count: number, ago_ms: number,
  *   latest: {id: Bytes, ago_ms: number, text?: Bytes}[]}} Failure
  * @typedef {{number: string, time_ms: number, sender_type: Bytes, sender_id: Bytes, type: Bytes,

@@ -44,6 +44,11 @@ export class WorkersPanel {
     },
     { title: "Entities", kind: "number", text: (row) => number(row.entities) },
     { title: "Running", kind: "number", text: (row) => number(row.running) },
+    {
+      title: "Slots",
+      kind: "number",
+      text: ({ slots = [] }) => slots.map(([used, size]) => `${used}/${size}`).join(", ") || "–",
+    },
     { title: "Calls/s", kind: "number", text: (row) => number(row.rate) },
     { title: "Errors", kind: "number", text: (row) => number(row.errors) },
     { title: "Attached", kind: "number", text: (row) => duration(row.uptime_ms) },
