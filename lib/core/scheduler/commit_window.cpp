@@ -17,7 +17,7 @@ void CommitWindow::on_ended(std::int64_t rows, Duration took) {
   if (took <= target) {
     first_slow_ = {};
     // A short or tiny commit is mostly overhead, and says little about a larger one.
-    const bool telling = took >= target / 8 && rows >= kLeastRows;
+    const bool telling = took >= target / 8 && rows >= 2 * kLeastRows;
     rows_ = telling ? fitting : std::max(fitting, std::min(rows_ + rows_ / 8, kUnlimited));
     return;
   }

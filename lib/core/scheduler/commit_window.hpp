@@ -28,7 +28,7 @@ class CommitWindow {
   [[nodiscard]] Duration latency() const { return 2 * last_; }
 
  private:
-  static constexpr std::int64_t kUnlimited = 1 << 16, kLeastRows = 8;
+  static constexpr std::int64_t kUnlimited = 1 << 16, kLeastRows = 2;
 
   std::int64_t rows_ = kUnlimited;
   std::int64_t taken_ = 0;

@@ -28,8 +28,10 @@ std::optional<Duration> QueueMeter::refusal(Time now, Ask ask) {
   const auto wait = std::chrono::duration_cast<Duration>(
       std::min<Seconds>(pace() * ask.ahead, std::chrono::hours(48)));
   worst_ = std::max(worst_, wait + ask.service);
-  if (worst_ < ask.timeout || wait <= ask.timeout / 2) return std::nullopt;
-  return std::clamp(wait - ask.timeout / 2, ask.timeout / 10, ask.timeout);
+  const Duration allowed = std::clamp(ask.timeout - ask.service, ask.timeout / 10, ask.timeout / 2);
+  if (worst_ < ask.timeout || wait <= allowed) return std::nullopt;
+  refused_until_ = now + ask.timeout;
+  return std::clamp(wait - allowed, ask.timeout / 10, ask.timeout);
 }
 
 }  // namespace shardbus::core

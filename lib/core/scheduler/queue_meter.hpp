@@ -25,6 +25,8 @@ class QueueMeter {
   };
   // If the ask is to be refused, the time after which another attempt has a chance.
   std::optional<Duration> refusal(Time now, Ask ask);
+  // Whether an ask that it has refused would still be waiting.
+  [[nodiscard]] bool is_refusing(Time now) const { return now < refused_until_; }
 
  private:
   struct Period {
@@ -34,6 +36,7 @@ class QueueMeter {
 
   Time since_;
   Time last_ = kNever;
+  Time refused_until_{};
   Period earlier_, current_;
   Duration worst_{};  // expected time to a reply
 };

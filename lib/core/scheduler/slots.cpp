@@ -9,24 +9,25 @@ constexpr std::int64_t kAheadCallsMax = 1024;
 
 }  // namespace
 
-std::int64_t HandlerTimes::recent(Time now) const {
+std::int64_t TimeEstimate::recent(Time now) const {
   if (now - counted_ < kRecentHalfLife) return recent_;
   return recent_ >> std::min<std::int64_t>((now - counted_) / kRecentHalfLife, 32);
 }
 
-void HandlerTimes::on_left_slot(Time now, Duration held) {
-  average(held_, held);
+void TimeEstimate::add(Time now, Duration sample) {
+  mean_ = mean_ == Duration::zero() ? sample : mean_ + (sample - mean_) / 8;
   recent_ = recent(now) + 1;
   if (now - counted_ >= kRecentHalfLife) counted_ = now;
 }
 
-Duration HandlerTimes::cost(Time now, Duration horizon) const {
+Duration TimeEstimate::cost(Time now, Duration horizon) const {
   const std::int64_t calls = std::min(recent(now), kAheadCallsMax);
-  return std::max(held_, calls == 0 ? 2 * horizon : horizon / calls);
+  return std::max(mean_, calls == 0 ? 2 * horizon : horizon / calls);
 }
 
 void Slots::add(Claim& claim) {
   claim.held = true;
+  if (claim.extra) ++extras_;
   quick_ += claim.cost;
   if (!claim.leads) return;
   ++leaders_;
@@ -40,9 +41,16 @@ Slots::Claim Slots::take(Duration cost, bool leads) {
   return claim;
 }
 
+Slots::Claim Slots::take_extra() {
+  Claim claim{.extra = true};
+  add(claim);
+  return claim;
+}
+
 void Slots::release(Claim& claim) {
   if (!claim.held) return;
   claim.held = false;
+  if (claim.extra) --extras_;
   quick_ -= claim.cost;
   if (claim.leads) {
     invariant(leaders_-- > 0, "a slot is released once");

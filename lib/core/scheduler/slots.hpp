@@ -9,29 +9,24 @@
 
 namespace shardbus::core {
 
-// What the calls of one method take.
-class HandlerTimes {
+// A moving average of times, which counts as short only as far as recent samples support that.
+class TimeEstimate {
  public:
-  // A call has left its slot after `held`, because it has ended or begun to wait.
-  void on_left_slot(Time now, Duration held);
-  void on_ended(Duration elapsed) { average(elapsed_, elapsed); }
+  void add(Time now, Duration sample);
   // A call takes far longer than expected, so nothing is sent ahead until others have ended.
-  void on_overdue() { recent_ = 0; }
+  void doubt() { recent_ = 0; }
 
-  // The slot time to plan with. Only as many calls fit into `horizon` as have just left their
-  // slots, so that one quick call does not let a thousand slow ones go.
+  // The time to plan with. Only as many calls fit into `horizon` as have just been measured, so
+  // that one quick call does not let a thousand slow ones go.
   [[nodiscard]] Duration cost(Time now, Duration horizon) const;
-  // From start to end; zero if it is unknown.
-  [[nodiscard]] Duration elapsed() const { return elapsed_; }
+  // Zero if it is unknown.
+  [[nodiscard]] Duration mean() const { return mean_; }
 
  private:
-  static void average(Duration& mean, Duration sample) {
-    mean = mean == Duration::zero() ? sample : mean + (sample - mean) / 8;
-  }
   [[nodiscard]] std::int64_t recent(Time now) const;
 
-  Duration held_{}, elapsed_{};
-  std::int64_t recent_ = 0;  // calls, as of `counted_`
+  Duration mean_{};
+  std::int64_t recent_ = 0;  // samples, as of `counted_`
   Time counted_{};
 };
 
@@ -44,6 +39,7 @@ class Slots {
     Duration cost{};     // zero if it is slow
     bool leads = false;  // it does not wait for an earlier turn of its entity
     bool held = false;
+    bool extra = false;  // it came without room, and takes none from the calls that wait
   };
 
   // 0: any number, because the host has not said.
@@ -51,7 +47,7 @@ class Slots {
 
   [[nodiscard]] bool bounded() const { return size_ > 0; }
   [[nodiscard]] std::uint32_t size() const { return size_; }
-  [[nodiscard]] std::uint32_t used() const { return std::min(leaders_, size_); }
+  [[nodiscard]] std::uint32_t used() const { return std::min(leaders_ + extras_, size_); }
   // The work that each slot may have at a time. A call that takes longer is slow.
   [[nodiscard]] Duration horizon() const { return kLeastHorizon + 2 * round_trip_; }
   [[nodiscard]] bool has_room() const { return leaders_ < size_ || has_room_ahead(); }
@@ -60,6 +56,7 @@ class Slots {
   }
 
   [[nodiscard]] Claim take(Duration cost, bool leads);
+  [[nodiscard]] Claim take_extra();
   // These do nothing to a claim that has been released.
   void promote(Claim& claim);
   void mark_slow(Claim& claim);
@@ -77,6 +74,7 @@ class Slots {
   std::uint32_t size_;
   std::uint32_t leaders_ = 0;
   std::uint32_t slow_ = 0;  // of the leaders
+  std::uint32_t extras_ = 0;
   Duration quick_{};
   Duration round_trip_{};
 };

@@ -82,7 +82,10 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
     }
     context_.long_mailbox = true;
   }
-  const bool first = shard.ready.empty();
+  // A mailbox with held messages is searched once in a pass, and not for each arrival.
+  const bool first =
+      shard.ready.empty() &&
+      (cell.work == nullptr || cell.work->hints.waits != Work::Hints::Waits::for_reader);
   queue(shard, cell, table_.make_letter(shard, sender, message, deadline), traits);
   // A batch or a coalesced read waits for the end of the pass, to take in the rest of the input.
   if (now && first && traits.batch == 0 && !traits.coalesce) scheduler_.step(shard);

@@ -4,6 +4,8 @@ namespace shardbus::runtime {
 
 namespace {
 
+constexpr int kOverdueHorizons = 8;
+
 bool is_below_limit(const EntityKind& kind) {
   const std::uint32_t limit = kind.options().max_concurrency;
   return limit == 0 || kind.nested.running() < limit;
@@ -42,7 +44,7 @@ bool Dispatcher::contend(Work& work, Letter& letter, Host& host, Turn::Kind kind
   }
   work.place.leave();
   if (granted_ == &work && grantor_ != nullptr && !host.slots.bounded() && invokes)
-    grantor_->queue.charge(letter.method().times.elapsed());
+    grantor_->queue.charge(letter.method().elapsed.mean());
   if (stores_limit_ && invokes && shard.kind.durable != nullptr &&
       (letter.traits.access != MethodAccess::read_only || letter.traits.has_operation) &&
       !shard.kind.durable->has_open_write(work))
@@ -84,7 +86,8 @@ bool Dispatcher::admit_follower(Work& work, Letter& letter, Host& host) {
   if (letter.traits.access != MethodAccess::exclusive && method.suspends) return false;
   if (work.turns.back()->claim.recalled || work.turns.size() >= work.hints.run_limit) return false;
   const Duration horizon = host.slots.horizon();
-  const Duration takes = std::max(method.times.cost(context_.now, horizon), method.times.elapsed());
+  const Duration takes = method.elapsed.cost(context_.now, horizon);
+  if (context_.now - work.turns.front()->since > kOverdueHorizons * horizon) return false;
   return work.hints.planned + takes <= horizon && host.slots.has_room_ahead() &&
          (granted_ == &work || !has_rival(host, work.shard->kind));
 }
@@ -98,20 +101,21 @@ void Dispatcher::claim(Work& work, Turn& turn, Letter& cause, Host& host) {
   work.hints.had_grant = !invokes && granted_ == &work;
   if (!host.slots.bounded()) return;
   MethodLoad& method = cause.method();
-  const Duration cost = method.times.cost(context_.now, host.slots.horizon());
+  const Duration cost = method.held.cost(context_.now, host.slots.horizon());
   Turn::Claim& own = turn.claim;
   own.host = &host;
   own.method = &method;
   own.found_idle = host.slots.used() == 0 && !turn.follows;
-  own.slot = host.slots.take(cost, !turn.follows);
-  own.planned = std::max(cost, method.times.elapsed());
+  const bool awaited = !turn.follows && work.class_from(cause) == core::WorkClass::awaited;
+  own.slot = awaited ? host.slots.take_extra() : host.slots.take(cost, !turn.follows);
+  own.planned = method.elapsed.cost(context_.now, host.slots.horizon());
   work.hints.planned += own.planned;
   if (granted_ == &work && grantor_ != nullptr && invokes) grantor_->queue.charge(cost);
 }
 
 void Dispatcher::leave_slot(Turn& turn, Duration held) {
   Turn::Claim& own = turn.claim;
-  own.method->times.on_left_slot(context_.now, held);
+  own.method->held.add(context_.now, held);
   own.method->slot_seconds += std::chrono::duration<double>(held).count();
   if (own.found_idle) own.host->slots.on_round_trip(context_.now - turn.since - held);
 }
@@ -133,7 +137,7 @@ void Dispatcher::on_released(Turn& turn, Duration held) {
 void Dispatcher::on_timed(Turn& turn, Duration elapsed) {
   if (turn.claim.host == nullptr) return;
   if (!turn.claim.released) leave_slot(turn, elapsed);
-  turn.claim.method->times.on_ended(elapsed);
+  turn.claim.method->elapsed.add(context_.now, elapsed);
 }
 
 void Dispatcher::release(Work& work, Turn& turn, Turn* heir) {
@@ -179,14 +183,14 @@ void Dispatcher::remove(Host& host) {
 }
 
 void Dispatcher::recall_overdue(Work& work) {
-  constexpr int kHorizons = 8;
   const Turn& first = *work.turns.front();
   if (first.claim.host == nullptr || first.claim.recalled ||
-      context_.now - first.since < kHorizons * first.claim.host->slots.horizon())
+      context_.now - first.since < kOverdueHorizons * first.claim.host->slots.horizon())
     return;
   // A call that goes back would fail the repeats that wait for it.
   const auto has_repeat = [](const Letter& one) { return one.call && !one.call->repeats.empty(); };
-  bool recalls = !work.shard->draining();
+  // A worker that leaves finishes what it was sent: there may be no other host.
+  bool recalls = !work.shard->draining() || work.shard->mode == EntityShard::Mode::moving;
   for (auto at = work.turns.rbegin(); at != work.turns.rend(); ++at) {
     Turn& turn = **at;
     Turn::Claim& own = turn.claim;
@@ -196,7 +200,8 @@ void Dispatcher::recall_overdue(Work& work) {
                turn.letters.find(has_repeat) == nullptr;
     if (recalls && !std::exchange(own.recalled, true)) work.shard->backend->recall(turn);
     if (!quick) continue;
-    own.method->times.on_overdue();
+    own.method->held.doubt();
+    own.method->elapsed.doubt();
     own.host->slots.mark_slow(own.slot);
     review();
   }

@@ -58,8 +58,11 @@ void LoadShedder::survey(Work& work) {
   if (is_stalled(work, context_.now) || (work.mailbox.empty() && work.turns.empty()))
     return work.meter.reset();
   EntityShard& shard = *work.shard;
-  shard.kind.congested |= work.meter != nullptr;
   const Letter* const first = work.first_unstarted();
+  // A mailbox that is empty only thanks to refusals is still overloaded.
+  if (first == nullptr && work.meter != nullptr && !work.meter->is_refusing(context_.now))
+    work.meter.reset();
+  shard.kind.congested |= work.meter != nullptr;
   if (first == nullptr || first->sequence > work.hints.last_ask) return;
   const bool stands = context_.now - first->queued >= kWorthMeasuring;
   if (stands && work.meter == nullptr)
@@ -87,7 +90,7 @@ void LoadShedder::on_served(Work& work, const Letter& letter, bool waited) {
 }
 
 Duration LoadShedder::service_time(const EntityShard& shard, const MethodLoad& method) {
-  const Duration handler = method.times.elapsed();
+  const Duration handler = method.elapsed.mean();
   if (shard.kind.durable == nullptr) return handler;
   return handler + dispatcher_.commit_window(shard.database).latency();
 }

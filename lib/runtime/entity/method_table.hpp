@@ -11,7 +11,8 @@
 namespace shardbus::runtime {
 
 struct MethodLoad {
-  core::HandlerTimes times;
+  core::TimeEstimate held;     // until a call leaves its slot
+  core::TimeEstimate elapsed;  // until it ends
   core::ReplyBudget replies;
   bool suspends = false;  // a call has released its slot before its end
   // For operators. The first two are estimated from samples.

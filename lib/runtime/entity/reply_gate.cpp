@@ -15,6 +15,19 @@ Letter* ReplyGate::pass_held(Work& work) {
   return nullptr;
 }
 
+void ReplyGate::release_overdue(Work& work, Time now) {
+  for (const std::shared_ptr<Turn>& turn : work.turns) {
+    for (Letter& letter : turn->letters) {
+      if (letter.call == nullptr || letter.call->reserved == nullptr) continue;
+      const Duration patience = std::clamp<Duration>(2 * letter.method().elapsed.mean(),
+                                                     milliseconds(200), milliseconds(1000));
+      if (now - turn->since < patience) continue;
+      letter.call->reserved.reset();
+      letter.call->budget->on_reply(0);
+    }
+  }
+}
+
 // It waits for room for several replies, since it visits every busy entity. The Watchdog sees to a
 // smaller gap.
 bool ReplyGate::wake() {

@@ -23,6 +23,9 @@ class ReplyGate {
     return client != 0 && letter.kept.asker() != kNoNode &&
            lacks_room({client, letter.kept.asker(), &letter.method()}, core::ReplyBudget::kBytes);
   }
+  // A handler that is far slower than usual may be waiting for a call that is held, as a long poll
+  // does. So it gives up its reservation, and counts as an empty reply.
+  static void release_overdue(Work& work, Time now);
   // Call it when replies may have left. True: it has scheduled entities.
   bool review() { return !held_.empty() && wake(); }
 

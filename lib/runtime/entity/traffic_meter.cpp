@@ -135,7 +135,7 @@ void TrafficMeter::time(EntityShard& shard, const wire::Message& message, Timing
   method.calls += weight;
   method.wait_seconds += std::chrono::duration<double>(waited).count() * weight;
   if (!reported) {
-    method.times.on_ended(ran);
+    method.elapsed.add(context_.now, ran);
     method.slot_seconds += seconds * weight;
   }
   // A faster handler makes no difference to a remedy.

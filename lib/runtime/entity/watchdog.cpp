@@ -41,6 +41,7 @@ void Watchdog::sweep() {
     }
     if (work.meter != nullptr) skip_late_asks(work);
     if (!work.turns.empty()) dispatcher_.recall_overdue(work);
+    ReplyGate::release_overdue(work, context_.now);
     check_turns(work);
     if (work.cell->phase() == core::Phase::stopping && !work.shard->draining()) bound_stop(work);
     if (work.hints.may_have_chained && !work.mailbox.empty()) cycles_.examine(work);

@@ -145,6 +145,7 @@ void HandlerThreads::run(Jobs& jobs, bool spare, std::unique_lock<std::mutex>& l
   wake();
   lock.unlock();
   current().strand = &strand;
+  current().awaited = is_awaited_flow(jobs.flow);
   std::exchange(job.work, {})();
   finish_(std::move(job.done));
   current().strand = nullptr;
@@ -159,12 +160,12 @@ void HandlerThreads::run(Jobs& jobs, bool spare, std::unique_lock<std::mutex>& l
 }
 
 HandlerThreads::Blocked::Blocked() {
-  const auto [pool, strand] = current();
+  const auto [pool, strand, awaited] = current();
   if (strand == nullptr) return;
   const std::lock_guard lock(pool->mutex_);
   --pool->running_;
   --strand->running;
-  ++strand->blocked;
+  if (!awaited) ++strand->blocked;
   pool->offer(*strand);
   pool->wake();
 }
@@ -180,7 +181,7 @@ HandlerThreads::Blocked::~Blocked() {
                                [&] { return strand.running == 0 && pool.running_ < pool.size_; });
   --pool.returning_;
   --strand.returning;
-  --strand.blocked;
+  if (!current().awaited) --strand.blocked;
   ++strand.running;
   ++pool.running_;
 }

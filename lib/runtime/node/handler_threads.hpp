@@ -67,11 +67,13 @@ class HandlerThreads final : public Executor {
   };
   struct Strand {
     std::array<Jobs, 3> by_class;
-    std::uint32_t running = 0, blocked = 0, returning = 0;
+    std::uint32_t running = 0, returning = 0;
+    std::uint32_t blocked = 0;  // without awaited jobs, which could keep the others out for good
   };
   struct Current {
     HandlerThreads* pool = nullptr;
     Strand* strand = nullptr;
+    bool awaited = false;
   };
 
   static Current& current();

@@ -96,6 +96,7 @@ TEST(CommitWindowTest, ShortensCommitsOnlyWhileThatMakesThemFaster) {
   EXPECT_EQ(settled_rows(window, 900ms, 1us), 5000);
   EXPECT_EQ(settled_rows(window, 1ms, 1us), 5000);
   EXPECT_EQ(settled_rows(window, 0ms, 4ms), 100);
+  EXPECT_EQ(settled_rows(window, 5ms, 50ms), 7);
 }
 
 TEST(CommitWindowTest, OpensForTurnsThatLeaveTheDatabaseIdle) {

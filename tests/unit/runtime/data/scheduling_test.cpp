@@ -192,7 +192,7 @@ TEST_F(SchedulingTest, OtherSendersPassAClientWhoseRepliesFillItsAllowance) {
   finish(1s, std::string(1'000'000, 'x'));
   for (int i = 0; i < 18; ++i) from_client(wire::Kind::ask, std::to_string(i), "large");
   from_client(wire::Kind::tell, "17", "behind");
-  wait(2s);
+  wait(900ms);
   Names expected(17, "large");
   EXPECT_EQ(in_worker(), expected);
   from_client(wire::Kind::ask, "free", "small");
@@ -203,6 +203,34 @@ TEST_F(SchedulingTest, OtherSendersPassAClientWhoseRepliesFillItsAllowance) {
   EXPECT_EQ(in_worker(), Names{"large"});
   finish(1s);
   EXPECT_EQ(in_worker(), Names{"behind"});
+}
+
+TEST_F(SchedulingTest, LongPollsWithLargeRepliesAllStart) {
+  attach(1000);
+  from_client(wire::Kind::ask, "0", "poll");
+  finish(1ms, std::string(1'000'000, 'x'));
+  for (int i = 0; i < 200; ++i) from_client(wire::Kind::ask, std::to_string(i), "poll");
+  for (int i = 0; i < 4; ++i) wait(250ms);
+  EXPECT_EQ(sent_.size(), 200U);
+}
+
+TEST_F(SchedulingTest, CallsFromHandlersDoNotShutOthersOut) {
+  attach(1);
+  for (const char* id : {"a", "b"}) ask(id, wire::with_chain({}, {{"front", id, 1}}));
+  tell("c", "tell");
+  EXPECT_EQ(in_worker(), (Names{"ask", "ask", "tell"}));
+}
+
+TEST_F(SchedulingTest, ABurstIsAcceptedByAnEntityThatIsBusyButKeepsUp) {
+  attach(1);
+  ask("a");
+  for (int i = 0; i < 20; ++i) {
+    ask("a");
+    wait(100ms);
+    finish(500ms);
+    wait(400ms);
+  }
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(ask("a").times, 0);
 }
 
 using RemoteReaderTest = TwoPlanesTest;
