@@ -47,7 +47,7 @@ func (t *turn) audit() error {
 		after.add(t.changes.events)
 		expected = after.packed(a.kind, a.id)
 	}
-	if t.packed = a.kind.tryPack(a.state); t.packed != nil && expected != nil {
+	if t.packed, _ = a.peek(); t.packed != nil && expected != nil {
 		t.changed = append(t.changed, a.kind.differences(expected, t.packed)...)
 	}
 	return t.blame(t.changed)
@@ -63,12 +63,30 @@ func (t *turn) applyChecked(event []byte) error {
 	if len(t.changes.events) == 0 {
 		expected = a.baseline.state
 	}
-	if expected != nil {
-		t.changed = append(t.changed, k.differences(expected, k.tryPack(a.state))...)
+	if live, locked := a.peek(); expected != nil && !locked {
+		t.changed = append(t.changed, k.differences(expected, live)...)
 	}
+	before := a.packConstants()
 	err := k.events.apply(a.state, event, storing)
-	t.packed = k.tryPack(a.state)
+	for i, after := range a.packConstants() {
+		if before[i] == nil || after == nil || sameValue(before[i], after) {
+			continue
+		}
+		const fault = "changed a %T that entities share; have New make one for each"
+		if k.notices.once("Apply", fault, a.constants[i]); a.session.welcome.testing {
+			err = fmt.Errorf("its Apply "+fault, a.constants[i])
+		}
+	}
+	t.packed, _ = a.peek()
 	return err
+}
+
+func (o *object) packConstants() (packed [][]byte) {
+	for _, constant := range o.constants {
+		data, _ := (&object{kind: o.kind, state: constant}).peek()
+		packed = append(packed, data)
+	}
+	return packed
 }
 
 // blame logs the changes of a handler that are not stored. They are an error on a testing node.

@@ -33,21 +33,29 @@ func contained(run func() error) (err error) {
 	return run()
 }
 
-// tryPack returns nil for a state that cannot be saved.
-func (k *kind) tryPack(state any) (data []byte) {
-	if k.traits.locks && k.persistence == PersistEvents && k.snapshotEvery == 0 {
-		return nil // nothing else reads it, so a goroutine may be writing it under that lock
-	}
-	_ = contained(func() (err error) {
-		data, err = k.saving.encode(reflect.ValueOf(state).Elem())
+func (how rules) tryEncode(pointer any) (data []byte, err error) {
+	err = contained(func() (err error) {
+		data, err = how.encode(reflect.ValueOf(pointer).Elem())
 		return err
 	})
+	return data, err
+}
+
+// tryPack returns nil for a value that cannot be saved. For a live state, use peek.
+func (k *kind) tryPack(pointer any) []byte {
+	data, _ := k.saving.tryEncode(pointer)
 	return data
 }
 
-// restore returns a new state that equals the baseline, or nil.
-func (b *baseline) restore(k *kind, id string) any {
-	o := object{kind: k, id: id, state: reflect.New(k.stateType).Interface()}
+// packUnused is tryPack for a state that no handler has seen.
+func (o *object) packUnused() []byte {
+	data, _ := o.saving().tryEncode(o.state)
+	return data
+}
+
+// restore returns an object whose state equals the baseline, or is nil.
+func (b *baseline) restore(k *kind, id string) *object {
+	o := &object{kind: k, id: id, state: reflect.New(k.stateType).Interface()}
 	if b.state == nil || contained(func() (err error) {
 		if k.traits.unsaved { // Apply may need what New sets
 			err = o.load(b.state, k.loading)
@@ -59,9 +67,9 @@ func (b *baseline) restore(k *kind, id string) any {
 		}
 		return err
 	}) != nil {
-		return nil
+		o.state = nil
 	}
-	return o.state
+	return o
 }
 
 // packed returns the baseline with its events applied, or nil.
@@ -69,7 +77,7 @@ func (b *baseline) packed(k *kind, id string) []byte {
 	if len(b.events) == 0 {
 		return b.state
 	}
-	return k.tryPack(b.restore(k, id))
+	return b.restore(k, id).packUnused()
 }
 
 // differences names the fields in which two packed states differ. Bytes alone cannot tell, because

@@ -58,7 +58,7 @@ func (w *writer) hiddenField(v reflect.Value, f *field) error {
 		w.hiddenDepth++
 		err := w.value(v, f.shape())
 		w.hiddenDepth--
-		if err == nil || errors.As(err, new(backPointer)) {
+		if err == nil || errors.Is(err, errLocked) || errors.As(err, new(backPointer)) {
 			return err
 		}
 		if w.lenient.once(f.String(), leftOut, err); errors.Is(err, errCyclic) {

@@ -26,6 +26,7 @@ type custody struct {
 	unchecked  bool // a handler may have made a change that the baseline lacks
 	recheck    bool // the next turn compares, whatever the size
 	suspect    bool // a goroutine of an undone turn may hold the live state
+	exposed    bool // and that turn may have started one, so no handler gets this state
 	condemned  bool // only a new activation can restore the state
 }
 
@@ -35,6 +36,8 @@ type loan struct {
 	undone   atomic.Bool // nothing more of this turn is sent
 
 	entered, saved bool
+	goroutines     uint64        // the census at its start, or 0 if a copy makes that needless
+	spawned        bool          // it was undone, and the census had grown
 	audited        bool          // the state is compared before and after it
 	sampled        bool          // its events are also replayed for that
 	packed         []byte        // the state after an audited handler
@@ -64,9 +67,11 @@ func (a *activation) watched() bool {
 	return len(a.baseline.state) <= smallStateBytes || a.kind.strays.Load()
 }
 
-func (a *activation) compare() (live []byte, fields []string) {
-	live = a.kind.tryPack(a.state)
-	return live, a.kind.differences(a.baseline.packed(a.kind, a.id), live)
+func (a *activation) compare() (live []byte, fields []string, locked bool) {
+	if live, locked = a.peek(); locked {
+		return nil, nil, true
+	}
+	return live, a.kind.differences(a.baseline.packed(a.kind, a.id), live), false
 }
 
 // comparable is false if a difference from the baseline would prove nothing.
@@ -81,9 +86,9 @@ func (a *activation) replaceState() bool {
 	if !a.copyable() {
 		return false
 	}
-	state := a.baseline.restore(a.kind, a.id)
+	state := a.baseline.restore(a.kind, a.id).state
 	if state != nil {
-		a.state, a.suspect = state, false
+		a.state, a.suspect, a.exposed = state, false, false
 	}
 	return state != nil
 }
@@ -105,7 +110,7 @@ func (t *turn) recover() error {
 		return err
 	}
 	if a.rebase(a.saved); a.saved == nil {
-		a.rebase(k.tryPack(a.state))
+		a.rebase(a.packUnused())
 	}
 	events := k.persistence == PersistEvents
 	a.firstSnapshot = events && a.isNew && a.needsFirstSnapshot(a.baseline.state)
@@ -138,13 +143,18 @@ func (t *turn) enter() bool {
 		t.sampled = t.inSample()
 		t.audited = t.sampled || a.watched()
 	}
+	if a.busy == 1 && a.exposed && !a.replaceState() && t.kind == kindInvoke {
+		a.condemned = true
+	}
 	if a.busy == 1 && !a.condemned {
 		intruded := a.intruded.Load() && a.intruded.Swap(false)
 		if saves && a.suspect || !saves && (t.audited || a.recheck || intruded) {
 			t.settle()
 		}
 	}
-	a.served = true
+	if a.served = true; t.readOnly || !a.copyable() {
+		t.goroutines = goroutines.count()
+	}
 	return !a.condemned
 }
 
@@ -153,11 +163,15 @@ func (t *turn) settle() {
 	a, k := t.owner, t.owner.kind
 	if a.recheck = false; !a.comparable() {
 		if t.sampled || a.baseline.state != nil {
-			a.rebase(k.tryPack(a.state))
+			live, _ := a.peek()
+			a.rebase(live)
 		}
 		return
 	}
-	live, fields := a.compare()
+	live, fields, locked := a.compare()
+	if a.recheck = locked; locked {
+		return
+	}
 	if len(fields) == 0 {
 		a.rebase(live)
 		return
@@ -198,15 +212,38 @@ func (t *turn) reclaim() bool {
 	if !t.mayHoldState() && !t.emitted && !a.pinned.Load() {
 		return true
 	}
-	live, fields := a.compare()
-	if len(fields) > 0 {
+	live, fields, locked := a.compare()
+	if locked || len(fields) > 0 {
 		return false
 	}
 	if a.rebase(live); !t.mayHoldState() || a.replaceState() {
 		return true
 	}
 	a.suspect, a.recheck = true, true
-	return !a.kind.strays.Load()
+	return !t.spawned && !a.kind.strays.Load()
+}
+
+// markUndone cuts a durable turn off. It comes before any comparison, whose allocations may start
+// goroutines of the runtime.
+func (t *turn) markUndone() {
+	if t.owner.kind.durable() && !t.undone.Swap(true) {
+		t.spawned = t.goroutines != 0 && goroutines.count() > t.goroutines
+	}
+}
+
+// cleanSnapshot makes the snapshot of a suspect state from its events alone.
+func (t *turn) cleanSnapshot() {
+	a := t.owner
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.suspect || !a.kind.replayable() {
+		return
+	}
+	after := a.baseline
+	after.add(t.changes.events)
+	if clean := after.packed(a.kind, a.id); clean != nil {
+		t.changes.state, a.recheck = clean, true
+	}
 }
 
 // mayHoldState is false if the goroutines of a closed turn can get only a copy of the state.
@@ -231,6 +268,7 @@ func (t *turn) release() {
 	case t.readOnly && undone && t.mayHoldState() && last && a.replaceState():
 	case t.readOnly:
 		a.suspect = a.suspect || undone && t.mayHoldState()
+		a.exposed = a.exposed || t.spawned && t.mayHoldState()
 		if a.unchecked = true; last {
 			a.rebase(t.packed)
 		}
@@ -255,7 +293,10 @@ func (t *turn) recordEvents() {
 		a.rebase(t.packed)
 	case a.baseline.add(t.changes.events):
 		a.unchecked = true
+	case a.suspect && a.kind.replayable():
+		a.rebase(a.baseline.packed(a.kind, a.id))
 	default:
-		a.rebase(a.kind.tryPack(a.state))
+		live, _ := a.peek()
+		a.rebase(live)
 	}
 }

@@ -1,21 +1,21 @@
 package shardbus
 
-// This file makes the result of Type.New one entity's own, and keeps the aliases that New took.
+// This file makes the result of Type.New one entity's own.
 
 import "reflect"
 
-// initialState returns a state that shares no stored data with another entity.
-func (k *kind) initialState(id string) reflect.Value {
+// initialState returns a state that shares no stored data with another entity. The exception is a
+// state that is never loaded, whose program may compare pointers with constants: those are kept.
+func (k *kind) initialState(id string) (state reflect.Value, constants []any) {
 	state, twin := reflect.ValueOf(k.newState(id)), reflect.Value{}
-	if k.traits.pointers && k.persistence == PersistEvents && k.snapshotEvery == 0 {
-		return state // it is never loaded, so its program may compare pointers with constants
-	}
-	if k.traits.unsaved && holdsReferences(state.Elem()) {
+	c := copies{done: map[reference]replacement{},
+		keepsPointers: k.traits.pointers && k.persistence == PersistEvents && k.snapshotEvery < 0}
+	if (k.traits.unsaved || c.keepsPointers) && holdsReferences(state.Elem()) {
 		// An unsaved field may be an alias, so only what a second call returns again is copied.
 		state, twin = reflect.ValueOf(k.newState(id)), state.Elem()
 	}
-	copies{}.unshare(state.Elem(), twin)
-	return state
+	c.unshare(state.Elem(), twin)
+	return state, c.constants
 }
 
 func holdsReferences(v reflect.Value) (found bool) {
@@ -97,26 +97,38 @@ func referenceOf(v reflect.Value) (r reference, isOne bool) {
 	return r, true
 }
 
-// copies has what has taken the place of each reference, and the original to keep it allocated.
-type copies map[reference]struct{ original, own reflect.Value }
+// replacement has what has taken the place of a reference, and the original to keep it allocated.
+type replacement struct{ original, own reflect.Value }
+
+type copies struct {
+	done          map[reference]replacement
+	keepsPointers bool
+	constants     []any // the shared pointers that were kept
+}
 
 // unshare copies all that v refers to, unless its twin shows that it was made for this state.
-func (done copies) unshare(v, twin reflect.Value) {
+func (c *copies) unshare(v, twin reflect.Value) {
 	s := shapeOf(v.Type())
 	if !mayRefer(s.Type) || s.isTime || v.IsZero() {
 		return
 	}
 	if r, isOne := referenceOf(v); isOne {
-		entry, repeated := done[r]
+		entry, repeated := c.done[r]
 		if repeated {
 			v.Set(entry.own)
 			return
 		}
 		if entry.original = copyOf(v); !twin.IsValid() || twin.IsNil() || twin.Pointer() == r.address {
+			if c.keepsPointers && v.Kind() == reflect.Pointer {
+				if twin.IsValid() && !twin.IsNil() {
+					c.constants = append(c.constants, v.Interface())
+				}
+				return
+			}
 			v.Set(fill(emptyLike(v), v))
 		}
 		entry.own = copyOf(v)
-		done[r] = entry
+		c.done[r] = entry
 	} else if s.hasMethods() { // only its methods can copy it, and only if they lose nothing
 		own := reflect.New(s.Type)
 		if data, err := storing.encode(v); err == nil && !traitsOf(s.Type).unsaved &&
@@ -125,7 +137,7 @@ func (done copies) unshare(v, twin reflect.Value) {
 		}
 		return
 	}
-	eachPart(v, twin, done.unshare)
+	eachPart(v, twin, c.unshare)
 }
 
 func emptyLike(v reflect.Value) reflect.Value {
@@ -154,28 +166,4 @@ func fill(target, source reflect.Value) reflect.Value {
 		target.Elem().Set(source.Elem())
 	}
 	return target
-}
-
-// refilled has the references of an initial state that hold loaded data.
-type refilled map[reference]bool
-
-// refill moves loaded data into the maps, pointers and slices of the initial state, to which an
-// unsaved field may refer. Those must be the entity's own.
-func (used refilled) refill(loaded, initial reflect.Value) {
-	if !initial.IsValid() || isNil(initial) || isNil(loaded) {
-		return
-	}
-	r, isOne := referenceOf(initial)
-	if !isOne {
-		if !shapeOf(loaded.Type()).hasMethods() {
-			eachPart(loaded, initial, used.refill)
-		}
-		return
-	}
-	if other, _ := referenceOf(loaded); other != r && !used[r] {
-		used[r] = true
-		if eachPart(loaded, initial, used.refill); other.length == r.length {
-			loaded.Set(fill(initial, loaded))
-		}
-	}
 }

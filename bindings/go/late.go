@@ -21,10 +21,11 @@ func (t *turn) lateState(original any) any {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if t.lateCopy == nil || t.copiedAt != a.writes {
-		t.lateCopy, t.copiedAt = a.baseline.restore(a.kind, a.id), a.writes
+		t.lateCopy, t.copiedAt = a.baseline.restore(a.kind, a.id).state, a.writes
 	}
 	if t.lateCopy == nil {
-		t.lateCopy = a.kind.initialState(a.id).Interface()
+		initial, _ := a.kind.initialState(a.id)
+		t.lateCopy = initial.Interface()
 	}
 	return t.lateCopy
 }
@@ -77,7 +78,7 @@ func (t *turn) saveStrayChange() (chan struct{}, *Error) {
 		return nil, nil
 	}
 	t.lateChecked = true
-	_, fields := a.compare()
+	_, fields, _ := a.compare()
 	switch {
 	case len(fields) == 0:
 		return nil, nil

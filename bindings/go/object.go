@@ -18,8 +18,12 @@ type object struct {
 	saved                   []byte
 	revision, stateRevision uint64
 	startError              error
-	isNew                   bool // nothing was stored when it was recovered
+	isNew                   bool // nothing was stored when it was recovered, nor written since
 	firstSnapshot           bool // its next events are stored with a snapshot
+
+	aliases   *aliases // nil unless New may have kept a reference into the state
+	marks     int      // in the last save
+	constants []any    // see initialState
 }
 
 func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id) }
@@ -28,25 +32,48 @@ func (o *object) String() string { return fmt.Sprintf("%s %q", o.kind.name, o.id
 func (o *object) load(data []byte, how rules) error {
 	k := o.kind
 	var state any
-	var initial reflect.Value
 	if k.durable() && k.hasNew {
-		own := k.initialState(o.id)
-		state, initial = own.Interface(), copyOf(own.Elem())
+		var own reflect.Value
+		own, o.constants = k.initialState(o.id)
+		if state = own.Interface(); k.traits.unsaved && holdsReferences(own.Elem()) {
+			o.aliases = aliasesOf(k, state)
+		}
 	} else {
 		state = k.newState(o.id)
 	}
-	if err := how.decode(data, state); err != nil {
-		return fmt.Errorf("cannot load the state: %w", err)
+	var err error
+	if o.aliases != nil && data != nil {
+		err = o.aliases.load(k, data, how, state)
+	} else {
+		err = how.decode(data, state)
 	}
-	if k.traits.unsaved && data != nil {
-		refilled{}.refill(reflect.ValueOf(state).Elem(), initial)
+	if err != nil {
+		return fmt.Errorf("cannot load the state: %w", err)
 	}
 	o.state = state
 	return nil
 }
 
+func (o *object) saving() rules {
+	how := o.kind.saving
+	if o.aliases != nil {
+		how.marks = o.aliases.inPlace
+	}
+	return how
+}
+
 func (o *object) save() ([]byte, error) {
-	data, err := o.kind.saving.encode(reflect.ValueOf(o.state).Elem())
+	how := o.kind.saving
+	if o.marks = 0; o.aliases != nil {
+		how.marks = func(f *field, v reflect.Value) bool {
+			marked := o.aliases.inPlace(f, v)
+			if marked {
+				o.marks++
+			}
+			return marked
+		}
+	}
+	data, err := how.encode(reflect.ValueOf(o.state).Elem())
 	if err != nil {
 		return nil, fmt.Errorf("cannot save the state: %w", err)
 	}
@@ -98,6 +125,9 @@ func (o *object) recover(record []byte) error {
 			err = o.kind.events.apply(o.state, data, o.rulesFor(version))
 		}
 	}
+	if err == nil && len(events) > 0 && o.checkAliases() != nil {
+		return o.recover(record) // this time, the alias follows the load
+	}
 	return err
 }
 
@@ -140,17 +170,21 @@ func (o *object) commit(c *changes) error {
 	}
 	if k.persistence == PersistEvents && !snapshot {
 		if first { // the write does not depend on it
-			if data := k.tryPack(o.state); data != nil && c.reserve(len(data)) == nil {
+			data, locked := o.peek()
+			if o.firstSnapshot = locked; data != nil && c.reserve(len(data)) == nil {
 				c.state, o.stateRevision = data, o.revision
 			}
 		}
 		return nil
 	}
+	marks := o.marks
 	data, err := o.save()
 	if err != nil {
 		return err
 	}
-	if k.persistence == PersistState && bytes.Equal(data, o.saved) {
+	if k.persistence == PersistState &&
+		(bytes.Equal(data, o.saved) || marks != o.marks && sameValue(data, o.saved)) {
+		o.saved = data
 		return nil
 	}
 	if err := c.reserve(len(data)); err != nil {

@@ -15,12 +15,18 @@ import (
 // struct this widest header, which other readers treat like any map.
 var completeRecord = msgpcode.Map32
 
+// markedKey is wider than a key needs, which other readers ignore. See aliases.
+var markedKey = msgpcode.Str32
+
 // record writes a struct, with its name if it is the member of a variant.
 func (w *writer) record(v reflect.Value, s *shape, name string) error {
 	tracked, err := w.enter(v, s)
 	defer w.leave(tracked)
 	if err != nil {
 		return err
+	}
+	if w.locks != nil && !w.locks.take(v) {
+		return errLocked
 	}
 	var fields []*field
 	if !w.stored {
@@ -46,7 +52,7 @@ func (w *writer) record(v reflect.Value, s *shape, name string) error {
 	portable, outer := w.portable, w.field
 	for _, f := range fields {
 		if !s.asArray {
-			w.EncodeString(f.key)
+			w.key(v, f)
 		}
 		w.portable = portable || f.portable || name != ""
 		w.interns = w.interns || f.intern
@@ -66,6 +72,15 @@ func (w *writer) record(v reflect.Value, s *shape, name string) error {
 	}
 	w.portable, w.field = portable, outer
 	return nil
+}
+
+func (w *writer) key(record reflect.Value, f *field) {
+	if w.marks == nil || !w.marks(f, f.in(record, false)) {
+		w.EncodeString(f.key)
+		return
+	}
+	w.out.Write(binary.BigEndian.AppendUint32([]byte{markedKey}, uint32(len(f.key))))
+	w.out.WriteString(f.key)
 }
 
 func (w *writer) omits(f *field) bool {
@@ -155,17 +170,22 @@ func (r *reader) record(v reflect.Value, s *shape, found form, size int) error {
 		if found, _ := r.peek(); found != formText && found != formBytes {
 			return r.misfit("a key that is not text", s)
 		}
+		marked := r.marks != nil && r.data[r.offset()] == markedKey
 		key, err := r.bytes()
 		if err != nil {
 			return err
 		}
-		if f := keys[string(key)]; f == nil {
+		f := keys[string(key)]
+		if f == nil {
 			err = r.unknownKey(key, s)
 		} else if err = r.field(v, f); ambiguous {
 			seen = append(seen, f)
 		}
 		if err != nil {
 			return err
+		}
+		if marked && f != nil {
+			r.marks(f, f.in(v, false))
 		}
 	}
 	if ambiguous {

@@ -308,7 +308,7 @@ func (s *scheduler) advance(a *activation) {
 		a.running++
 		t.started = true
 		s.starting++
-		go s.start(t)
+		goroutines.start(func() { s.start(t) })
 	}
 }
 

@@ -49,7 +49,7 @@ func (found *traits) add(t reflect.Type, marshaled bool, seen map[reflect.Type]b
 			case f.Type == typeOf[sync.Mutex]() || f.Type == typeOf[sync.RWMutex]():
 				found.locks = true
 			case tagparser.Parse(f.Tag.Get("msgpack")).Name == "-" || holdsNoData(f.Type):
-				found.unsaved = true
+				found.unsaved, found.locksItself = true, found.locksItself || marshaled
 			default:
 				found.add(f.Type, marshaled, seen)
 			}

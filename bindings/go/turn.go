@@ -56,8 +56,8 @@ func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason ==
 func (t *turn) run() {
 	t.outcome, t.data = outcomeFailed, goexitText
 	defer func() {
-		if t.outcome != outcomeDone && t.owner.kind.durable() {
-			t.undone.Store(true)
+		if t.outcome != outcomeDone {
+			t.markUndone()
 		}
 		if t.close(); t.entered {
 			t.leave()
@@ -125,6 +125,13 @@ func (t *turn) seal(saves bool) error {
 	}
 	if err == nil {
 		t.saved, err = saves, t.collect(&t.changes, saves)
+	}
+	if l := t.owner.aliases; err == nil && saves && l != nil &&
+		(t.owner.kind.persistence == PersistState || t.sampled || t.changes.state != nil || l.cheap()) {
+		err = t.guard("saving", t.owner.checkAliases)
+	}
+	if err == nil && t.changes.state != nil && t.owner.kind.persistence == PersistEvents {
+		t.cleanSnapshot()
 	}
 	if err == nil {
 		t.outcome = outcomeDone
@@ -296,9 +303,13 @@ func (t *turn) invoke() {
 		if fault := t.undo(failure); fault != nil {
 			failure, answers = fault, make([]answer, len(answers))
 		}
+	} else if !ran && answers[0].err != nil && t.wouldCreate() && t.owner.session.welcome.calls {
+		t.end(outcomeRefused, answers[0].err)
 	} else if durable {
 		if failure = t.seal(ran && !t.readOnly); failure != nil {
 			t.end(outcomeFailed, failure)
+		} else if t.saved {
+			t.owner.isNew = false
 		}
 	}
 	countsTells := t.owner.session.welcome.calls && t.outcome != outcomeFailed
@@ -313,19 +324,25 @@ func (t *turn) invoke() {
 	}
 }
 
+// wouldCreate is true for a tell that the node would take for the first write if it were reported
+// as done, and so commit what the hooks do.
+func (t *turn) wouldCreate() bool {
+	k := t.owner.kind
+	return t.owner.isNew && !t.readOnly && t.calls[0].correlation == nil &&
+		(k.onActivate != nil || k.onDeactivate != nil)
+}
+
 // undo ends a turn whose handler has failed, or a durable one whose handler has refused its call.
 // Refusals are common, so they avoid a recovery if they can. The result is the error of audit.
 func (t *turn) undo(cause error) (fault error) {
-	t.undone.Store(t.owner.kind.durable())
+	t.markUndone()
 	if t.close(); t.readOnly {
 		fault = t.audit()
 	}
 	k := t.owner.kind
 	// After any other refusal, a program may rely on its hooks or on fresh unsaved fields.
 	unnoticed := k.onActivate == nil && k.onDeactivate == nil && t.owner.copyable()
-	// The node would take a tell that is done for the first write, and commit what the hooks do.
-	creates := t.owner.isNew && t.calls[0].correlation == nil &&
-		(k.onActivate != nil || k.onDeactivate != nil)
+	creates := t.wouldCreate()
 	switch reason, refusal := forCaller(cause); {
 	case refusal && t.readOnly, refusal && (reason.Code == ErrRejected || unnoticed) && !creates &&
 		t.spoiled == nil && len(t.changes.events) == 0 && t.reclaim():

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -191,11 +192,12 @@ type kind struct {
 	view                           func(state any) any
 	onActivate, onDeactivate       func(context.Context, *turn) error
 
-	stateType reflect.Type
-	traits    traits
-	hasNew    bool
-	varies    atomic.Bool // an initial state was not known to be constant
-	strays    atomic.Bool // a goroutine has used a state after its handler
+	stateType      reflect.Type
+	traits         traits
+	hasNew         bool
+	writtenAliases sync.Map    // by shape; see checkAliases
+	varies         atomic.Bool // an initial state was not known to be constant
+	strays         atomic.Bool // a goroutine has used a state after its handler
 }
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }

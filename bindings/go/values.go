@@ -25,6 +25,10 @@ type rules struct {
 
 	lenient      *notices        // allows conversions when writing, and gets their warnings
 	backPointers map[*field]bool // written as zero
+	locks        *heldLocks      // takes the mutexes of each struct that is written
+
+	// marks says which fields get a key of the form markedKey, and is given those that are read.
+	marks func(*field, reflect.Value) bool
 }
 
 var (
