@@ -11,6 +11,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log"
+	"runtime"
 	"time"
 
 	zmq "github.com/pebbe/zmq4"
@@ -82,7 +83,7 @@ func start(ctx context.Context, config Config, hosted catalog) (*peer, *Error) {
 	}
 	config.Logf = config.logger()
 	p := &peer{config: config, hosted: hosted, wake: make(chan struct{}, 1),
-		asks: map[uint64]*message{}}
+		asks: map[uint64]*message{}, slots: runtime.GOMAXPROCS(0)}
 	d, err := newDriver(p)
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	if d.addresses, err = parseAddresses(config.Addresses); err != nil {
 		return nil, err
 	}
-	p.hosted.announce(hello, config, len(d.addresses))
+	p.hosted.announce(hello, config, len(d.addresses), p.slots)
 	d.hello = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {
 		return nil, err

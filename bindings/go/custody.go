@@ -144,7 +144,7 @@ func (t *turn) enter() bool {
 		t.audited = t.sampled || a.watched()
 	}
 	if a.busy == 1 && a.exposed && !a.replaceState() && t.kind == kindInvoke {
-		a.condemned = true
+		a.condemned = a.condemned || a.session.welcome.slots // an older node would drop its timers
 	}
 	if a.busy == 1 && !a.condemned {
 		intruded := a.intruded.Load() && a.intruded.Swap(false)

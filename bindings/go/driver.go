@@ -163,10 +163,27 @@ func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending
 // a commit. It never waits for a goroutine that is not ready to run.
 func gather(session *session) {
 	for began := time.Now(); time.Since(began) < gatherTime; {
-		before := session.envelopes.Load()
-		if runtime.Gosched(); session.envelopes.Load() == before {
+		before := session.flushes.Load()
+		if runtime.Gosched(); session.flushes.Load() == before {
 			return
 		}
+	}
+}
+
+// alarm is a timer that is cheap to set to the same time again. It may also fire early.
+type alarm struct {
+	timer *time.Timer
+	at    time.Duration // an uptime, or 0
+}
+
+func (a *alarm) set(at time.Duration) {
+	if at == a.at {
+		return
+	}
+	if a.at = at; at == 0 {
+		a.timer.Stop()
+	} else {
+		a.timer.Reset(at - uptime())
 	}
 }
 
@@ -174,6 +191,8 @@ func gather(session *session) {
 func (d *driver) pump(ctx context.Context, socket *socket, session *session) breakage {
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
+	inspection := alarm{timer: time.NewTimer(tickInterval)}
+	defer inspection.timer.Stop()
 	for broken := socket.status(); ; {
 		frames, alive := session.step(time.Now())
 		if !alive {
@@ -190,6 +209,9 @@ func (d *driver) pump(ctx context.Context, socket *socket, session *session) bre
 			}
 			session.receive(frame)
 		}
+		if session.turns != nil {
+			inspection.set(session.turns.inspect())
+		}
 		if received == framesPerPass {
 			continue
 		}
@@ -202,7 +224,11 @@ func (d *driver) pump(ctx context.Context, socket *socket, session *session) bre
 		case <-socket.changed:
 			broken = socket.status()
 		case <-d.peer.wake:
-			gather(session)
+			if session.turns == nil || session.turns.gathers() {
+				gather(session)
+			}
+		case <-inspection.timer.C:
+			inspection.at = 0
 		case <-socket.readable:
 		case <-ticker.C:
 		}

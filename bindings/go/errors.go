@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Code is an error code of the protocol. Test for one with errors.Is(err, ErrTimeout). A handler
@@ -36,6 +37,8 @@ func (c Code) MayHaveHappened() bool {
 type Error struct {
 	Code Code
 	Text string
+	// RetryAfter is how long the node advises to wait after ErrOverloaded, or 0 without advice.
+	RetryAfter time.Duration
 
 	cause   error
 	fromAPI bool // made by this package, as opposed to a handler's own refusal

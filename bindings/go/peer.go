@@ -15,6 +15,7 @@ var queueLimit = amount{4096, 64 << 20}
 type peer struct {
 	config Config
 	hosted catalog // nil in a client
+	slots  int     // as declared in HELLO
 	wake   chan struct{}
 	stop   func() // ends the driver and waits for it
 

@@ -23,7 +23,9 @@ func (p *peer) read(ctx context.Context, m message) ([]byte, *Error) {
 		}
 		// If a node has stopped, another may be up.
 		transient := err.Code == ErrStopped || err.Code.Retryable() && err.Code != ErrNoSuchType
-		if !transient || !sleep(ctx, readPause) {
+		deadline, bounded := ctx.Deadline()
+		hopeless := bounded && err.RetryAfter > 0 && time.Until(deadline) < err.RetryAfter
+		if !transient || hopeless || !sleep(ctx, err.pause(ctx, readPause)) {
 			return nil, err
 		}
 	}

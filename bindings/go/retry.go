@@ -6,6 +6,7 @@ import (
 )
 
 // RetryPolicy says how Ask repeats after a retryable error. The zero value is a good default.
+// It waits at least for the RetryAfter of an error, even beyond MaxBackoff.
 type RetryPolicy struct {
 	MaxAttempts    int           // including the first; 0: as many as fit the deadline
 	AttemptTimeout time.Duration // 0: all the time that is left
@@ -39,13 +40,14 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 		if err == nil || err.Code == ErrRejected {
 			return reply, err
 		}
-		pause := backoff/2 + time.Duration(random()%uint64(backoff/2+1))
+		pause := err.pause(ctx, backoff/2+upTo(backoff/2))
 		backoff = least(2*backoff, r.MaxBackoff)
 		transient := err.Code.Retryable() || err.Code == ErrStopped // another node may be up
 		again := transient && attempts != r.MaxAttempts && time.Until(deadline) > pause &&
 			ctx.Err() == nil && !p.isClosed()
 		if again && !sleep(ctx, pause) {
-			again, err = false, fail(err.Code, "%s", err.Text).because(ctx.Err())
+			own := *err
+			again, err = false, own.because(ctx.Err())
 		}
 		switch {
 		case !again && uncertain != nil && !err.Code.MayHaveHappened():
@@ -57,6 +59,25 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 			uncertain = err
 		}
 	}
+}
+
+func upTo(most time.Duration) time.Duration { return time.Duration(random() % uint64(most+1)) }
+
+// pause returns how long to wait before the next attempt: as usual, or longer on the node's advice.
+// Its random part alone never uses up the time that is left.
+func (e *Error) pause(ctx context.Context, usual time.Duration) time.Duration {
+	spread := e.RetryAfter
+	if deadline, bounded := ctx.Deadline(); bounded {
+		spread = least(spread, time.Until(deadline)-e.RetryAfter)
+	}
+	advised := e.RetryAfter
+	if spread > 0 {
+		advised += upTo(spread / 2)
+	}
+	if advised > usual {
+		return advised
+	}
+	return usual
 }
 
 func (r RetryPolicy) attempt(ctx context.Context, p *peer, m *message, began time.Time) (

@@ -3,7 +3,6 @@ package shardbus
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"sort"
 	"time"
 )
@@ -11,11 +10,9 @@ import (
 // The node may send one window ahead while unfinished invokes stay within the backlog. It has one
 // queue per worker, so reading past a busy entity's messages is the only way to reach the others.
 var (
-	workerWindow  = amount{256, 4 << 20}
+	workerWindow  = amount{1024, 4 << 20}
 	workerBacklog = amount{32768, 32 << 20}
 )
-
-const maxStarting = 8
 
 // Outcomes of turns.
 const (
@@ -43,11 +40,11 @@ type activation struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	queue                           []*turn
+	queue                           fifo[*turn]
 	running                         int
 	shared                          bool // only reads are running, and the object exists
 	interrupted, discarded, dormant bool
-	stalled                         bool
+	ready, stalled                  bool     // it is in that list
 	rolledBack                      bool     // a durable turn has failed
 	owed                            *changes // made outside a turn, and not yet reported
 }
@@ -62,8 +59,10 @@ type scheduler struct {
 	session     *session
 	activations map[uint64]*activation
 	unreported  map[uint64]*turn
-	stalled     []*activation // waiting for the lease, or for others to start
-	starting    int
+	stalled     []*activation // waiting for the lease
+	executor    executor
+	slots       slots
+	sampled     time.Duration // when the busy goroutines were last counted
 	overflowing map[target]bool
 	askSlots    []chan struct{}
 	parts       parts
@@ -74,9 +73,11 @@ type scheduler struct {
 }
 
 func newScheduler(s *session) *scheduler {
-	return &scheduler{session: s, activations: map[uint64]*activation{}, granted: workerWindow,
+	turns := &scheduler{session: s, activations: map[uint64]*activation{}, granted: workerWindow,
 		askSlots: newAskSlots(s.welcome), unreported: map[uint64]*turn{},
 		parts: parts{session: s, incoming: map[uint64][]byte{}}}
+	turns.executor.turns, turns.slots = turns, slots{session: s, size: s.peer.slots}
+	return turns
 }
 
 func (s *scheduler) take(e envelope) {
@@ -92,7 +93,7 @@ func (s *scheduler) take(e envelope) {
 	case cancellation:
 		s.interrupt(body)
 	case abort:
-		if t := s.unreported[body.turn]; t != nil {
+		if t := s.unreported[body.turn]; t != nil && !(body.recall && t.started) {
 			t.aborted.Store(true)
 			t.cancel()
 		}
@@ -173,16 +174,20 @@ func (s *scheduler) enqueue(r request, size int) {
 	if r.mode == modeResume {
 		a.dormant, a.interrupted = false, false
 	}
-	t := &turn{request: r, peer: p, owner: a, size: size, received: time.Now()}
+	t := &turn{request: r, peer: p, owner: a, size: size, received: s.session.heard,
+		pace: &a.kind.otherPace}
 	t.ctx, t.cancel = a.ctx, func() {}
 	if len(r.calls) > 0 {
 		handler := a.kind.handlers[r.calls[0].method]
+		if handler.pace != nil {
+			t.pace = handler.pace
+		}
 		if t.readOnly = handler.readOnly; handler.cancellable {
 			t.ctx, t.cancel = context.WithCancel(a.ctx)
 		}
 	}
 	s.unreported[r.turn] = t
-	a.queue = append(a.queue, t)
+	a.queue.push(t)
 	s.advance(a)
 }
 
@@ -224,10 +229,11 @@ func (s *scheduler) discardAll() {
 		if !a.dormant || s.session.goodbyeAt.IsZero() {
 			s.discard(a, "the session ended")
 		}
-		a.queue = nil
+		a.queue = fifo[*turn]{}
 		s.forget(a)
 	}
 	s.overflowing, s.stalled = nil, nil
+	s.executor.stop()
 }
 
 func (s *scheduler) returnUnstarted() {
@@ -235,12 +241,13 @@ func (s *scheduler) returnUnstarted() {
 	for _, a := range s.activations {
 		s.advance(a)
 	}
+	s.executor.dispatch()
 }
 
 // returnCalls gives back the queued calls, unless a handler waits for one of them. It does not wait
 // for a running handler, with which they might be abandoned.
 func (s *scheduler) returnCalls(a *activation) {
-	for _, t := range a.queue {
+	for _, t := range a.queue.items() {
 		if t.chained() {
 			return
 		}
@@ -249,37 +256,53 @@ func (s *scheduler) returnCalls(a *activation) {
 }
 
 func (s *scheduler) resume() {
-	for left := len(s.stalled); left > 0 && s.starting < maxStarting; left-- {
-		a := s.stalled[0]
-		s.stalled[0], s.stalled, a.stalled = nil, s.stalled[1:], false
+	for _, a := range s.stalled {
+		a.stalled = false
 		s.advance(a)
 	}
+	s.stalled = nil
 }
 
-// start yields first, so that few turns start for each round of Go's run queue. Thousands of
-// handlers that compute would otherwise delay the driver's PINGs until the session is lost.
-func (s *scheduler) start(t *turn) {
-	runtime.Gosched()
-	t.peer.mu.Lock()
-	s.starting--
-	s.resume()
-	t.peer.mu.Unlock()
-	if t.owner.kind.durable() {
-		growStack(0)
+// inspect keeps reports, ready turns and the node from waiting for a handler that has turned out
+// slow. It locks the mutex itself, and returns the uptime at which to call it again, or 0.
+func (s *scheduler) inspect() time.Duration {
+	mu, pool, x := &s.session.peer.mu, &s.slots, &s.executor
+	mu.Lock()
+	defer mu.Unlock()
+	now, idle := uptime(), pool.running+x.ready.len() == 0
+	if !idle && now < pool.due {
+		return pool.due
 	}
-	t.run()
+	if pool.suspects(now) || idle && now-s.sampled >= tickInterval {
+		mu.Unlock()
+		busy := busyGoroutines()
+		mu.Lock()
+		pool.review(busy-least(busy, x.starting), now)
+		s.sampled = now
+	}
+	s.session.flush()
+	pool.plan(uptime())
+	x.summon(1)
+	x.dispatch()
+	return pool.due
 }
 
-// growStack gives a new goroutine the stack that packing a state needs. Growing it in steps, with
-// many frames to move each time, costs more than packing a small state.
-//
-//go:noinline
-func growStack(index int) byte {
-	var frame [5 << 10]byte
-	return frame[index]
+// gathers is true if other goroutines may be about to add to the frame. It locks the mutex itself.
+func (s *scheduler) gathers() bool {
+	p := s.session.peer
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return s.session.flushing && (s.slots.running > len(s.slots.holders) || len(p.asks) > 0 ||
+		p.tells.settled < p.tells.sent)
 }
 
-// advance starts the turns that may run now.
+// waits releases the slot of a turn that is known to wait.
+func (s *scheduler) waits(t *turn) {
+	s.slots.release(t)
+	s.executor.dispatch()
+}
+
+// advance makes an activation ready if its next turn may run.
 func (s *scheduler) advance(a *activation) {
 	if a.interrupted {
 		s.skip(a, func(t *turn) bool { // a running handler may be waiting for a chained call
@@ -288,47 +311,61 @@ func (s *scheduler) advance(a *activation) {
 	} else if s.returning {
 		s.returnCalls(a)
 	}
-	for len(a.queue) > 0 {
-		t := a.queue[0]
-		if a.running > 0 && !(a.shared && t.readOnly && t.concurrent) {
-			return
-		}
-		if s.starting >= maxStarting || !t.handsOver() && !s.session.leased() {
-			if !a.stalled {
-				s.stalled, a.stalled = append(s.stalled, a), true
-			}
-			return
-		}
-		if a.queue[0] = nil; len(a.queue) == 1 {
-			a.queue = a.queue[:0] // keeps the room for its next turn
-		} else {
-			a.queue = a.queue[1:]
-		}
-		a.shared = a.running > 0
-		a.running++
-		t.started = true
-		s.starting++
-		goroutines.start(func() { s.start(t) })
+	if a.next() != nil {
+		s.executor.add(a)
 	}
 }
 
+// next returns the first queued turn if it need not wait for those that are running.
+func (a *activation) next() *turn {
+	if a.queue.len() > 0 {
+		if t := a.queue.items()[0]; a.running == 0 || a.shared && t.readOnly && t.concurrent {
+			return t
+		}
+	}
+	return nil
+}
+
+// begin takes the next turn from the queue if it may run now.
+func (s *scheduler) begin(a *activation, now time.Duration) *turn {
+	t := a.next()
+	if t == nil {
+		return nil
+	}
+	if !t.handsOver() && !s.session.leased(now) {
+		if !a.stalled {
+			s.stalled, a.stalled = append(s.stalled, a), true
+		}
+		return nil
+	}
+	a.queue.pop()
+	a.shared, t.started = a.running > 0, true
+	if a.running++; a.next() != nil {
+		s.executor.add(a)
+	}
+	return t
+}
+
 func (s *scheduler) skip(a *activation, stays func(*turn) bool) {
-	var kept []*turn
-	for _, t := range a.queue {
+	var kept fifo[*turn]
+	for _, t := range a.queue.items() {
 		if stays(t) {
-			kept = append(kept, t)
+			kept.push(t)
 		} else {
 			t.outcome = outcomeSkipped
 			s.report(t)
+			s.session.flush()
 		}
 	}
 	a.queue = kept
 }
 
-// finish sends a turn's output, and starts the next turn.
+// finish buffers a turn's output, and makes the next turn ready.
 func (s *scheduler) finish(t *turn) {
 	a, durable := t.owner, t.owner.kind.durable()
 	a.running--
+	s.slots.vacate(t)
+	s.session.makeRoom(len(t.data))
 	if a.owed != nil && (t.outcome == outcomeDone || t.outcome == outcomeFailed && t.readOnly) {
 		t.carry(a.owed)
 		a.owed = nil
@@ -342,7 +379,8 @@ func (s *scheduler) finish(t *turn) {
 		// Answers overdraw the credit if necessary. The node holds those of a durable turn until
 		// its report, and may be withholding credit until a mailbox drains.
 		for _, envelope := range t.answers {
-			s.session.spend(envelope)
+			s.session.spent = s.session.spent.plus(len(envelope))
+			s.session.buffer(envelope)
 		}
 	}
 	if !a.discarded && (t.outcome == outcomeDone || !durable && t.outcome == outcomeFailed) {
@@ -370,7 +408,20 @@ func (s *scheduler) finish(t *turn) {
 	case failed && a.kind.restarts:
 		a.interrupted = true
 	}
+	t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
+	t.packed, t.owed = nil, nil
 	s.advance(a)
+}
+
+func (s *scheduler) complete(t *turn, data []byte) {
+	if t.handsOver() { // behind its tells, or those of its next host could overtake them
+		var alone reports
+		alone.end(t, data)
+		t.peer.submit(&message{report: alone.take(), sender: t.owner})
+		return
+	}
+	s.session.makeRoom(len(data))
+	s.session.reports.end(t, data)
 }
 
 func (s *scheduler) report(t *turn) {
@@ -379,19 +430,11 @@ func (s *scheduler) report(t *turn) {
 	if t.awaited != nil { // whoever waits needs the mutex to send
 		close(t.awaited)
 	}
-	send := func(data []byte) {
-		envelope := packReport(t.turn, t.outcome, data)
-		if t.handsOver() { // behind its tells, or those of its next host could overtake them
-			t.peer.submit(&message{report: envelope, sender: t.owner})
-		} else {
-			s.session.send(envelope)
-		}
-	}
 	if t.outcome == outcomeDone && t.stateLimit > 0 && !t.owner.kind.durable() &&
 		len(t.data) > inlineStateBytes {
-		s.parts.sendState(t.turn, t.data, func() { send([]byte{}) })
+		s.parts.sendState(t.turn, t.data, func() { s.complete(t, []byte{}); s.session.flush() })
 	} else {
-		send(s.parts.sendExcess(t.turn, t.data))
+		s.complete(t, s.parts.sendExcess(t.turn, t.data))
 	}
 	if t.kind == kindInvoke {
 		s.finished = s.finished.plus(t.size)

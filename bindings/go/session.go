@@ -28,17 +28,20 @@ type session struct {
 	ended    refusal
 	pauses   pauseWatch
 
-	envelopes atomic.Uint64 // sent so far; the driver reads it without the lock
+	flushes atomic.Uint64 // so far; the driver reads it without the lock
 
 	granted, spent amount
 	frames         [][]byte
 	inLastFrame    int
+	reports        reports // they follow all that is in frames
+	flushing       bool    // the next step sends both
 	scratch        bytes.Buffer
 	encoder        *msgpack.Encoder // writes to scratch
 	pings          []ping           // unanswered, oldest first
 
 	began, stepped, heard, sent, pinged time.Time
-	leaseEnd, goodbyeAt                 time.Time
+	goodbyeAt                           time.Time
+	leaseEnd                            time.Duration // an uptime
 }
 
 type ping struct {
@@ -55,12 +58,42 @@ func newSession(p *peer, endpoint string, hello []byte) *session {
 
 func (s *session) open() bool { return s.served && s.ended.err == nil }
 
-// send copies an envelope into the next frame.
+// send copies an envelope into the next frame, behind the reports so far.
 func (s *session) send(envelope []byte) {
+	s.closeReports()
+	s.buffer(envelope)
+	s.flush()
+}
+
+// flush has the driver send what is buffered.
+func (s *session) flush() {
+	if s.flushes.Add(1); !s.flushing && len(s.frames)+s.reports.count() > 0 {
+		s.flushing = true
+		signal(s.peer.wake)
+	}
+}
+
+func (s *session) closeReports() {
+	if s.reports.count() > 0 {
+		s.buffer(s.reports.take())
+	}
+}
+
+// makeRoom sends the reports if one more, with `size` bytes of data, might not fit their frame.
+func (s *session) makeRoom(size int) {
+	r := &s.reports
+	size += len(r.ended) + len(r.released) + itemOverhead
+	if r.count() >= least(frameBatch-1, s.welcome.batch) || size > least(flushBytes, s.welcome.frame) {
+		s.closeReports()
+		s.flush()
+	}
+}
+
+// buffer copies an envelope that can wait for the next flush, ahead of the reports.
+func (s *session) buffer(envelope []byte) {
 	if s.ended.err != nil {
 		return
 	}
-	s.envelopes.Add(1)
 	last := len(s.frames) - 1
 	if last >= 0 && s.inLastFrame < least(frameBatch, s.welcome.batch) &&
 		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
@@ -69,7 +102,6 @@ func (s *session) send(envelope []byte) {
 		return
 	}
 	s.frames, s.inLastFrame = append(s.frames, append([]byte(nil), envelope...)), 1
-	signal(s.peer.wake)
 }
 
 func (s *session) affords(size int) bool { return s.spent.plus(size).within(s.granted) }
@@ -85,7 +117,9 @@ func (s *session) takesCalls() bool {
 	return s.open() && (s.goodbyeAt.IsZero() || s.peer.leaving)
 }
 
-func (s *session) leased() bool { return s.welcome.lease == 0 || time.Now().Before(s.leaseEnd) }
+func (s *session) leased(now time.Duration) bool {
+	return s.welcome.lease == 0 || now < s.leaseEnd
+}
 
 func (s *session) end(why refusal) {
 	if s.ended.err != nil {
@@ -123,8 +157,9 @@ func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
 	if s.ended.err != nil {
 		return nil, false
 	}
-	if frames, s.frames = s.frames, nil; len(frames) > 0 {
-		s.sent = now
+	if s.flushing {
+		s.closeReports()
+		frames, s.frames, s.flushing, s.sent = s.frames, nil, false, now
 	}
 	return frames, true
 }
@@ -190,6 +225,9 @@ func (s *session) receive(frame []byte) {
 	if bad != nil { // credit and turns can no longer be counted
 		s.end(refusal{err: bad})
 	}
+	if s.turns != nil {
+		s.turns.executor.dispatch()
+	}
 	s.peer.notify()
 }
 
@@ -201,7 +239,7 @@ func (s *session) handshake(e envelope) {
 			return
 		}
 		s.welcome, s.granted, s.served = body, body.credit, true
-		s.leaseEnd, s.stepped = s.began.Add(body.lease), s.heard
+		s.leaseEnd, s.stepped = s.began.Sub(epoch)+body.lease, s.heard
 		if s.peer.hosted != nil {
 			s.turns = newScheduler(s)
 			s.pauses = newPauseWatch(body.ping, s.peer.config.MaxPause, s.heard)
@@ -251,7 +289,7 @@ func (s *session) pong() {
 	if len(s.pings) == 0 {
 		return
 	}
-	s.leaseEnd = s.pings[0].at.Add(s.welcome.lease)
+	s.leaseEnd = s.pings[0].at.Sub(epoch) + s.welcome.lease
 	s.peer.tells.confirm(s.pings[0].tells)
 	s.pings = s.pings[1:]
 	signal(s.peer.wake) // later tells need the next PING

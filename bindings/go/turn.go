@@ -21,7 +21,7 @@ const (
 
 var goexitText = []byte("the handler called runtime.Goexit")
 
-// turn runs one INVOKE, ACTIVATE or DEACTIVATE on a goroutine of its own.
+// turn runs one INVOKE, ACTIVATE or DEACTIVATE.
 type turn struct {
 	request
 	peer     *peer
@@ -30,6 +30,10 @@ type turn struct {
 	received time.Time
 	readOnly bool
 	started  bool // the peer's mutex guards it
+
+	pace        *pace         // of its method
+	began, took time.Duration // began is an uptime
+	overdue     bool          // see slots
 
 	aborted atomic.Bool     // nobody waits for its calls
 	ctx     context.Context // of its handlers
@@ -62,11 +66,6 @@ func (t *turn) run() {
 		if t.close(); t.entered {
 			t.leave()
 		}
-		t.peer.mu.Lock()
-		defer t.peer.mu.Unlock()
-		t.owner.session.turns.finish(t)
-		t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
-		t.packed, t.owed = nil, nil
 	}()
 	switch t.kind {
 	case kindInvoke:
@@ -174,6 +173,10 @@ func (t *turn) start() error {
 }
 
 func (t *turn) activate() {
+	if t.aborted.Load() {
+		t.end(outcomeExpired, nil)
+		return
+	}
 	o := &t.owner.object
 	var err error
 	if o.kind.durable() {
@@ -272,6 +275,7 @@ func (t *turn) prepare() bool {
 			a.owed = t.owed
 		}
 		a.session.turns.advance(a)
+		a.session.turns.executor.dispatch()
 	}
 	return true
 }

@@ -163,6 +163,7 @@ type handler struct {
 	readOnly    bool
 	cancellable bool
 	calls       *atomic.Uint64 // counted for the sample
+	pace        *pace
 }
 
 type eventCodec struct {
@@ -195,6 +196,7 @@ type kind struct {
 	stateType      reflect.Type
 	traits         traits
 	hasNew         bool
+	otherPace      pace        // of hooks, and of methods that Handle has not added
 	writtenAliases sync.Map    // by shape; see checkAliases
 	varies         atomic.Bool // an initial state was not known to be constant
 	strays         atomic.Bool // a goroutine has used a state after its handler
@@ -238,6 +240,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
+		handler.pace = new(pace)
 		k.handlers[name] = handler
 	}
 	if err := t.declare(k); err != nil {

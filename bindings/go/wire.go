@@ -82,7 +82,7 @@ type welcome struct {
 	batch, frame, id, payload    int
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
-	calls, workers, views        bool
+	calls, workers, views, slots bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -126,7 +126,10 @@ type cancellation struct {
 	discard    bool
 }
 
-type abort struct{ turn uint64 }
+type abort struct {
+	turn   uint64
+	recall bool // it leaves a running handler alone
+}
 
 type part struct {
 	turn uint64
@@ -150,12 +153,6 @@ func (w *writer) array(size int, first ...any) *writer {
 		}
 	}
 	return w
-}
-
-func packReport(turn uint64, outcome int, data []byte) []byte {
-	w := newWriter(rules{}).array(4, kindCompleted, 0, nil).array(1).array(3, turn, outcome)
-	w.EncodeBytes(data)
-	return w.finish()
 }
 
 func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, nil}, body...)...) }
@@ -284,6 +281,9 @@ func (p *parser) body(kind uint64, items []any) any {
 		if details, ok := items[5].([]byte); ok && err.Code == ErrInvalidArgument {
 			err = (&Rejected{err.Text, string(details)}).asError()
 		}
+		if ms, _ := items[5].(uint64); err.Code == ErrOverloaded && ms <= uint64(millis(day)) {
+			err.RetryAfter = time.Duration(ms) * time.Millisecond
+		}
 		return answer{correlation: items[2], err: err}
 	case kindWelcome:
 		return p.welcome(p.fields(items[3]))
@@ -307,7 +307,7 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindCancel:
 		return cancellation{p.integer(items[3]), p.boolean(p.pad(items, 5, 5)[4])}
 	case kindAbort:
-		return abort{p.integer(items[3])}
+		return abort{p.integer(items[3]), p.boolean(p.pad(items, 4, 5)[4])}
 	case kindClock:
 		return testClock{p.integer(items[3]), p.integer(p.pad(items, 5, 5)[4])}
 	case kindPart:
@@ -344,6 +344,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		calls:     features["calls"],
 		workers:   features["workers"],
 		views:     features["views"],
+		slots:     features["slots"],
 		testing:   features["clock"],
 	}
 }

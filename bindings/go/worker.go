@@ -173,6 +173,9 @@ func (p *peer) askSlot(ctx context.Context, sender *turn) (release func(), err *
 	}
 	p.mu.Lock()
 	slots := p.session.turns.askSlots
+	if sender != nil {
+		sender.owner.session.turns.waits(sender)
+	}
 	p.mu.Unlock()
 	if depth >= len(slots) || ctx.Err() != nil { // an ask that has ended is never sent
 		return func() {}, nil
@@ -205,12 +208,13 @@ func newAskSlots(w welcome) (slots []chan struct{}) {
 // catalog has a worker's types by name. It is nil in a client.
 type catalog map[string]*kind
 
-func (c catalog) announce(hello map[string]any, config Config, addresses int) {
+func (c catalog) announce(hello map[string]any, config Config, addresses, slots int) {
 	if c == nil {
 		return
 	}
 	types, behaviours := []any{}, map[string]any{}
-	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock"}
+	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock",
+		"slots"}
 	for name, k := range c {
 		types, behaviours[name] = append(types, k.hosted), k.behaviour
 		if k.view != nil && !listed(features, "views") {
@@ -220,7 +224,7 @@ func (c catalog) announce(hello map[string]any, config Config, addresses int) {
 	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
 	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
 	hello["features"] = features
-	hello["process"] = describeProcess(config, addresses)
+	hello["process"] = describeProcess(config, addresses, slots)
 }
 
 func (c catalog) check(w welcome, config Config) *Error {

@@ -152,22 +152,30 @@ func TestTurnsKeepTheConstantsOfAStateThatIsNeverLoaded(t *testing.T) {
 func TestTurnsKeepTimersWhenTheObjectIsReplaced(t *testing.T) {
 	hosted := purses[cached](shardbus.PersistState, 0)
 	type entity = *shardbus.Entity[purse[cached]]
+	ticks := make(chan entity)
 	shardbus.Handle(hosted, "tick", func(_ context.Context, e entity, _ any) (any, error) {
-		return nil, e.Emit(1)
+		select {
+		case ticks <- e:
+		default:
+		}
+		return nil, nil
 	})
-	n := startNode(t, "--testing")
-	s := newHarness(t, n, hosted)
+	s := newHarness(t, startNode(t, storeFlag(t)), hosted)
 	check(t, s.call("write", func(_ context.Context, e entity) error {
-		return e.SetTimer(shardbus.Timer{After: time.Minute, Method: "tick"})
+		return e.SetTimer(shardbus.Timer{Every: 10 * time.Millisecond, Method: "tick"})
 	}))
-	e, state := s.leak("read", errNo)
-	state.Total = 100
-	same(t, s.read().Total, 0)
-	same(t, isActive(e), false)
-	_, err := shardbus.Ask[any](patience(t), connect(t, n.address).Entity("$node", ""),
-		"test_advance", object{"ms": 60_000})
-	check(t, err)
-	same(t, s.read().Total, 1)
+	first := <-ticks
+	failsWith(t, s.call("read", func(_ context.Context, e entity) error {
+		go func() { <-e.Done() }()
+		return errNo
+	}), "rejected")
+	s.read()
+	same(t, isActive(first), false)
+	select {
+	case <-ticks:
+	case <-patience(t).Done():
+		t.Error("the timer was lost")
+	}
 }
 
 func TestTurnsThatCannotRunCreateNothing(t *testing.T) {
