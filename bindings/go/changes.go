@@ -36,16 +36,15 @@ func (c *changes) pack(version int) ([]byte, error) {
 	} else if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
 		return nil, nil
 	}
-	w := newWriter(rules{}).array(elements, version, c.state).array(len(c.events))
+	const headers = 16
+	data := make(packer, 0, headers+len(c.state)+len(c.view))
+	data = data.array(elements).uint(uint64(version)).bytes(c.state).array(len(c.events))
 	for _, event := range c.events {
-		w.EncodeBytes(event)
+		data = data.bytes(event)
 	}
-	w.EncodeBool(c.erase)
-	w.array(len(c.tells), c.tells...).array(len(c.reminders), c.reminders...)
-	if w.array(0); c.view != nil {
-		w.EncodeBytes(c.view)
+	if data = data.boolean(c.erase).list(c.tells).list(c.reminders).array(0); c.view != nil {
+		data = data.bytes(c.view)
 	}
-	data := w.finish()
 	if len(data) > maxChangesBytes { // reservations leave out headers
 		return nil, changesTooLarge(len(data))
 	}

@@ -193,9 +193,10 @@ func (d *driver) pump(ctx context.Context, socket *socket, session *session) bre
 	defer ticker.Stop()
 	inspection := alarm{timer: time.NewTimer(tickInterval)}
 	defer inspection.timer.Stop()
+	var sent [][]byte
 	for broken := socket.status(); ; {
-		frames, alive := session.step(time.Now())
-		if !alive {
+		frames, alive := session.step(time.Now(), sent)
+		if sent = frames; !alive {
 			return intact
 		}
 		for _, frame := range frames {

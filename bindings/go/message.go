@@ -89,27 +89,22 @@ func (m *message) pack(s *session, correlation uint64) []byte {
 	} else {
 		delete(m.headers, "$act") // the number means something else in another session
 	}
-	s.scratch.Reset()
-	e, left := s.encoder, time.Duration(0) // writing to a buffer cannot fail
-	e.EncodeArrayLen(elements)
+	p, left := s.scratch[:0].array(elements), time.Duration(0)
 	if m.done == nil {
-		e.EncodeMulti(kindTell, greeted, nil)
+		p = p.uint(kindTell).uint(greeted).null()
 	} else {
-		e.EncodeMulti(kindAsk, greeted)
-		e.EncodeUint(correlation)
+		p = p.uint(kindAsk).uint(greeted).uint(correlation)
 		deadline, _ := m.ctx.Deadline()
 		if left = least(time.Until(deadline), maxTimeLeft); left <= 0 {
 			left = time.Millisecond
 		}
 	}
-	e.EncodeString(m.typeName)
-	e.EncodeBytesLen(len(m.id))
-	s.scratch.WriteString(m.id)
-	e.EncodeString(m.method)
-	e.EncodeMulti(nil, nil) // generations
-	e.EncodeInt(millis(left))
-	e.EncodeUint(0)
-	e.EncodeMap(m.headers)
-	e.EncodeBytes(m.payload)
-	return s.scratch.Bytes()
+	p = p.text(m.typeName).bytes([]byte(m.id)).text(m.method).null().null() // no generations
+	if p = p.uint(uint64(millis(left))).uint(0); m.headers == nil {
+		p = p.null()
+	} else {
+		p = p.value(m.headers)
+	}
+	s.scratch = p.bytes(m.payload)
+	return s.scratch
 }

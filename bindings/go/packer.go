@@ -52,3 +52,27 @@ func (p packer) bytes(data []byte) packer {
 	}
 	return p.short(msgpcode.Bin8, uint64(len(data))).raw(data)
 }
+
+func (p packer) text(text string) packer {
+	if len(text) <= int(msgpcode.FixedStrMask) {
+		return append(append(p, msgpcode.FixedStrLow|byte(len(text))), text...)
+	}
+	return append(p.short(msgpcode.Str8, uint64(len(text))), text...)
+}
+
+func (p packer) boolean(value bool) packer {
+	if value {
+		return append(p, msgpcode.True)
+	}
+	return append(p, msgpcode.False)
+}
+
+// value takes what cannot fail to encode, and is slower than the other methods.
+func (p packer) value(value any) packer { return p.raw(pack(value)[1:]) }
+
+func (p packer) list(items []any) packer {
+	if len(items) == 0 {
+		return p.array(0)
+	}
+	return p.raw(pack(items...))
+}

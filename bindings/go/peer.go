@@ -169,12 +169,17 @@ func (p *peer) awaitsReplies() bool {
 	return false
 }
 
-func (p *peer) answered(a answer) {
-	correlation, _ := a.correlation.(uint64)
+func (p *peer) resolve(correlation uint64, a answer) {
 	if ask := p.asks[correlation]; ask != nil {
 		delete(p.asks, correlation)
 		p.tells.confirm(ask.tellsBefore)
 		ask.done <- a
+	}
+}
+
+func (p *peer) answered(a answer) {
+	if correlation, ok := a.correlation.(uint64); ok {
+		p.resolve(correlation, a)
 	} else if a.correlation == nil && a.err != nil {
 		if p.tells.lost == p.tells.reported {
 			p.logf("shardbus: the node refused a tell: %v", a.err)

@@ -81,15 +81,11 @@ func newScheduler(s *session) *scheduler {
 }
 
 func (s *scheduler) take(e envelope) {
-	if e.kind == kindInvoke || e.kind == kindReply || e.kind == kindError {
-		s.received = s.received.plus(e.size)
-		defer s.grant()
-	}
 	switch body := e.body.(type) {
 	case answer:
-		s.finished = s.finished.plus(e.size)
+		s.countAnswer(e.size)
 	case request:
-		s.enqueue(body, e.size)
+		s.enqueue(&body, e.size)
 	case cancellation:
 		s.interrupt(body)
 	case abort:
@@ -137,6 +133,10 @@ func (s *scheduler) unfinished() (names []string) {
 	return names
 }
 
+func (s *scheduler) countAnswer(size int) {
+	s.received, s.finished = s.received.plus(size), s.finished.plus(size)
+}
+
 func (s *scheduler) grant() {
 	window, backlog := workerWindow, workerBacklog
 	next := amount{
@@ -158,8 +158,12 @@ func (s *scheduler) pauses(m *message) bool {
 		s.overflowing[target{m.typeName, "", true}]
 }
 
-func (s *scheduler) enqueue(r request, size int) {
-	r.state = s.parts.complete(r.turn, r.state)
+func (s *scheduler) enqueue(r *request, size int) {
+	if r.kind == kindInvoke {
+		s.received = s.received.plus(size)
+	} else {
+		r.state = s.parts.complete(r.turn, r.state)
+	}
 	a, p := s.activations[r.activation], s.session.peer
 	if a == nil {
 		if p.hosted[r.typeName] == nil {
@@ -174,8 +178,9 @@ func (s *scheduler) enqueue(r request, size int) {
 	if r.mode == modeResume {
 		a.dormant, a.interrupted = false, false
 	}
-	t := &turn{request: r, peer: p, owner: a, size: size, received: s.session.heard,
+	t := &turn{request: *r, peer: p, owner: a, size: size, received: s.session.heard,
 		pace: &a.kind.otherPace}
+	t.calls = append(t.oneCall[:0], r.calls...)
 	t.ctx, t.cancel = a.ctx, func() {}
 	if len(r.calls) > 0 {
 		handler := a.kind.handlers[r.calls[0].method]
@@ -376,12 +381,7 @@ func (s *scheduler) finish(t *turn) {
 		a.interrupted, a.rolledBack = true, true
 	}
 	if !a.discarded {
-		// Answers overdraw the credit if necessary. The node holds those of a durable turn until
-		// its report, and may be withholding credit until a mailbox drains.
-		for _, envelope := range t.answers {
-			s.session.spent = s.session.spent.plus(len(envelope))
-			s.session.buffer(envelope)
-		}
+		s.answer(t)
 	}
 	if !a.discarded && (t.outcome == outcomeDone || !durable && t.outcome == outcomeFailed) {
 		for _, envelope := range t.effects {
@@ -409,8 +409,21 @@ func (s *scheduler) finish(t *turn) {
 		a.interrupted = true
 	}
 	t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
-	t.packed, t.owed = nil, nil
+	t.packed, t.owed, t.oneAnswer[0] = nil, nil, answer{}
 	s.advance(a)
+}
+
+// answer overdraws the credit if necessary. The node holds the answers of a durable turn until its
+// report, and may be withholding credit until a mailbox drains.
+func (s *scheduler) answer(t *turn) {
+	out := s.session
+	for i, a := range t.answers {
+		if to := t.calls[i].correlation; to != nil || a.err != nil {
+			out.scratch = a.pack(out.scratch[:0], to)
+			out.spent = out.spent.plus(len(out.scratch))
+			out.buffer(out.scratch)
+		}
+	}
 }
 
 func (s *scheduler) complete(t *turn, data []byte) {

@@ -1,11 +1,8 @@
 package shardbus
 
 import (
-	"bytes"
 	"sync/atomic"
 	"time"
-
-	"github.com/vmihailenco/msgpack/v5"
 )
 
 const (
@@ -35,9 +32,9 @@ type session struct {
 	inLastFrame    int
 	reports        reports // they follow all that is in frames
 	flushing       bool    // the next step sends both
-	scratch        bytes.Buffer
-	encoder        *msgpack.Encoder // writes to scratch
-	pings          []ping           // unanswered, oldest first
+	scratch        packer
+	spare          []byte // a frame that has been sent
+	pings          []ping // unanswered, oldest first
 
 	began, stepped, heard, sent, pinged time.Time
 	goodbyeAt                           time.Time
@@ -50,10 +47,7 @@ type ping struct {
 }
 
 func newSession(p *peer, endpoint string, hello []byte) *session {
-	s := &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
-	s.encoder = msgpack.NewEncoder(&s.scratch)
-	s.encoder.UseCompactInts(true)
-	return s
+	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
 }
 
 func (s *session) open() bool { return s.served && s.ended.err == nil }
@@ -101,7 +95,8 @@ func (s *session) buffer(envelope []byte) {
 		s.inLastFrame++
 		return
 	}
-	s.frames, s.inLastFrame = append(s.frames, append([]byte(nil), envelope...)), 1
+	s.frames, s.inLastFrame = append(s.frames, append(s.spare[:0], envelope...)), 1
+	s.spare = nil
 }
 
 func (s *session) affords(size int) bool { return s.spent.plus(size).within(s.granted) }
@@ -140,10 +135,13 @@ func (s *session) lose(reason string) {
 	s.end(refusal{err: fail(ErrUnreachable, "%s: %s", s.endpoint, reason)})
 }
 
-// step runs the timers, and returns the frames to send.
-func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
+// step runs the timers, and returns the frames to send. It takes back those of the last step.
+func (s *session) step(now time.Time, sent [][]byte) (frames [][]byte, alive bool) {
 	s.peer.mu.Lock()
 	defer s.peer.mu.Unlock()
+	if len(sent) > 0 && cap(sent[0]) <= flushBytes {
+		s.spare = sent[0]
+	}
 	switch {
 	case s.open():
 		s.watch(now)
@@ -202,33 +200,46 @@ func (s *session) finish(why breakage) (frames [][]byte) {
 }
 
 func (s *session) receive(frame []byte) {
-	var envelopes []envelope
-	var bad *Error
-	reader := newTreeReader(frame)
-	defer reader.release()
-	for reader.rest.Len() > 0 && bad == nil {
-		var next envelope
-		if next, bad = readEnvelope(reader); bad == nil {
-			envelopes = append(envelopes, next)
-		}
-	}
 	s.peer.mu.Lock()
 	defer s.peer.mu.Unlock()
 	s.heard = time.Now()
-	for _, next := range envelopes {
-		if s.open() {
-			s.take(next)
-		} else if s.ended.err == nil {
-			s.handshake(next)
-		}
-	}
-	if bad != nil { // credit and turns can no longer be counted
-		s.end(refusal{err: bad})
+	var previous request
+	for len(frame) > 0 && s.ended.err == nil {
+		frame = frame[s.takeFirst(frame, &previous):]
 	}
 	if s.turns != nil {
+		s.turns.grant()
 		s.turns.executor.dispatch()
 	}
 	s.peer.notify()
+}
+
+// takeFirst handles one envelope, and returns its size.
+func (s *session) takeFirst(data []byte, previous *request) int {
+	if s.turns != nil {
+		if size := quickInvoke(data, previous); size > 0 {
+			s.turns.enqueue(previous, size)
+			return size
+		}
+	}
+	if correlation, payload, size := quickReply(data); size > 0 && s.served {
+		if s.peer.resolve(correlation, answer{payload: payload}); s.turns != nil {
+			s.turns.countAnswer(size)
+		}
+		return size
+	}
+	reader := newTreeReader(data)
+	defer reader.release()
+	next, bad := readEnvelope(reader)
+	switch {
+	case bad != nil: // credit and turns can no longer be counted
+		s.end(refusal{err: bad})
+	case s.served:
+		s.take(next)
+	default:
+		s.handshake(next)
+	}
+	return next.size
 }
 
 func (s *session) handshake(e envelope) {

@@ -52,7 +52,11 @@ type turn struct {
 
 	outcome int
 	data    []byte
-	answers [][]byte
+	answers []answer // by call
+
+	// These spare the usual turn its further allocations.
+	oneCall   [1]incoming
+	oneAnswer [1]answer
 }
 
 func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason == ReasonMoved }
@@ -286,7 +290,7 @@ func (t *turn) invoke() {
 		return
 	}
 	durable := t.owner.kind.durable()
-	answers := make([]answer, len(t.calls))
+	answers := append(t.oneAnswer[:0], make([]answer, len(t.calls))...)
 	var failure error
 	ran := false
 	for i, call := range t.calls {
@@ -321,11 +325,11 @@ func (t *turn) invoke() {
 		if durable && failure != nil && answers[i].err == nil {
 			answers[i].err = fail(ErrHandlerFailed, "%v", failure)
 		}
-		answers[i].correlation = call.correlation
-		if call.correlation != nil || countsTells && answers[i].err != nil {
-			t.answers = append(t.answers, answers[i].pack())
+		if call.correlation == nil && !countsTells {
+			answers[i].err = nil
 		}
 	}
+	t.answers = answers
 }
 
 // wouldCreate is true for a tell that the node would take for the first write if it were reported

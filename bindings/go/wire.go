@@ -114,7 +114,7 @@ type request struct {
 }
 
 type incoming struct {
-	correlation any
+	correlation []byte // packed; nil for a tell
 	method      string
 	timeLeft    time.Duration
 	headers     map[string]any
@@ -157,15 +157,21 @@ func (w *writer) array(size int, first ...any) *writer {
 
 func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, nil}, body...)...) }
 
-func (a answer) pack() []byte {
-	if a.err != nil {
-		if r, ok := a.err.cause.(*Rejected); ok {
-			const carrier = uint16(ErrInvalidArgument)
-			return pack(kindError, 0, a.correlation, carrier, r.Reason, r.packed())
-		}
-		return pack(kindError, 0, a.correlation, uint16(a.err.Code), clip(a.err.Text))
+// pack appends the answer to the call with that packed correlation.
+func (a answer) pack(p packer, correlation []byte) packer {
+	if a.err == nil {
+		return p.array(4).uint(kindReply).uint(0).raw(correlation).bytes(a.payload)
 	}
-	return pack(kindReply, 0, a.correlation, a.payload)
+	if correlation == nil {
+		correlation = packer{}.null()
+	}
+	if r, ok := a.err.cause.(*Rejected); ok {
+		const carrier = uint64(ErrInvalidArgument)
+		p = p.array(6).uint(kindError).uint(0).raw(correlation)
+		return p.uint(carrier).text(r.Reason).bytes(r.packed())
+	}
+	p = p.array(5).uint(kindError).uint(0).raw(correlation)
+	return p.uint(uint64(a.err.Code)).text(clip(a.err.Text))
 }
 
 // millis rounds up, because 0 usually means "never".
@@ -373,7 +379,11 @@ func (p *parser) request(kind uint64, body []any) request {
 		r.concurrent = p.boolean(body[4])
 		for _, item := range p.array(body[5], 1, 0) {
 			call := p.array(item, 5, 5)
-			r.calls = append(r.calls, incoming{call[0], p.text(call[1]), p.duration(call[2]),
+			var correlation []byte
+			if call[0] != nil {
+				correlation = packer{}.value(call[0])
+			}
+			r.calls = append(r.calls, incoming{correlation, p.text(call[1]), p.duration(call[2]),
 				p.fields(call[3]), p.bytes(call[4])})
 		}
 	}

@@ -58,7 +58,7 @@ func TestValidVectorsAreRead(t *testing.T) {
 			credit: amount{1024, 4 << 20}, batch: 1024, frame: 1 << 20, id: 256, payload: 1044480,
 			ping: 2 * time.Second, lease: 2500 * time.Millisecond},
 		"invoke": turn(request{kind: kindInvoke, calls: []incoming{
-			{[]any{uint64(3238988543385071), uint64(9)}, "add", 5 * time.Second, map[string]any{
+			{pack(3238988543385071, 9), "add", 5 * time.Second, map[string]any{
 				"op":     []byte("order-7"),
 				"$chain": []any{[]any{str("user"), []byte("ann"), uint64(5)}}}, []byte{1}},
 			{nil, "add", 0, nil, []byte{2}}}}),
@@ -87,8 +87,8 @@ func TestOutputEqualsVectors(t *testing.T) {
 		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, false, maxDelay)
 	for name, got := range map[string][]byte{
 		"tell: headers":    tell.pack(newSession(nil, "", nil), 0),
-		"reply: to a port": answer{[]any{3238988543385071, 17}, []byte{0xc0}, nil}.pack(),
-		"error":            answer{7, nil, fail(ErrNoSuchMethod, "gett")}.pack(),
+		"reply: to a port": answer{payload: []byte{0xc0}}.pack(nil, pack(3238988543385071, 17)),
+		"error":            answer{err: fail(ErrNoSuchMethod, "gett")}.pack(nil, []byte{7}),
 		"ping":             control(kindPing),
 		"offer: nothing":   control(kindOffer, []any{}),
 		"effect":           control(kindEffect, append([]any{3}, timer...)...),
@@ -116,6 +116,49 @@ func TestRefusedVectors(t *testing.T) {
 		}
 		if !found {
 			t.Errorf("no vector starts with %q", prefix)
+		}
+	}
+}
+
+func TestQuickReadsAgreeWithTheGeneralReader(t *testing.T) {
+	compare := func(data []byte) (quick bool) {
+		var r request
+		got := envelope{kind: kindInvoke, size: quickInvoke(data, &r)}
+		if got.size > 0 && r.calls[0].correlation != nil { // it keeps the sender's widths
+			r.calls[0].correlation = packer{}.value(valid(newTreeReader(r.calls[0].correlation).read(1)))
+		}
+		got.body = r
+		if correlation, payload, size := quickReply(data); size > 0 {
+			got = envelope{kindReply, size, answer{correlation, payload, nil}}
+		}
+		if want, err := readEnvelope(newTreeReader(data)); got.size > 0 &&
+			(err != nil || !reflect.DeepEqual(got, want)) {
+			t.Fatalf("%x: got %v, want %v, %v", data, got, want, err)
+		}
+		return got.size > 0
+	}
+	call := []any{[]any{1 << 50, 300}, "add", 5000, map[string]any{"op": "x"}, []byte{1}}
+	for _, data := range [][]byte{pack(kindReply, 0, 70000, []byte{1, 2}),
+		control(kindInvoke, 200, 3, "cart", []byte("a"), false, []any{call})} {
+		if !compare(data) {
+			t.Errorf("%x is usual", data)
+		}
+		for i := range data {
+			compare(data[:i])
+			for n := 0; n < 256; n++ {
+				data[i]++
+				compare(data)
+			}
+		}
+	}
+}
+
+func TestThePackerWritesWhatTheLibraryWrites(t *testing.T) {
+	for _, n := range []int{0, 15, 16, 31, 32, 127, 128, 255, 256, 65535, 65536} {
+		data, wide := make([]byte, n), uint64(n)<<16
+		got := packer{}.array(n).uint(uint64(n)).uint(wide).bytes(data).text(string(data))
+		if string(got) != string(newWriter(rules{}).array(n, n, wide, data, string(data)).finish()) {
+			t.Error("they differ for", n)
 		}
 	}
 }
