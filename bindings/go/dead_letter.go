@@ -34,12 +34,14 @@ func (d DeadLetter) Payload(target any) error {
 }
 
 func deadLetterHandler[S any](hook func(context.Context, *Entity[S], DeadLetter) error) handler {
-	return handler{calls: new(atomic.Uint64), bind: func(data []byte) (boundHandler, error) {
+	run := func(ctx context.Context, turn *turn, data []byte) (any, error) {
 		letter, err := readDeadLetter(data)
-		return func(ctx context.Context, turn *turn) (any, error) {
-			return nil, hook(ctx, entityOf[S](turn), letter)
-		}, err
-	}}
+		if err != nil {
+			return nil, undecodable{err}
+		}
+		return nil, hook(ctx, entityOf[S](turn), letter)
+	}
+	return handler{run: run, calls: new(atomic.Uint64), pace: new(pace)}
 }
 
 func readDeadLetter(data []byte) (DeadLetter, error) {

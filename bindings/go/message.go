@@ -18,8 +18,10 @@ type message struct {
 
 	// For asks only.
 	done        chan answer
-	ctx         context.Context // has a deadline
-	repeat      bool            // an earlier attempt may have taken effect
+	ctx         context.Context
+	deadline    time.Time
+	left        time.Duration // until then, when it was last looked at
+	repeat      bool          // an earlier attempt may have taken effect
 	correlation uint64
 	tellsBefore uint64
 	queued      *list.Element
@@ -94,10 +96,7 @@ func (m *message) pack(s *session, correlation uint64) []byte {
 		p = p.uint(kindTell).uint(greeted).null()
 	} else {
 		p = p.uint(kindAsk).uint(greeted).uint(correlation)
-		deadline, _ := m.ctx.Deadline()
-		if left = least(time.Until(deadline), maxTimeLeft); left <= 0 {
-			left = time.Millisecond
-		}
+		left = least(m.left, maxTimeLeft)
 	}
 	p = p.text(m.typeName).bytes([]byte(m.id)).text(m.method).null().null() // no generations
 	if p = p.uint(uint64(millis(left))).uint(0); m.headers == nil {

@@ -36,6 +36,13 @@ func (p packer) uint(n uint64) packer {
 	return binary.BigEndian.AppendUint64(append(p, msgpcode.Uint64), n)
 }
 
+func (p packer) int(n int64) packer {
+	if n < 0 {
+		return p.value(n)
+	}
+	return p.uint(uint64(n))
+}
+
 func (p packer) array(size int) packer {
 	if size <= int(msgpcode.FixedArrayMask) {
 		return append(p, msgpcode.FixedArrayLow|byte(size))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 )
 
 // Tells wait for capacity beyond this. A queued ask belongs to a goroutine that is blocked in it.
@@ -127,7 +128,10 @@ func (p *peer) transmit(m *message) bool {
 		m.sender.session.send(m.report)
 		return true
 	}
-	if m.done != nil && m.ctx.Err() != nil { // its goroutine is about to abandon it
+	if m.done != nil {
+		m.left = time.Until(m.deadline)
+	}
+	if m.done != nil && (m.left <= 0 || m.ctx.Err() != nil) { // its goroutine is about to abandon it
 		return true
 	}
 	if !s.takesCalls() || !s.affords(len(m.payload)) {
@@ -188,10 +192,15 @@ func (p *peer) answered(a answer) {
 	}
 }
 
-// ask makes one attempt with a message that was never sent. ctx must have a deadline.
+// ask makes one attempt with a message that was never sent.
 func (p *peer) ask(ctx context.Context, m *message) ([]byte, *Error) {
-	m.done = make(chan answer, 1)
-	m.ctx = ctx
+	w := waiters.Get().(*waiter)
+	deadline, bounded := ctx.Deadline()
+	if !bounded {
+		deadline = epoch.Add(uptime()).Add(p.config.Timeout)
+		w.expireAfter(p.config.Timeout)
+	}
+	m.done, m.ctx, m.deadline = w.done, ctx, deadline
 	p.mu.Lock()
 	if p.closed {
 		m.done <- answer{err: errClosed()}
@@ -199,16 +208,22 @@ func (p *peer) ask(ctx context.Context, m *message) ([]byte, *Error) {
 		p.submit(m)
 	}
 	p.mu.Unlock()
-	select {
-	case a := <-m.done:
+	a, answered := w.wait(ctx.Done())
+	if silent := bounded || w.timer.Stop(); silent && answered {
+		waiters.Put(w)
+	}
+	if answered {
 		return a.payload, a.err
-	case <-ctx.Done():
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(m.done) > 0 {
-		a := <-m.done
-		return a.payload, a.err
+	for len(m.done) > 0 {
+		if last := <-m.done; last.err != timedOut {
+			return last.payload, last.err
+		}
+	}
+	if a.err == timedOut {
+		return nil, p.abandon(m, context.DeadlineExceeded)
 	}
 	return nil, p.abandon(m, ctx.Err())
 }

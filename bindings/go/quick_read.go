@@ -1,6 +1,7 @@
 package shardbus
 
 import (
+	"math"
 	"time"
 	"unicode/utf8"
 
@@ -99,6 +100,23 @@ func (c *cursor) headers() map[string]any {
 	headers, isMap := tree.(map[string]any)
 	c.rest, c.bad = c.rest[reader.offset():], err != nil || !isMap
 	return headers
+}
+
+// quickScalar returns false unless it has decoded one of the commonest payloads.
+func quickScalar(data []byte, target any) bool {
+	c := cursor{rest: data}
+	switch to := target.(type) {
+	case *int64:
+		*to = int64(c.integer())
+	case *int:
+		n := c.integer()
+		*to, c.bad = int(n), c.bad || n > math.MaxInt
+	case *string:
+		*to = string(c.bytes())
+	default:
+		return false
+	}
+	return !c.bad
 }
 
 // quickReply returns the size 0 unless the data starts with a usual REPLY.

@@ -73,8 +73,11 @@ func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Erro
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := r.peer.withDeadline(ctx)
-	defer cancel()
+	if r.retry != nil || r.peer.hosted != nil { // one deadline covers several waits
+		var cancel func()
+		ctx, cancel = r.peer.withDeadline(ctx)
+		defer cancel()
+	}
 	handler, sender := handlerOf(ctx), r.sender(ctx)
 	if handler != nil {
 		m.setHeader("$chain", handler.extendedChain())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 )
 
 const (
@@ -11,10 +12,19 @@ const (
 	chainLinkOverhead = 16
 )
 
-// scope is what the messages of a running handler or hook inherit from it.
+// scope is the context of a handler or hook, with what its messages inherit. Most handlers never
+// ask whether it has ended, so it makes the standard context and its timer only when one does.
 type scope struct {
 	turn    *turn
 	headers map[string]any // of its call
+
+	base     context.Context
+	timeLeft time.Duration // when the turn was received; 0: no deadline
+
+	mu          sync.Mutex
+	standard    context.Context
+	cancel      context.CancelFunc
+	ended, late bool
 
 	named     sync.Once
 	messageID string
@@ -27,16 +37,60 @@ func handlerOf(ctx context.Context) *scope {
 	return s
 }
 
-func (t *turn) context(base context.Context, call incoming) (context.Context, func()) {
-	ctx := context.WithValue(base, scopeKey{}, &scope{turn: t, headers: call.headers})
+func (t *turn) context(base context.Context, call incoming) *scope {
 	if parent := call.headers["traceparent"]; parent != nil {
 		var p parser
-		ctx = WithTrace(ctx, Trace{p.text(parent), p.text(call.headers["tracestate"])})
+		base = WithTrace(base, Trace{p.text(parent), p.text(call.headers["tracestate"])})
 	}
-	if call.timeLeft > 0 {
-		return context.WithDeadline(ctx, t.received.Add(call.timeLeft))
+	return &scope{turn: t, headers: call.headers, base: base, timeLeft: call.timeLeft}
+}
+
+func (s *scope) Deadline() (deadline time.Time, bounded bool) {
+	if s.timeLeft <= 0 {
+		return time.Time{}, false
 	}
-	return context.WithCancel(ctx)
+	return s.turn.received.Add(s.timeLeft), true
+}
+
+func (s *scope) Done() <-chan struct{} { return s.made().Done() }
+func (s *scope) Err() error            { return s.made().Err() }
+
+// String keeps package fmt from reading the fields without the mutex.
+func (s *scope) String() string { return "shardbus.Context" }
+
+func (s *scope) Value(key any) any {
+	switch key.(type) {
+	case scopeKey:
+		return s
+	case traceKey:
+		return s.base.Value(key)
+	}
+	return s.made().Value(key) // this is how package context links a child to its parent
+}
+
+func (s *scope) made() context.Context {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.standard == nil {
+		if deadline, bounded := s.Deadline(); bounded && (!s.ended || s.late) {
+			s.standard, s.cancel = context.WithDeadline(s.base, deadline)
+		} else {
+			s.standard, s.cancel = context.WithCancel(s.base)
+		}
+		if s.ended {
+			s.cancel()
+		}
+	}
+	return s.standard
+}
+
+func (s *scope) end() {
+	s.mu.Lock()
+	s.ended, s.late = true, s.timeLeft > 0 && time.Since(s.turn.received) >= s.timeLeft
+	cancel := s.cancel
+	if s.mu.Unlock(); cancel != nil {
+		cancel()
+	}
 }
 
 func (t *turn) chained() bool { return len(t.calls) > 0 && t.calls[0].headers["$chain"] != nil }

@@ -114,8 +114,8 @@ func (t *turn) hook(what string, run func(context.Context, *turn) error) error {
 	if run == nil {
 		return nil
 	}
-	ctx, cancel := t.context(t.owner.ctx, incoming{})
-	defer cancel()
+	ctx := t.context(t.owner.ctx, incoming{})
+	defer ctx.end()
 	return t.guard(what, func() error { return run(ctx, t) })
 }
 
@@ -244,15 +244,15 @@ func (t *turn) saveForMove() (err error) {
 	return err
 }
 
-func (t *turn) expired(call incoming) bool {
-	return t.aborted.Load() || call.timeLeft > 0 && time.Since(t.received) >= call.timeLeft
+func (t *turn) expired(call incoming, now time.Duration) bool {
+	return t.aborted.Load() || call.timeLeft > 0 && now-t.received.Sub(epoch) >= call.timeLeft
 }
 
 // prepare returns false if the turn ends before any call.
 func (t *turn) prepare() bool {
 	a, late := t.owner, true
 	for _, call := range t.calls {
-		late = late && t.expired(call)
+		late = late && t.expired(call, t.began)
 	}
 	var err error
 	switch {
@@ -374,19 +374,19 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	if !known {
 		return answer{err: fail(ErrNoSuchMethod, "%s", call.method)}, false, nil
 	}
-	if t.expired(call) {
+	if t.expired(call, uptime()) {
 		return answer{err: fail(ErrExpired, "the handler did not start in time")}, false, nil
 	}
-	ctx, cancel := t.context(t.ctx, call)
-	defer cancel()
+	ctx := t.context(t.ctx, call)
+	defer ctx.end()
+	ran = true
 	err := t.guard(call.method, func() error {
-		run, err := handler.bind(call.payload)
-		if err != nil {
-			return &Error{Code: ErrDecodeFailed, Text: call.method + ": " + err.Error()}
+		reply, err := handler.run(ctx, t, call.payload)
+		if bad, is := err.(undecodable); is {
+			ran = false
+			return &Error{Code: ErrDecodeFailed, Text: call.method + ": " + bad.Error()}
 		}
-		ran = true
-		reply, err := run(ctx, t)
-		if handler.cancellable && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		if err != nil && handler.cancellable && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			if errors.Is(err, context.DeadlineExceeded) {
 				return ErrTimeout
 			}

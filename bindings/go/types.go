@@ -114,12 +114,12 @@ func Handle[S, P, R any](t *Type[S], method string,
 	if t.handlers == nil {
 		t.handlers = map[string]handler{}
 	}
-	t.handlers[method] = handler{bind: func(data []byte) (boundHandler, error) {
+	t.handlers[method] = handler{run: func(ctx context.Context, turn *turn, data []byte) (any, error) {
 		var payload P
-		err := decodePayload(data, &payload)
-		return func(ctx context.Context, turn *turn) (any, error) {
-			return handle(ctx, entityOf[S](turn), payload)
-		}, err
+		if err := decodePayload(data, &payload); err != nil {
+			return nil, undecodable{err}
+		}
+		return handle(ctx, entityOf[S](turn), payload)
 	}}
 }
 
@@ -128,7 +128,7 @@ func Handle[S, P, R any](t *Type[S], method string,
 func HandleRead[S, P, R any](t *Type[S], method string,
 	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
 	Handle(t, method, handle)
-	t.handlers[method] = handler{bind: t.handlers[method].bind, readOnly: true}
+	t.handlers[method] = handler{run: t.handlers[method].run, readOnly: true}
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
@@ -156,10 +156,11 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	}
 }
 
-type boundHandler func(context.Context, *turn) (any, error)
+// undecodable is the error of a payload for which the handler was not called.
+type undecodable struct{ error }
 
 type handler struct {
-	bind        func(payload []byte) (boundHandler, error)
+	run         func(ctx context.Context, turn *turn, payload []byte) (any, error)
 	readOnly    bool
 	cancellable bool
 	calls       *atomic.Uint64 // counted for the sample

@@ -38,7 +38,20 @@ var (
 
 // encode packs a payload or reply.
 func encode(value any, portable bool) ([]byte, error) {
-	return rules{portable: portable}.encode(reflect.ValueOf(&value).Elem())
+	switch x := value.(type) { // the commonest need no reflection
+	case nil:
+		return packer{}.null(), nil
+	case bool:
+		return packer{}.boolean(x), nil
+	case string:
+		return packer{}.text(x), nil
+	case int:
+		return packer{}.int(int64(x)), nil
+	case int64:
+		return packer{}.int(x), nil
+	}
+	addressable := value
+	return rules{portable: portable}.encode(reflect.ValueOf(&addressable).Elem())
 }
 
 // encode packs an addressable value by its declared type.
@@ -69,6 +82,9 @@ func decode(data []byte, target any) error { return rules{}.decode(data, target)
 func decodePayload[T any](data []byte, target *T) error {
 	if (len(data) == 0 || data[0] == msgpcode.Nil) && needsValue(typeOf[T]()) {
 		return fmt.Errorf("there is no value; send one, or declare a *%v", typeOf[T]())
+	}
+	if quickScalar(data, target) {
+		return nil
 	}
 	return decode(data, target)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -56,6 +57,23 @@ func TestOverloadBeyondTheDeadlineEndsARetriedAsk(t *testing.T) {
 	n.reply(true) // the cluster deduplicates
 	n.refuse(shardbus.ErrOverloaded, 3_600_000)
 	same(t, (<-result).Code, shardbus.ErrUnknownOutcome)
+}
+
+func TestOverloadEndsAnAskAtTheDefaultTimeout(t *testing.T) {
+	var client *shardbus.Client
+	playNode(t, func(address string) {
+		var err error
+		client, err = shardbus.Connect(patience(t),
+			shardbus.Config{Addresses: []string{address}, Timeout: 20 * time.Millisecond})
+		check(t, err)
+	})
+	open, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	for _, ctx := range []context.Context{context.Background(), open} {
+		_, err := shardbus.Ask[any](ctx, client.Entity("t", "a"), "add", 1)
+		same(t, errors.Is(err, context.DeadlineExceeded), true)
+	}
+	check(t, client.Close(patience(t)))
 }
 
 func TestOverloadDelaysRetriesAndWatches(t *testing.T) {
