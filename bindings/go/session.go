@@ -16,14 +16,15 @@ const (
 type session struct {
 	testTime atomic.Int64 // of a testing node, in Unix milliseconds; it needs no mutex
 
-	peer     *peer
-	endpoint string
-	hello    []byte
-	welcome  welcome
-	turns    *scheduler // only in a worker
-	served   bool       // the node has sent WELCOME
-	ended    refusal
-	pauses   pauseWatch
+	peer      *peer
+	endpoint  string
+	hello     []byte
+	welcome   welcome
+	turns     *scheduler // only in a worker
+	served    bool       // the node has sent WELCOME
+	receiving bool       // the driver is here, and inspects the turns next
+	ended     refusal
+	pauses    pauseWatch
 
 	flushes atomic.Uint64 // so far; the driver reads it without the lock
 
@@ -202,7 +203,7 @@ func (s *session) finish(why breakage) (frames [][]byte) {
 func (s *session) receive(frame []byte) {
 	s.peer.mu.Lock()
 	defer s.peer.mu.Unlock()
-	s.heard = time.Now()
+	s.heard, s.receiving = time.Now(), true
 	var previous request
 	for len(frame) > 0 && s.ended.err == nil {
 		frame = frame[s.takeFirst(frame, &previous):]
@@ -211,6 +212,7 @@ func (s *session) receive(frame []byte) {
 		s.turns.grant()
 		s.turns.executor.dispatch()
 	}
+	s.receiving = false
 	s.peer.notify()
 }
 

@@ -24,8 +24,9 @@ type slots struct {
 
 func (s *slots) inspectBy(at time.Duration) {
 	if s.due == 0 || at < s.due {
-		s.due = at
-		signal(s.session.peer.wake)
+		if s.due = at; !s.session.receiving {
+			signal(s.session.peer.wake)
+		}
 	}
 }
 

@@ -45,7 +45,7 @@ const (
 	maxText      = 1024
 	maxDepth     = 32
 	maxBatch     = 1024
-	frameBatch   = 64 // short frames let the client, the node and the worker overlap
+	frameBatch   = 128 // short frames let the client, the node and the worker overlap
 	maxInteger   = 1<<53 - 1
 	day          = 24 * time.Hour
 	maxTimeLeft  = day
