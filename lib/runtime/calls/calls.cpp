@@ -134,6 +134,7 @@ void Calls::close_slot(Call& call) {
 
 void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
   if (std::exchange(call->slot, 0) == 0) return;
+  if (call->budget != nullptr && reply.ok()) call->budget->on_reply(reply.payload.size());
   if (call->attempt && call->stage < Call::Stage::uncommitted) {
     if (const auto again = redelivery(*call, reply)) return finish(call, again->view());
   }
@@ -152,6 +153,7 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
 
 void Calls::set_reply(Call& call, OwnedReply reply) {
   close_slot(call);
+  if (call.budget != nullptr && reply.code == Errc::ok) call.budget->on_reply(reply.data.size());
   call.reply = std::move(reply);
 }
 
@@ -175,7 +177,11 @@ void Calls::finish(const CallPtr& call, const ReplyView& reply) {
 void Calls::fail(Call& call, Errc code, std::string_view text) {
   close_slot(call);
   forget_operation(call);
-  if (call.is_tell) asks_.refuse(kNoNode, 0, code, text);
+  if (const auto tell = std::move(call.tell); tell != nullptr && code != Errc::store_corrupt) {
+    interrupted_.add(std::move(*tell), text);
+  } else if (call.is_tell) {
+    asks_.refuse(kNoNode, 0, code, text);
+  }
   answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
 }
 
@@ -215,6 +221,7 @@ void Calls::answer(Call& call, const ReplyView& reply) {
     if (timed_out) return on_expired(caller);
     if (caller.address.valid()) asks_.answer(caller.address, answer);
   };
+  call.reserved.reset();
   send(std::exchange(call.caller, {}), reply);
   const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};
   for (const Caller& one : std::exchange(call.repeats, {}))

@@ -81,7 +81,9 @@ void DataPlane::end() {
   parts_.peers.review();
   parts_.links.flush();
   parts_.sessions.flush();
-  more_ = budget == 0 || parts_.watched.has_work() || parts_.watchers.has_work();
+  more_ = parts_.entities.replies.review() || budget == 0 ||
+          parts_.entities.dispatcher.has_news() || parts_.watched.has_work() ||
+          parts_.watchers.has_work();
 }
 
 void DataPlane::run(std::size_t& budget) {
@@ -96,12 +98,18 @@ void DataPlane::run(std::size_t& budget) {
       parts_.watchers.step();
       if (budget > 0) --budget;
     }
+    if (parts_.entities.calls.interrupted().any()) send_interrupted_tells();
     for (const CallCycles::Tell& probe : std::exchange(parts_.entities.cycles.outbox(), {})) {
       // A probe takes no room in a mailbox, and may be what lets a full one go on.
       const Raised accepted(parts_.context.accepted);
       (void)tell({probe.type, probe.id, probe.method, probe.payload, probe.headers});
     }
   }
+}
+
+[[gnu::cold]] void DataPlane::send_interrupted_tells() {
+  for (const store::OutboxMessage& notice : parts_.entities.calls.interrupted().take())
+    (void)take_tell(view_of(notice));
 }
 
 void DataPlane::tick() {
@@ -233,6 +241,7 @@ void DataPlane::abandon(Errc code, std::string_view text) {
   parts_.abandoned = true;
   parts_.partition_owner.abandon();
   if (parts_.storage) parts_.storage->abandon(text);
+  send_interrupted_tells();  // which counts them as dropped
   parts_.front.dispatch().abandon();
   parts_.watched.close();
   parts_.watchers.close();
