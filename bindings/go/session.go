@@ -1,11 +1,8 @@
 package shardbus
 
 import (
-	"bytes"
 	"sync/atomic"
 	"time"
-
-	"github.com/vmihailenco/msgpack/v5"
 )
 
 const (
@@ -19,26 +16,30 @@ const (
 type session struct {
 	testTime atomic.Int64 // of a testing node, in Unix milliseconds; it needs no mutex
 
-	peer     *peer
-	endpoint string
-	hello    []byte
-	welcome  welcome
-	turns    *scheduler // only in a worker
-	served   bool       // the node has sent WELCOME
-	ended    refusal
-	pauses   pauseWatch
+	peer      *peer
+	endpoint  string
+	hello     []byte
+	welcome   welcome
+	turns     *scheduler // only in a worker
+	served    bool       // the node has sent WELCOME
+	receiving bool       // the driver is here, and inspects the turns next
+	ended     refusal
+	pauses    pauseWatch
 
-	envelopes atomic.Uint64 // sent so far; the driver reads it without the lock
+	flushes atomic.Uint64 // so far; the driver reads it without the lock
 
 	granted, spent amount
 	frames         [][]byte
 	inLastFrame    int
-	scratch        bytes.Buffer
-	encoder        *msgpack.Encoder // writes to scratch
-	pings          []ping           // unanswered, oldest first
+	reports        reports // they follow all that is in frames
+	flushing       bool    // the next step sends both
+	scratch        packer
+	spare          []byte // a frame that has been sent
+	pings          []ping // unanswered, oldest first
 
 	began, stepped, heard, sent, pinged time.Time
-	leaseEnd, goodbyeAt                 time.Time
+	goodbyeAt                           time.Time
+	leaseEnd                            time.Duration // an uptime
 }
 
 type ping struct {
@@ -47,20 +48,47 @@ type ping struct {
 }
 
 func newSession(p *peer, endpoint string, hello []byte) *session {
-	s := &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
-	s.encoder = msgpack.NewEncoder(&s.scratch)
-	s.encoder.UseCompactInts(true)
-	return s
+	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
 }
 
 func (s *session) open() bool { return s.served && s.ended.err == nil }
 
-// send copies an envelope into the next frame.
+// send copies an envelope into the next frame, behind the reports so far.
 func (s *session) send(envelope []byte) {
+	s.closeReports()
+	s.buffer(envelope)
+	s.flush()
+}
+
+// flush has the driver send what is buffered.
+func (s *session) flush() {
+	if s.flushes.Add(1); !s.flushing && len(s.frames)+s.reports.count() > 0 {
+		s.flushing = true
+		signal(s.peer.wake)
+	}
+}
+
+func (s *session) closeReports() {
+	if s.reports.count() > 0 {
+		s.buffer(s.reports.take())
+	}
+}
+
+// makeRoom sends the reports if one more, with `size` bytes of data, might not fit their frame.
+func (s *session) makeRoom(size int) {
+	r := &s.reports
+	size += len(r.ended) + len(r.released) + itemOverhead
+	if r.count() >= least(frameBatch-1, s.welcome.batch) || size > least(flushBytes, s.welcome.frame) {
+		s.closeReports()
+		s.flush()
+	}
+}
+
+// buffer copies an envelope that can wait for the next flush, ahead of the reports.
+func (s *session) buffer(envelope []byte) {
 	if s.ended.err != nil {
 		return
 	}
-	s.envelopes.Add(1)
 	last := len(s.frames) - 1
 	if last >= 0 && s.inLastFrame < least(frameBatch, s.welcome.batch) &&
 		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
@@ -68,8 +96,8 @@ func (s *session) send(envelope []byte) {
 		s.inLastFrame++
 		return
 	}
-	s.frames, s.inLastFrame = append(s.frames, append([]byte(nil), envelope...)), 1
-	signal(s.peer.wake)
+	s.frames, s.inLastFrame = append(s.frames, append(s.spare[:0], envelope...)), 1
+	s.spare = nil
 }
 
 func (s *session) affords(size int) bool { return s.spent.plus(size).within(s.granted) }
@@ -85,7 +113,9 @@ func (s *session) takesCalls() bool {
 	return s.open() && (s.goodbyeAt.IsZero() || s.peer.leaving)
 }
 
-func (s *session) leased() bool { return s.welcome.lease == 0 || time.Now().Before(s.leaseEnd) }
+func (s *session) leased(now time.Duration) bool {
+	return s.welcome.lease == 0 || now < s.leaseEnd
+}
 
 func (s *session) end(why refusal) {
 	if s.ended.err != nil {
@@ -106,10 +136,13 @@ func (s *session) lose(reason string) {
 	s.end(refusal{err: fail(ErrUnreachable, "%s: %s", s.endpoint, reason)})
 }
 
-// step runs the timers, and returns the frames to send.
-func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
+// step runs the timers, and returns the frames to send. It takes back those of the last step.
+func (s *session) step(now time.Time, sent [][]byte) (frames [][]byte, alive bool) {
 	s.peer.mu.Lock()
 	defer s.peer.mu.Unlock()
+	if len(sent) > 0 && cap(sent[0]) <= flushBytes {
+		s.spare = sent[0]
+	}
 	switch {
 	case s.open():
 		s.watch(now)
@@ -123,8 +156,9 @@ func (s *session) step(now time.Time) (frames [][]byte, alive bool) {
 	if s.ended.err != nil {
 		return nil, false
 	}
-	if frames, s.frames = s.frames, nil; len(frames) > 0 {
-		s.sent = now
+	if s.flushing {
+		s.closeReports()
+		frames, s.frames, s.flushing, s.sent = s.frames, nil, false, now
 	}
 	return frames, true
 }
@@ -167,30 +201,47 @@ func (s *session) finish(why breakage) (frames [][]byte) {
 }
 
 func (s *session) receive(frame []byte) {
-	var envelopes []envelope
-	var bad *Error
-	reader := newTreeReader(frame)
-	defer reader.release()
-	for reader.rest.Len() > 0 && bad == nil {
-		var next envelope
-		if next, bad = readEnvelope(reader); bad == nil {
-			envelopes = append(envelopes, next)
-		}
-	}
 	s.peer.mu.Lock()
 	defer s.peer.mu.Unlock()
-	s.heard = time.Now()
-	for _, next := range envelopes {
-		if s.open() {
-			s.take(next)
-		} else if s.ended.err == nil {
-			s.handshake(next)
+	s.heard, s.receiving = time.Now(), true
+	var previous request
+	for len(frame) > 0 && s.ended.err == nil {
+		frame = frame[s.takeFirst(frame, &previous):]
+	}
+	if s.turns != nil {
+		s.turns.grant()
+		s.turns.executor.dispatch()
+	}
+	s.receiving = false
+	s.peer.notify()
+}
+
+// takeFirst handles one envelope, and returns its size.
+func (s *session) takeFirst(data []byte, previous *request) int {
+	if s.turns != nil {
+		if size := quickInvoke(data, previous); size > 0 {
+			s.turns.enqueue(previous, size)
+			return size
 		}
 	}
-	if bad != nil { // credit and turns can no longer be counted
-		s.end(refusal{err: bad})
+	if correlation, payload, size := quickReply(data); size > 0 && s.served {
+		if s.peer.resolve(correlation, answer{payload: payload}); s.turns != nil {
+			s.turns.countAnswer(size)
+		}
+		return size
 	}
-	s.peer.notify()
+	reader := newTreeReader(data)
+	defer reader.release()
+	next, bad := readEnvelope(reader)
+	switch {
+	case bad != nil: // credit and turns can no longer be counted
+		s.end(refusal{err: bad})
+	case s.served:
+		s.take(next)
+	default:
+		s.handshake(next)
+	}
+	return next.size
 }
 
 func (s *session) handshake(e envelope) {
@@ -201,7 +252,7 @@ func (s *session) handshake(e envelope) {
 			return
 		}
 		s.welcome, s.granted, s.served = body, body.credit, true
-		s.leaseEnd, s.stepped = s.began.Add(body.lease), s.heard
+		s.leaseEnd, s.stepped = s.began.Sub(epoch)+body.lease, s.heard
 		if s.peer.hosted != nil {
 			s.turns = newScheduler(s)
 			s.pauses = newPauseWatch(body.ping, s.peer.config.MaxPause, s.heard)
@@ -251,7 +302,7 @@ func (s *session) pong() {
 	if len(s.pings) == 0 {
 		return
 	}
-	s.leaseEnd = s.pings[0].at.Add(s.welcome.lease)
+	s.leaseEnd = s.pings[0].at.Sub(epoch) + s.welcome.lease
 	s.peer.tells.confirm(s.pings[0].tells)
 	s.pings = s.pings[1:]
 	signal(s.peer.wake) // later tells need the next PING

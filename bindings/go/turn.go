@@ -21,7 +21,7 @@ const (
 
 var goexitText = []byte("the handler called runtime.Goexit")
 
-// turn runs one INVOKE, ACTIVATE or DEACTIVATE on a goroutine of its own.
+// turn runs one INVOKE, ACTIVATE or DEACTIVATE.
 type turn struct {
 	request
 	peer     *peer
@@ -30,6 +30,10 @@ type turn struct {
 	received time.Time
 	readOnly bool
 	started  bool // the peer's mutex guards it
+
+	pace        *pace         // of its method
+	began, took time.Duration // began is an uptime
+	overdue     bool          // see slots
 
 	aborted atomic.Bool     // nobody waits for its calls
 	ctx     context.Context // of its handlers
@@ -48,7 +52,11 @@ type turn struct {
 
 	outcome int
 	data    []byte
-	answers [][]byte
+	answers []answer // by call
+
+	// These spare the usual turn its further allocations.
+	oneCall   [1]incoming
+	oneAnswer [1]answer
 }
 
 func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason == ReasonMoved }
@@ -56,17 +64,12 @@ func (t *turn) handsOver() bool { return t.kind == kindDeactivate && t.reason ==
 func (t *turn) run() {
 	t.outcome, t.data = outcomeFailed, goexitText
 	defer func() {
-		if t.outcome != outcomeDone && t.owner.kind.durable() {
-			t.undone.Store(true)
+		if t.outcome != outcomeDone {
+			t.markUndone()
 		}
 		if t.close(); t.entered {
 			t.leave()
 		}
-		t.peer.mu.Lock()
-		defer t.peer.mu.Unlock()
-		t.owner.session.turns.finish(t)
-		t.state, t.data, t.answers, t.changes = nil, nil, nil, changes{} // a Ref may keep the turn
-		t.packed, t.owed = nil, nil
 	}()
 	switch t.kind {
 	case kindInvoke:
@@ -111,8 +114,8 @@ func (t *turn) hook(what string, run func(context.Context, *turn) error) error {
 	if run == nil {
 		return nil
 	}
-	ctx, cancel := t.context(t.owner.ctx, incoming{})
-	defer cancel()
+	ctx := t.context(t.owner.ctx, incoming{})
+	defer ctx.end()
 	return t.guard(what, func() error { return run(ctx, t) })
 }
 
@@ -125,6 +128,13 @@ func (t *turn) seal(saves bool) error {
 	}
 	if err == nil {
 		t.saved, err = saves, t.collect(&t.changes, saves)
+	}
+	if l := t.owner.aliases; err == nil && saves && l != nil &&
+		(t.owner.kind.persistence == PersistState || t.sampled || t.changes.state != nil || l.cheap()) {
+		err = t.guard("saving", t.owner.checkAliases)
+	}
+	if err == nil && t.changes.state != nil && t.owner.kind.persistence == PersistEvents {
+		t.cleanSnapshot()
 	}
 	if err == nil {
 		t.outcome = outcomeDone
@@ -167,6 +177,10 @@ func (t *turn) start() error {
 }
 
 func (t *turn) activate() {
+	if t.aborted.Load() {
+		t.end(outcomeExpired, nil)
+		return
+	}
 	o := &t.owner.object
 	var err error
 	if o.kind.durable() {
@@ -230,15 +244,15 @@ func (t *turn) saveForMove() (err error) {
 	return err
 }
 
-func (t *turn) expired(call incoming) bool {
-	return t.aborted.Load() || call.timeLeft > 0 && time.Since(t.received) >= call.timeLeft
+func (t *turn) expired(call incoming, now time.Duration) bool {
+	return t.aborted.Load() || call.timeLeft > 0 && now-t.received.Sub(epoch) >= call.timeLeft
 }
 
 // prepare returns false if the turn ends before any call.
 func (t *turn) prepare() bool {
 	a, late := t.owner, true
 	for _, call := range t.calls {
-		late = late && t.expired(call)
+		late = late && t.expired(call, t.began)
 	}
 	var err error
 	switch {
@@ -265,6 +279,7 @@ func (t *turn) prepare() bool {
 			a.owed = t.owed
 		}
 		a.session.turns.advance(a)
+		a.session.turns.executor.dispatch()
 	}
 	return true
 }
@@ -275,7 +290,7 @@ func (t *turn) invoke() {
 		return
 	}
 	durable := t.owner.kind.durable()
-	answers := make([]answer, len(t.calls))
+	answers := append(t.oneAnswer[:0], make([]answer, len(t.calls))...)
 	var failure error
 	ran := false
 	for i, call := range t.calls {
@@ -296,9 +311,13 @@ func (t *turn) invoke() {
 		if fault := t.undo(failure); fault != nil {
 			failure, answers = fault, make([]answer, len(answers))
 		}
+	} else if !ran && answers[0].err != nil && t.wouldCreate() && t.owner.session.welcome.calls {
+		t.end(outcomeRefused, answers[0].err)
 	} else if durable {
 		if failure = t.seal(ran && !t.readOnly); failure != nil {
 			t.end(outcomeFailed, failure)
+		} else if t.saved {
+			t.owner.isNew = false
 		}
 	}
 	countsTells := t.owner.session.welcome.calls && t.outcome != outcomeFailed
@@ -306,26 +325,32 @@ func (t *turn) invoke() {
 		if durable && failure != nil && answers[i].err == nil {
 			answers[i].err = fail(ErrHandlerFailed, "%v", failure)
 		}
-		answers[i].correlation = call.correlation
-		if call.correlation != nil || countsTells && answers[i].err != nil {
-			t.answers = append(t.answers, answers[i].pack())
+		if call.correlation == nil && !countsTells {
+			answers[i].err = nil
 		}
 	}
+	t.answers = answers
+}
+
+// wouldCreate is true for a tell that the node would take for the first write if it were reported
+// as done, and so commit what the hooks do.
+func (t *turn) wouldCreate() bool {
+	k := t.owner.kind
+	return t.owner.isNew && !t.readOnly && t.calls[0].correlation == nil &&
+		(k.onActivate != nil || k.onDeactivate != nil)
 }
 
 // undo ends a turn whose handler has failed, or a durable one whose handler has refused its call.
 // Refusals are common, so they avoid a recovery if they can. The result is the error of audit.
 func (t *turn) undo(cause error) (fault error) {
-	t.undone.Store(t.owner.kind.durable())
+	t.markUndone()
 	if t.close(); t.readOnly {
 		fault = t.audit()
 	}
 	k := t.owner.kind
 	// After any other refusal, a program may rely on its hooks or on fresh unsaved fields.
 	unnoticed := k.onActivate == nil && k.onDeactivate == nil && t.owner.copyable()
-	// The node would take a tell that is done for the first write, and commit what the hooks do.
-	creates := t.owner.isNew && t.calls[0].correlation == nil &&
-		(k.onActivate != nil || k.onDeactivate != nil)
+	creates := t.wouldCreate()
 	switch reason, refusal := forCaller(cause); {
 	case refusal && t.readOnly, refusal && (reason.Code == ErrRejected || unnoticed) && !creates &&
 		t.spoiled == nil && len(t.changes.events) == 0 && t.reclaim():
@@ -349,19 +374,19 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 	if !known {
 		return answer{err: fail(ErrNoSuchMethod, "%s", call.method)}, false, nil
 	}
-	if t.expired(call) {
+	if t.expired(call, uptime()) {
 		return answer{err: fail(ErrExpired, "the handler did not start in time")}, false, nil
 	}
-	ctx, cancel := t.context(t.ctx, call)
-	defer cancel()
+	ctx := t.context(t.ctx, call)
+	defer ctx.end()
+	ran = true
 	err := t.guard(call.method, func() error {
-		run, err := handler.bind(call.payload)
-		if err != nil {
-			return &Error{Code: ErrDecodeFailed, Text: call.method + ": " + err.Error()}
+		reply, err := handler.run(ctx, t, call.payload)
+		if bad, is := err.(undecodable); is {
+			ran = false
+			return &Error{Code: ErrDecodeFailed, Text: call.method + ": " + bad.Error()}
 		}
-		ran = true
-		reply, err := run(ctx, t)
-		if handler.cancellable && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		if err != nil && handler.cancellable && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			if errors.Is(err, context.DeadlineExceeded) {
 				return ErrTimeout
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -113,12 +114,12 @@ func Handle[S, P, R any](t *Type[S], method string,
 	if t.handlers == nil {
 		t.handlers = map[string]handler{}
 	}
-	t.handlers[method] = handler{bind: func(data []byte) (boundHandler, error) {
+	t.handlers[method] = handler{run: func(ctx context.Context, turn *turn, data []byte) (any, error) {
 		var payload P
-		err := decodePayload(data, &payload)
-		return func(ctx context.Context, turn *turn) (any, error) {
-			return handle(ctx, entityOf[S](turn), payload)
-		}, err
+		if err := decodePayload(data, &payload); err != nil {
+			return nil, undecodable{err}
+		}
+		return handle(ctx, entityOf[S](turn), payload)
 	}}
 }
 
@@ -127,7 +128,7 @@ func Handle[S, P, R any](t *Type[S], method string,
 func HandleRead[S, P, R any](t *Type[S], method string,
 	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
 	Handle(t, method, handle)
-	t.handlers[method] = handler{bind: t.handlers[method].bind, readOnly: true}
+	t.handlers[method] = handler{run: t.handlers[method].run, readOnly: true}
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
@@ -155,13 +156,15 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	}
 }
 
-type boundHandler func(context.Context, *turn) (any, error)
+// undecodable is the error of a payload for which the handler was not called.
+type undecodable struct{ error }
 
 type handler struct {
-	bind        func(payload []byte) (boundHandler, error)
+	run         func(ctx context.Context, turn *turn, payload []byte) (any, error)
 	readOnly    bool
 	cancellable bool
 	calls       *atomic.Uint64 // counted for the sample
+	pace        *pace
 }
 
 type eventCodec struct {
@@ -191,11 +194,13 @@ type kind struct {
 	view                           func(state any) any
 	onActivate, onDeactivate       func(context.Context, *turn) error
 
-	stateType reflect.Type
-	traits    traits
-	hasNew    bool
-	varies    atomic.Bool // an initial state was not known to be constant
-	strays    atomic.Bool // a goroutine has used a state after its handler
+	stateType      reflect.Type
+	traits         traits
+	hasNew         bool
+	otherPace      pace        // of hooks, and of methods that Handle has not added
+	writtenAliases sync.Map    // by shape; see checkAliases
+	varies         atomic.Bool // an initial state was not known to be constant
+	strays         atomic.Bool // a goroutine has used a state after its handler
 }
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }
@@ -236,6 +241,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
+		handler.pace = new(pace)
 		k.handlers[name] = handler
 	}
 	if err := t.declare(k); err != nil {

@@ -45,7 +45,7 @@ const (
 	maxText      = 1024
 	maxDepth     = 32
 	maxBatch     = 1024
-	frameBatch   = 64 // short frames let the client, the node and the worker overlap
+	frameBatch   = 128 // short frames let the client, the node and the worker overlap
 	maxInteger   = 1<<53 - 1
 	day          = 24 * time.Hour
 	maxTimeLeft  = day
@@ -82,7 +82,7 @@ type welcome struct {
 	batch, frame, id, payload    int
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
-	calls, workers, views        bool
+	calls, workers, views, slots bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -114,7 +114,7 @@ type request struct {
 }
 
 type incoming struct {
-	correlation any
+	correlation []byte // packed; nil for a tell
 	method      string
 	timeLeft    time.Duration
 	headers     map[string]any
@@ -126,7 +126,10 @@ type cancellation struct {
 	discard    bool
 }
 
-type abort struct{ turn uint64 }
+type abort struct {
+	turn   uint64
+	recall bool // it leaves a running handler alone
+}
 
 type part struct {
 	turn uint64
@@ -152,23 +155,23 @@ func (w *writer) array(size int, first ...any) *writer {
 	return w
 }
 
-func packReport(turn uint64, outcome int, data []byte) []byte {
-	w := newWriter(rules{}).array(4, kindCompleted, 0, nil).array(1).array(3, turn, outcome)
-	w.EncodeBytes(data)
-	return w.finish()
-}
-
 func control(kind int, body ...any) []byte { return pack(append([]any{kind, 0, nil}, body...)...) }
 
-func (a answer) pack() []byte {
-	if a.err != nil {
-		if r, ok := a.err.cause.(*Rejected); ok {
-			const carrier = uint16(ErrInvalidArgument)
-			return pack(kindError, 0, a.correlation, carrier, r.Reason, r.packed())
-		}
-		return pack(kindError, 0, a.correlation, uint16(a.err.Code), clip(a.err.Text))
+// pack appends the answer to the call with that packed correlation.
+func (a answer) pack(p packer, correlation []byte) packer {
+	if a.err == nil {
+		return p.array(4).uint(kindReply).uint(0).raw(correlation).bytes(a.payload)
 	}
-	return pack(kindReply, 0, a.correlation, a.payload)
+	if correlation == nil {
+		correlation = packer{}.null()
+	}
+	if r, ok := a.err.cause.(*Rejected); ok {
+		const carrier = uint64(ErrInvalidArgument)
+		p = p.array(6).uint(kindError).uint(0).raw(correlation)
+		return p.uint(carrier).text(r.Reason).bytes(r.packed())
+	}
+	p = p.array(5).uint(kindError).uint(0).raw(correlation)
+	return p.uint(uint64(a.err.Code)).text(clip(a.err.Text))
 }
 
 // millis rounds up, because 0 usually means "never".
@@ -284,6 +287,9 @@ func (p *parser) body(kind uint64, items []any) any {
 		if details, ok := items[5].([]byte); ok && err.Code == ErrInvalidArgument {
 			err = (&Rejected{err.Text, string(details)}).asError()
 		}
+		if ms, _ := items[5].(uint64); err.Code == ErrOverloaded && ms <= uint64(millis(day)) {
+			err.RetryAfter = time.Duration(ms) * time.Millisecond
+		}
 		return answer{correlation: items[2], err: err}
 	case kindWelcome:
 		return p.welcome(p.fields(items[3]))
@@ -307,7 +313,7 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindCancel:
 		return cancellation{p.integer(items[3]), p.boolean(p.pad(items, 5, 5)[4])}
 	case kindAbort:
-		return abort{p.integer(items[3])}
+		return abort{p.integer(items[3]), p.boolean(p.pad(items, 4, 5)[4])}
 	case kindClock:
 		return testClock{p.integer(items[3]), p.integer(p.pad(items, 5, 5)[4])}
 	case kindPart:
@@ -344,6 +350,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		calls:     features["calls"],
 		workers:   features["workers"],
 		views:     features["views"],
+		slots:     features["slots"],
 		testing:   features["clock"],
 	}
 }
@@ -372,7 +379,11 @@ func (p *parser) request(kind uint64, body []any) request {
 		r.concurrent = p.boolean(body[4])
 		for _, item := range p.array(body[5], 1, 0) {
 			call := p.array(item, 5, 5)
-			r.calls = append(r.calls, incoming{call[0], p.text(call[1]), p.duration(call[2]),
+			var correlation []byte
+			if call[0] != nil {
+				correlation = packer{}.value(call[0])
+			}
+			r.calls = append(r.calls, incoming{correlation, p.text(call[1]), p.duration(call[2]),
 				p.fields(call[3]), p.bytes(call[4])})
 		}
 	}
