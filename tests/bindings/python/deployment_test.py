@@ -64,6 +64,7 @@ def test_a_worker_declares_its_process_and_its_code():
     said = hello(child, max_pause=60)
     assert "workers" in said["features"] and said["types"][0][3:5] == ["eu,gpu", True]
     assert said["process"] == {"id": f"{socket.gethostname()}:{os.getpid()}", "language": "python",
+                               "slots": [1, 4], "pools": {"probe": {"": 1, "$save": 0}},
                                "package": shardbus.__version__, "addresses": 1,
                                "max_pause_ms": 60_000}
     assert said["behaviours"]["probe"] == {

@@ -24,7 +24,7 @@ class Delivery(abc.ABC):
         self._executor = executor
         self.post = protocol.worker.link.call
         self.calls = protocol.worker.link.calls  # like `post`, for a caller that wakes the link
-        self.has_slots = False  # the session has that feature
+        self.has_slots: bool = False  # the session has that feature
         self.busy: dict[Slot, None] = {}  # those that a stopping worker waits for
         self.stalled: dict[Slot, None] = {}  # waiting for the lease, or for room for replies
         # Starting a turn and withdrawing it compete for its entry, since `pop` is atomic.
