@@ -19,6 +19,21 @@ std::string describe(const EntityShard& shard, const Cell& cell) {
   return "type=" + shard.kind.info->name + " id=" + std::string(cell.id());
 }
 
+void Letter::look_up_method() {
+  progress.method = &kind->methods.of(message().method);
+}
+
+bool Letter::is_durable_tell() const {
+  const std::string_view name = message().method;
+  return kind->durable != nullptr && kept.asker() == kNoNode && progress.tick == 0 &&
+         (!name.starts_with('$') || name == InterruptedTells::kMethod);
+}
+
+store::OutboxMessage Letter::copy() const {
+  const wire::Message& own = message();
+  return owned_message({kind->info->name, own.id, own.method, own.payload, own.headers});
+}
+
 LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   LetterTraits traits;
   if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;
@@ -179,6 +194,12 @@ void EntityTable::note(Work& work, const Letter& letter) {
   work.hints.may_have_nested |= letter.traits.nested;
   work.hints.may_have_chained |= letter.traits.chained;
   work.hints.may_have_admitted |= letter.progress.admitted;
+  if (letter.kept.asker() == kNoNode || letter.traits.outbox ||
+      letter.sequence < work.hints.last_ask)
+    return;
+  work.hints.last_ask = letter.sequence;
+  work.hints.last_deadline = letter.kept.deadline();
+  if (letter.traits.chained) work.hints.last_chained = letter.sequence;
 }
 
 void EntityTable::pause(EntityShard& shard, Pause why) {
