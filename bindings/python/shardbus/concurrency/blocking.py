@@ -16,12 +16,13 @@ from typing import Any
 from ..error_table import UnknownOutcome
 from . import pool
 from .loop_relay import RELAYS, LoopRelay
-from .scope import SCOPE, held_gate
+from .scope import SCOPE, Scope, held_gate
 
 LOG = logging.getLogger("shardbus")
 
 IN_HANDLER = contextvars.ContextVar("shardbus_in_handler", default=False)
 POLL_SECONDS = 0.02
+BRIEF_SECONDS = pool.STALL_SECONDS / 10  # the pool adds no thread for such a wait
 
 
 def _relay() -> LoopRelay | None:
@@ -45,20 +46,26 @@ class Event(threading.Event):
             scope = SCOPE.get()
             unseen = bool(scope and not self._chained and scope.hosts_any(self.targets))
             with threads.waiting_for(self.targets, unseen):
-                if scope is not None:  # a single thread gets no help for unrelated entities
-                    scope.waits(releases=unseen or threads.size > 1)
-                return self._wait_on_thread(timeout)
+                if scope is not None:
+                    scope.waits(releases=unseen)
+                # A single thread gets no help for unrelated entities.
+                return self._wait_on_thread(timeout, scope if threads.size > 1 else None)
         return super().wait(timeout) if relay is None else self._wait_on_loop(relay, timeout)
 
-    def _wait_on_thread(self, timeout: float | None) -> bool:
+    def _wait_on_thread(self, timeout: float | None, releasing: Scope | None) -> bool:
         gate = held_gate()
-        if gate is None:
-            return super().wait(timeout)
-        gate.release()
+        if gate is not None:
+            gate.release()
         try:
+            if releasing is not None and (timeout is None or timeout > BRIEF_SECONDS):
+                if super().wait(BRIEF_SECONDS):
+                    return True
+                releasing.waits(releases=True)
+                timeout = timeout and timeout - BRIEF_SECONDS
             return super().wait(timeout)
         finally:
-            gate.acquire()
+            if gate is not None:
+                gate.acquire()
 
     def _wait_on_loop(self, relay: LoopRelay, timeout: float | None) -> bool:
         wait = super().wait
