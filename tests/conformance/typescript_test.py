@@ -19,8 +19,9 @@ def test_package(tmp_path, suite):
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 
 
-def test_the_test_kit():
-    tests = language("typescript").compiled() / "dist/conformance/testing.test.js"
+@pytest.mark.parametrize("suite", ["testing", "rebuilding"])
+def test_the_test_kit(suite):
+    tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300, env=environment(SHARDBUS_BIN_DIR=str(BIN)))
 
 

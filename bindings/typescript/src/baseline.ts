@@ -1,6 +1,6 @@
 import type { Codec } from "./codec.js";
 import { kindOf } from "./kinds.js";
-import { copyOf, differenceOf, overwrite } from "./trees.js";
+import { copyOf, differenceOf, overwrite, revert } from "./trees.js";
 
 const MAX_EVENTS = 256;
 const MAX_EVENT_BYTES = 1 << 20;
@@ -19,9 +19,11 @@ export class Baseline {
   #bytes = 0;
   #own: unknown[] = [];
 
-  constructor(private readonly codec: Codec, state: unknown) {
+  /** With `copies`, a repair keeps every object in its place, and no event may be added. */
+  constructor(private readonly codec: Codec, state: unknown,
+              private readonly copies?: Map<object, unknown>) {
     try {
-      this.#image = { value: codec.isPlain ? copyOf(state) : codec.imageOf(state) };
+      this.#image = { value: codec.isPlain ? copyOf(state, copies) : codec.imageOf(state) };
       this.#own = kindOf(state) === "record" ? Object.values(state as object) : [];
       this.#own.push(state);
     } catch {
@@ -78,6 +80,10 @@ export class Baseline {
   repair(state: unknown): { value: unknown } | undefined {
     const replica = this.codec.isPlain ? this.expected() : undefined;
     try {
+      if (replica && this.copies) {
+        revert(this.copies);
+        state = this.#own.at(-1);
+      }
       const value = replica && overwrite(state, replica.value, this.#own);
       return replica && !differenceOf(value, replica.value) ? { value } : undefined;
     } catch {

@@ -48,7 +48,8 @@ export class Codec {
     // A save that was written for 0.2.0 may not expect the initial state.
     this.#infers = stateShape === undefined && (strictState || !save);
     this.isPlain = !save && !definition.load;
-    if (durable) this.initial = new InitialStates(this);
+    const { handlers = {}, apply, onActivate } = definition;
+    if (durable) this.initial = new InitialStates(this, [handlers, { apply, onActivate }]);
   }
 
   get hasTrackedMap(): boolean {

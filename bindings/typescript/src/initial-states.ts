@@ -1,4 +1,4 @@
-import { type Alias, findAliases, relink } from "./aliases.js";
+import { Aliases } from "./aliases.js";
 import { YEAR_MS } from "./checks.js";
 import type { Codec } from "./codec.js";
 import { copyOf, differenceOf, partsOf } from "./trees.js";
@@ -23,31 +23,35 @@ function isTime(value: unknown): boolean {
  * learns how `state` behaves from a specimen, which no entity gets.
  */
 export class InitialStates {
+  readonly aliases: Aliases;
   #specimen?: { value: unknown };
   #shared = new Set<unknown>();
-  #aliases: Alias[] = [];
   #allEmpty = true;
   #varies = false;
 
-  constructor(private readonly codec: Codec) {}
+  /** `code` has the tables of the functions that use the state. */
+  constructor(private readonly codec: Codec, private readonly code: object[]) {
+    this.aliases = new Aliases(codec);
+  }
 
   make(): unknown {
-    if (this.#specimen) return this.#unshared(this.codec.newState());
+    const state = this.#unshared(this.#specimen ? this.codec.newState() : this.#makeFirst());
+    this.aliases.adopt(state);
+    return state;
+  }
+
+  #makeFirst(): unknown {
     const [specimen, state] = [this.codec.newState(), this.codec.newState()];
     const parts = partsOf(state);
     this.#specimen = { value: specimen };
     this.#shared = new Set([...partsOf(specimen)].filter((p) => isMutable(p) && parts.has(p)));
-    if (!this.codec.isPlain) {
-      const image = this.#imageOf(specimen);
-      this.#aliases = findAliases(specimen, this.#shared,
-        () => !differenceOf(image, this.#imageOf(specimen)));
-    }
-    return this.#unshared(state);
+    if (!this.codec.isPlain) this.aliases.learn(specimen, state, this.code);
+    return state;
   }
 
   /** Takes the result of `load` or an upgrade, which may have built on an initial state. */
   adopt(loaded: unknown): unknown {
-    relink(loaded, this.#aliases);
+    this.aliases.adopt(loaded);
     return this.codec.isPlain ? this.#unshared(loaded) : loaded;
   }
 

@@ -16,7 +16,7 @@ type Stored = [revision: number, stateRevision: number, stateVersion: number,
 export class Journal {
   state: unknown;
   revision = 0;
-  /** Nothing was stored when it was recovered. */
+  /** Nothing was stored when it was recovered, and no handler has written since. */
   isNew = false;
   /** A type with events always has one. Another has one only while nothing may change it. */
   baseline?: Baseline;
@@ -65,6 +65,7 @@ export class Journal {
     if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;
     for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
+    codec.initial!.aliases.check(this.state);
     this.revision = revision;
     this.#stateRevision = stateRevision;
     this.#patcher = this.type.codec.patcher(this.#stored);
@@ -88,7 +89,8 @@ export class Journal {
    * node's `features` allow it, a patch may be added to the turn's `events` instead.
    */
   saveIfNeeded(events: Uint8Array[], features?: string[]): Uint8Array | null {
-    const { snapshotEvery, definition } = this.type;
+    const { snapshotEvery, definition, codec } = this.type;
+    codec.initial!.aliases.check(this.state);
     if (definition.persistence === "events") {
       if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) {
         return this.#needsSnapshot && events.length ? this.#firstSnapshot() : null;

@@ -1,6 +1,10 @@
 import type { Activation } from "./activation.js";
+import { Baseline } from "./baseline.js";
 import type { Journal } from "./journal.js";
 import type { Turn } from "./turn.js";
+import { unowned } from "./work.js";
+
+const MAX_FOLLOWED = 64;
 
 /**
  * Keeps a durable entity's live state equal to what its turns commit. A change by the task of a
@@ -13,9 +17,10 @@ export class StateGuard {
   unsaved = false;
   /** Counts the times that the state was exchanged for a copy. */
   copies = 0;
-  #suspect?: string; // the method of a task that has run, and must not have changed anything
+  #suspect?: Turn; // its task has run, and must not have changed anything
+  #beforeTask?: Baseline; // if that turn is abandoned, and shares a stored state with others
   #hookHolds = false; // onActivate may have left references to the state anywhere
-  #hasTasks = false; // of successful writes
+  #busy: Turn[] = []; // successful turns that left tasks; once it is full, it stays so
   readonly #events: boolean;
 
   constructor(private readonly activation: Activation, private readonly journal: Journal) {
@@ -39,21 +44,39 @@ export class StateGuard {
       this.undoTasks();
       journal.baseline = undefined;
       this.unsaved = true;
+    } else if (turn.abandoned && !this.#events) {
+      if (this.#suspect === turn) return;
+      this.undoTasks();
+      this.#beforeTask = new Baseline(activation.type.codec, journal.state, new Map());
+      this.#suspect = turn;
+      unowned(() => queueMicrotask(() => this.undoTasks())); // before others can make changes
     } else if (this.#events || !activation.writing) {
+      if (this.#suspect?.abandoned && !turn.abandoned) this.undoTasks();
       if (!journal.baseline) journal.takeBaseline();
-      this.#suspect = turn.name;
+      this.#suspect = turn;
     }
+  }
+
+  /** Only work that cannot be followed, such as a listener, is ever left with an old copy. */
+  warnOfOldCopy({ name, copyTaken }: Turn): void {
+    if (copyTaken === undefined) return;
+    this.#log(name, "", `a listener of ${name} may hold a state that has since been replaced by a `
+      + "copy, so its changes would be lost; have it read context.state each time");
   }
 
   /** Call this before anything reads the state. Returns whether it found a forbidden change. */
   undoTasks(): boolean {
-    const method = this.#suspect;
-    if (method === undefined) return false;
-    this.#suspect = undefined;
-    const field = this.#changedField();
+    if (!this.#suspect) return false;
+    const [turn, before] = [this.#suspect, this.#beforeTask];
+    const { name } = turn;
+    this.#suspect = this.#beforeTask = undefined;
+    const field = this.#changedField(before);
     if (!field) return false;
-    this.#undo(method, field, `a task of ${method} changed ${field}, which was undone; have it `
-      + "tell a handler of the entity instead");
+    const text = `a task of ${name} changed ${field}, which was undone; have it tell a handler of `
+      + "the entity instead";
+    // The task may have acted for the suspended write, as the callback of a shared connection does.
+    if (before && turn.mayServeOthers) this.activation.spoil(new TypeError(text));
+    this.#undo(name, field, text, before);
     return true;
   }
 
@@ -78,8 +101,9 @@ export class StateGuard {
     const { journal, activation: { type } } = this;
     const { name, readOnly, request } = turn;
     this.#hookHolds ||= request.kind === "activate" && this.isHeldBy(turn);
-    this.#hasTasks ||= !readOnly && turn.hasTasks;
+    if (turn.hasTasks && this.#countBusy() < MAX_FOLLOWED) this.#busy.push(turn);
     this.undoTasks();
+    if (!readOnly && !this.#events) journal.baseline = undefined;
     if (!checked || turn.changes?.erase) return;
     const lost = !readOnly && type.codec.lostByLoad(journal.state);
     if (lost) this.#log(name, lost, `after ${name}, load would not restore ${lost}; correct it`);
@@ -99,7 +123,7 @@ export class StateGuard {
     if (!this.isHeldBy(turn)) return;
     const field = (checked || this.#events) && this.#changedField();
     if (field) this.#undo(turn.name, field, this.#describe(turn, field));
-    if (turn.hasTasks && !this.#events && !this.#hasTasks) this.#exchange();
+    if (turn.hasTasks && !this.#events && !this.#countBusy()) this.#exchange();
   }
 
   /** Returns whether the activation can go on after a write that refused its call. */
@@ -109,7 +133,16 @@ export class StateGuard {
     const verdict = journal.baseline?.compare(journal.state);
     const unchanged = !verdict ? journal.isUnchanged()
       : verdict === "equal" || verdict === "unknown" && !this.isHeldBy(turn);
-    return unchanged && (!turn.hasTasks || !this.isHeldBy(turn) || this.#exchange());
+    if (!unchanged || !turn.hasTasks || !this.isHeldBy(turn)) return unchanged;
+    if (!this.#countBusy()) return this.#exchange();
+    // The tasks of successful turns need this object, so those of this turn are watched instead.
+    if (!journal.baseline) journal.takeBaseline();
+    return journal.baseline!.compare(journal.state) === "equal";
+  }
+
+  #countBusy(): number {
+    if (this.#busy.length < MAX_FOLLOWED) this.#busy = this.#busy.filter((turn) => turn.hasTasks);
+    return this.#busy.length;
   }
 
   /** Leaves the old object to the tasks that hold it, which needs no hook and keeps the timers. */
@@ -137,8 +170,8 @@ export class StateGuard {
     return this.activation.host.testTime !== undefined;
   }
 
-  #changedField(): string | undefined {
-    const verdict = this.journal.baseline?.compare(this.journal.state);
+  #changedField(baseline = this.journal.baseline): string | undefined {
+    const verdict = baseline?.compare(this.journal.state);
     return typeof verdict === "object" ? verdict.field : undefined;
   }
 
@@ -148,10 +181,10 @@ export class StateGuard {
         + "the change needs into an event";
   }
 
-  #undo(method: string, field: string, text: string): void {
+  #undo(method: string, field: string, text: string, baseline = this.journal.baseline): void {
     const { activation, journal } = this;
     this.#log(method, field, text);
-    const repaired = journal.baseline?.repair(journal.state);
+    const repaired = baseline?.repair(journal.state);
     if (!repaired || repaired.value !== journal.state) activation.spoil(new TypeError(text));
     if (repaired) journal.state = repaired.value;
     else activation.replace();

@@ -108,17 +108,38 @@ export function overwrite(live: unknown, wanted: unknown, own: unknown[]): unkno
     const [fields, source] = [live as Fields, wanted as Fields];
     for (const key of Object.keys(fields)) if (!Object.hasOwn(source, key)) delete fields[key];
     for (const key of Object.keys(source)) fields[key] = overwrite(fields[key], source[key], own);
-  } else if (Array.isArray(live)) {
-    live.length = 0;
-    for (const item of copyOf(wanted) as unknown[]) live.push(item);
-  } else if (live instanceof Map || live instanceof Set) {
-    live.clear();
-    (copyOf(wanted) as Entries).forEach(
-      (item, key) => live instanceof Map ? live.set(key, item) : live.add(item));
+  } else if (kind === "list" || kind === "map" || kind === "set") {
+    refill(live as object, copyOf(wanted) as object);
   } else {
     return copyOf(wanted);
   }
   return live;
+}
+
+/** Gives `to` the parts of `from`, which must be plain data of the same kind. */
+export function refill(to: object, from: object, part = (item: unknown) => item): void {
+  if (to instanceof Map || to instanceof Set) {
+    to.clear();
+    (from as Entries).forEach(
+      (item, key) => to instanceof Map ? to.set(part(key), part(item)) : to.add(part(item)));
+  } else if (to instanceof Date) {
+    to.setTime(Number(from));
+  } else if (to instanceof Uint8Array) {
+    to.set(from as Uint8Array);
+  } else {
+    for (const key of Object.keys(to)) Reflect.deleteProperty(to, key);
+    if (Array.isArray(to)) to.length = (from as unknown[]).length;
+    for (const [key, item] of Object.entries(from)) Reflect.set(to, key, part(item));
+  }
+}
+
+/** Takes the `copies` of `copyOf`, and makes each original hold again what it held then. */
+export function revert(copies: ReadonlyMap<object, unknown>): void {
+  const originals = new Map([...copies].map(([original, copy]) => [copy, original]));
+  for (const [original, copy] of copies) {
+    if (!differenceOf(original, copy)) continue;
+    refill(original, copy as object, (item) => originals.get(item) ?? item);
+  }
 }
 
 /** Returns the value and all that it holds, also in the public fields of instances. */

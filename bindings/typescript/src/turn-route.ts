@@ -91,8 +91,12 @@ export class TurnRoute implements Route {
   #isVoid(): boolean {
     const { turn } = this;
     const { guard, ended } = turn.activation;
-    if (turn.isCutOff) return true;
-    if (turn.running || !guard?.isHeldBy(turn)) return false;
+    if (turn.abandoned) return true;
+    if (turn.running || !guard) return false;
+    if (!guard.isHeldBy(turn)) {
+      guard.warnOfOldCopy(turn);
+      return false;
+    }
     const undone = guard.undoTasks();
     guard.taskResumes(turn);
     return undone || ended && guard.hasOutsideChange;
@@ -109,7 +113,7 @@ export class TurnRoute implements Route {
     const { turn } = this;
     const { activation } = turn;
     const { guard, held, ended, rolledBack } = activation;
-    if (!guard || turn.running || turn.isCutOff || ended || rolledBack) return undefined;
+    if (!guard || turn.running || turn.abandoned || ended || rolledBack) return undefined;
     const waits = !!held?.size || activation.reporting
       || guard.isHeldBy(turn) && guard.hasOutsideChange;
     return waits ? activation.held ??= new HeldMessages(activation) : undefined;

@@ -72,10 +72,8 @@ export class Turn {
     return !!this.#work?.pending;
   }
 
-  /** Nothing that its tasks send may leave: it is abandoned, or its state is no longer in use. */
-  get isCutOff(): boolean {
-    return this.abandoned || !this.running && this.copyTaken !== undefined
-      && this.copyTaken !== this.activation.guard?.copies;
+  get mayServeOthers(): boolean {
+    return !!this.#work?.mayServeOthers;
   }
 
   resuming(): void {
@@ -135,7 +133,7 @@ export class Turn {
     if (this.changes && this.running) {
       this.changes.reserve(body[1].length + body[5].length);
       this.changes.effects.push(body);
-    } else if (!this.activation.rolledBack && !this.isCutOff) {
+    } else if (!this.activation.rolledBack && !this.abandoned) {
       this.activation.effect(body);
     }
   }
@@ -248,11 +246,13 @@ export class Turn {
 
   #conclude(report: Report, refused: ShardbusError | undefined, ran: boolean): Report {
     const { activation, readOnly } = this;
+    if (!readOnly && this.#wouldCreate) refused ??= this.#refusedTells[0];
     try {
       if (this.abandoned && readOnly) activation.guard?.queryFailed(this, this.#checked);
       if (report !== DONE) this.#releaseAnswers(String(report[1]));
       else report = refused && this.changes ? this.#undo(refused) : this.#commit(ran && !readOnly);
       if (report[0] !== Outcome.failed) this.#reportRefusedTells();
+      if (ran && !readOnly && !this.abandoned) this.journal.isNew = false;
       return report;
     } catch (error) {
       // Otherwise every later query would meet the same change that cannot be saved.
@@ -276,15 +276,18 @@ export class Turn {
     return this.cancellation.explains(error) ? new ShardbusError("cancelled", "") : undefined;
   }
 
+  /** The node would take a tell that is done for the first write, and commit what the hooks do. */
+  get #wouldCreate(): boolean {
+    const { onActivate, onDeactivate } = this.activation.type.definition;
+    return this.journal.isNew && this.#refusedTells.length > 0 && !!(onActivate ?? onDeactivate);
+  }
+
   /** Ends a durable turn without its changes. Rejections are common, so they avoid a recovery. */
   #undo(refusal: ShardbusError): Report {
     const { activation } = this;
     const { guard, type } = activation;
-    // The node would take a tell that is done for the first write, and commit what the hooks do.
-    const creates = this.journal.isNew && this.#refusedTells.length > 0
-      && !!(type.definition.onActivate || type.definition.onDeactivate);
     // Programs for 0.2.0 get a new object after a Refusal. None of them has a shardbus.Map.
-    const mayStay = !creates && (refusal instanceof Rejected || type.codec.hasTrackedMap);
+    const mayStay = !this.#wouldCreate && (refusal instanceof Rejected || type.codec.hasTrackedMap);
     const stays = this.readOnly || mayStay && !this.spoiled && !this.changes?.events.length
       && guard!.survives(this) && !activation.rolledBack;
     this.running = false;

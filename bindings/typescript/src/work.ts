@@ -15,6 +15,7 @@ const CRYPTO_JOB = /^(?!HTTP).*REQUEST$/;
 interface Resource {
   [OWNER]?: Work;
   _destroyed?: boolean;
+  _repeat?: unknown;
   ondone?: unknown;
   args?: ({ stream?: unknown } | null)[];
 }
@@ -90,6 +91,12 @@ export class Work {
   /** Whether any of it may still run. */
   get pending(): boolean {
     return this.#promises !== 0 || this.#overflowed || this.#prune() > 0;
+  }
+
+  /** Whether it has something, such as a connection, that may also call back for other turns. */
+  get mayServeOthers(): boolean {
+    return this.#overflowed || [...this.#resources ?? []].some(([{ _repeat }, type]) =>
+      type === "Timeout" ? _repeat : !ONCE.test(type) && !CRYPTO_JOB.test(type));
   }
 
   #add(type: string, resource: Resource): void {

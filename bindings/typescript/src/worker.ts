@@ -5,6 +5,7 @@ import * as check from "./checks.js";
 import { type ConnectOptions, Dialer, type Warn } from "./dialer.js";
 import { EntityType } from "./entity-type.js";
 import { ClosedError, ShardbusError } from "./errors.js";
+import { loadInspector } from "./hidden.js";
 import { Host, WINDOW } from "./host.js";
 import { escaping } from "./log.js";
 import { PauseWatch } from "./pause-watch.js";
@@ -39,6 +40,7 @@ export class Worker implements AsyncDisposable {
   static async start(addresses: string | readonly string[], types: readonly EntityType[],
                      options: ConnectOptions = {}): Promise<Worker> {
     const worker = new Worker(addresses, types, options);
+    if (types.some(({ durable, codec }) => durable && !codec.isPlain)) await loadInspector();
     await worker.#dialer.start();
     return worker;
   }

@@ -285,6 +285,64 @@ await test("an alias that a constructor took follows the loaded state", async (t
   assert.deepEqual(await items(), [..."abc"]);
 });
 
+for (const [name, options] of [...Object.entries(STATES), ...EVENTS]) {
+  await test(`${name}: a successful turn's task outlives another turn's rejection`, async (t) => {
+    const { write, items, tell, crash } = await host(t, options);
+    const changes = "persistence" in options ? [] : ["good"];
+    const good = task((state, self) => (state.items.push(...changes), tell(self, add("told"))));
+    const bad = task((state) => "save" in options || state.items.push("bad"));
+    await write((self) => (self.emit("a"), good.start(self)));
+    await assert.rejects(write((self) => (bad.start(self), NO)), NO);
+    await bad.finish();
+    await good.finish();
+    await write((self) => self.entity(self.type, "to").activate(LONG)); // behind the tell
+    await crash();
+    assert.deepEqual([await items(), await items("to")], [["a", ...changes], ["told"]]);
+  });
+}
+
+await test("a query's task does not undo a write that followed a task's change", async (t) => {
+  const { write, read, items } = await host(t, STATES.large);
+  const [idle, late] = [task(() => 0), task((state) => state.items.push("late"))];
+  await read(idle.start);
+  await write(late.start);
+  await late.finish();
+  await write(add("a"));
+  await idle.finish();
+  assert.deepEqual(await items(), ["late", "a"]);
+});
+
+await test("a write commits its own changes, and none of a rejected turn's task", async (t) => {
+  const { write, read, crash } = await host(t, {});
+  const inner = ({ token }: State) => (token as string[][])[0]!;
+  for (const ask of [write, read]) {
+    const bad = task((state) => inner(state).push("bad"));
+    await write((self) => (self.state.token = [[]], task(() => 0).start(self)));
+    await assert.rejects(ask((self) => (bad.start(self), NO)), NO);
+    await write(async ({ state }) => {
+      const list = inner(state);
+      list.push("a");
+      await bad.finish();
+      list.push("b");
+    });
+    await crash();
+    assert.deepEqual(await read(({ state }) => inner(state)), ["a", "b"]);
+  }
+});
+
+await test("a write fails if the poller of a rejected turn may have changed it", async (t) => {
+  const { write, items } = await host(t, {});
+  const jobs: (() => void)[] = [];
+  let poller: NodeJS.Timeout;
+  t.after(() => clearInterval(poller));
+  await write(task(() => 0).start);
+  await assert.rejects(write(
+    ({ state }) => state && (poller = setInterval(() => jobs.pop()?.(), 1), NO)), NO);
+  await assert.rejects(write(({ state }) => new Promise(
+    (done) => jobs.push(() => done(state.items.push("a"))))), /changed state\.items/);
+  assert.deepEqual(await items(), []);
+});
+
 await test("an event after an erase, or a generator as a handler, fails the call", async (t) => {
   const { write, items, warnings } = await host(t, { persistence: "events" }, false);
   await write(add("a"));
