@@ -20,6 +20,8 @@ export class Activation {
   discarded = false;
   /** A durable turn has failed, so this instance's state must never be saved. */
   rolledBack = false;
+  /** It is waiting for the slot, or using it. */
+  inLine = false;
   #ended = false;
   #dormant = false; // the node has its state too
   #queue: Turn[] = [];
@@ -104,20 +106,55 @@ export class Activation {
     this.interrupted ||= body[0] === Effect.passivate;
   }
 
+  /** Call this whenever a queued turn may have become able to start, or unable. */
   advance(): void {
-    if (this.#queue.length) this.guard?.undoTasks();
-    if (this.interrupted) this.#skipUnstarted();
-    else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
+    this.#giveBack();
+    const turn = this.#queue[0];
+    if (turn) this.host.slot.request(this, turn.request.kind === "deactivate");
+  }
+
+  /** Returns the turn that needs only the slot, after reporting those that will never start. */
+  next(now: number): Turn | undefined {
+    if (!this.#queue.length) return undefined;
+    this.guard?.undoTasks();
+    this.#giveBack();
     for (let turn; (turn = this.#queue[0]);) {
-      if (this.#running.length && !(this.#onlyReads && overlaps(turn))) return;
-      if (turn.expired) {
+      if (this.#running.length && !(this.#onlyReads && overlaps(turn))) break;
+      if (turn.hasExpired(now)) {
         this.host.report(this.#queue.shift()!, [Outcome.expired, null]);
-      } else if (this.host.mayStart(turn.request)) {
-        this.#run(this.#queue.shift()!);
+      } else if (this.host.mayStart(turn.request, now)) {
+        return turn;
       } else {
-        return this.host.stall(this);
+        this.host.stall(this);
+        break;
       }
     }
+    return undefined;
+  }
+
+  /** Starts the turn that `next` has returned. */
+  startNext(): void {
+    const turn = this.#queue.shift()!;
+    this.#running.push(turn);
+    this.#onlyReads = turn.readOnly;
+    this.held?.turnStarted();
+    const result = turn.run();
+    if (!(result instanceof Promise)) return this.#report(turn, result);
+    void result.then((report) => this.#report(turn, report),
+      (error: unknown) => this.#report(turn, turn.fail(error)));
+  }
+
+  /** Tells the node that the queued turns are waiting for something other than the slot. */
+  releaseQueued(): void {
+    const queue = this.#queue;
+    for (let at = queue.findLastIndex((turn) => turn.released) + 1; at < queue.length; at++) {
+      this.host.reports.release(queue[at]!, 0);
+    }
+  }
+
+  #giveBack(): void {
+    if (this.interrupted) this.#skipUnstarted();
+    else if (this.host.returning && !this.#queue.some(chained)) this.#returnCalls();
   }
 
   #skipUnstarted(): void {
@@ -138,22 +175,16 @@ export class Activation {
     }
   }
 
-  #run(turn: Turn): void {
-    this.#running.push(turn);
-    this.#onlyReads = turn.readOnly;
-    this.held?.turnStarted();
-    void turn.run().then((report) => this.#report(turn, report),
-      (error: unknown) => this.#report(turn, turn.fail(error)));
-  }
-
   #report(turn: Turn, report: Report): void {
-    this.#running.splice(this.#running.indexOf(turn), 1);
-    this.host.report(turn, report);
+    if (this.#running.length === 1) this.#running.pop();
+    else this.#running.splice(this.#running.indexOf(turn), 1);
+    this.host.report(turn, report, this.host.slot.ended(turn));
     this.#finished(turn, report);
     if (this.held?.size && !this.reporting) {
       this.held.release(this.rolledBack || this.#ended || !this.guard?.hasOutsideChange);
     }
     this.advance();
+    this.host.slot.proceed(turn);
   }
 
   #finished({ request, readOnly }: Turn, [outcome, data]: Report): void {

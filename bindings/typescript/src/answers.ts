@@ -17,7 +17,8 @@ export class Answers {
   }
 
   send(envelope: Uint8Array): void {
-    if (!this.#queue.size && this.session.spend(envelope, this.session.state === "ended")) return;
+    const { session } = this;
+    if (!this.#queue.size && session.spend(envelope, session.state === "ended", true)) return;
     this.#queue.add(envelope);
     this.#bytes += envelope.length;
   }

@@ -5,8 +5,7 @@ import type { Curve } from "./keys.js";
 import { type Envelope, FrameReader } from "./wire.js";
 
 const FLUSH_BYTES = 64 << 10;
-// With smaller frames, the node works on one while the next is being filled.
-const FLUSH_ENVELOPES = 64;
+const FLUSH_ENVELOPES = 1024;
 
 /** How ZeroMQ's own handshake failed (lib/wire/SECURITY.md). */
 export type HandshakeFault = "auth" | "unclear";
@@ -18,12 +17,15 @@ export interface ConnectionEvents {
 
 /** One TCP connection. What is sent during one task of the event loop shares frames. */
 export class Connection {
+  /** Sends what its owner has gathered. It is called before other envelopes, and before a flush. */
+  writeGathered?: () => void;
   readonly #socket: Dealer;
   #batch: Uint8Array[] = [];
   #batchBytes = 0;
   #maxEnvelopes = 1;
   #maxBytes = FLUSH_BYTES;
   #frames = 0;
+  #flushing = false;
 
   constructor(endpoint: string, curve: Curve | undefined, readonly events: ConnectionEvents) {
     this.#socket = new Dealer({
@@ -46,30 +48,48 @@ export class Connection {
     this.#maxBytes = Math.min(bytes, FLUSH_BYTES);
   }
 
-  send(envelope: Uint8Array): void {
-    if (this.#batchBytes + envelope.length > this.#maxBytes) this.#flush();
-    // A tick follows all pending promise callbacks, each of which may send more.
-    if (this.#batch.push(envelope) === 1) process.nextTick(this.#flush);
+  /** An envelope that `overtakes` goes ahead of what has been gathered. */
+  send(envelope: Uint8Array, overtakes = false): void {
+    if (!overtakes) this.writeGathered?.();
+    if (this.#batchBytes + envelope.length > this.#maxBytes) this.#sendFrame();
+    this.#batch.push(envelope);
     this.#batchBytes += envelope.length;
-    if (this.#batch.length >= this.#maxEnvelopes) this.#flush();
+    if (this.#batch.length >= this.#maxEnvelopes) this.#sendFrame();
+    this.flushSoon();
+  }
+
+  flush(): void {
+    this.writeGathered?.();
+    this.#sendFrame();
+  }
+
+  /** A tick follows all pending promise callbacks, each of which may send more. */
+  flushSoon(): void {
+    if (!this.#flushing) process.nextTick(this.#onTick);
+    this.#flushing = true;
   }
 
   close(graceful: boolean): void {
     if (this.#socket.closed) return;
     if (graceful) {
-      this.#flush();
+      this.flush();
       this.#socket.linger = 1000;
     }
     this.#socket.close();
   }
 
-  readonly #flush = (): void => {
+  readonly #onTick = (): void => {
+    this.flush();
+    this.#flushing = false;
+  };
+
+  #sendFrame(): void {
     if (this.#batch.length && !this.#socket.closed) {
       this.#socket.send(Buffer.concat(this.#batch, this.#batchBytes)).catch(this.#fail);
     }
     this.#batch = [];
     this.#batchBytes = 0;
-  };
+  }
 
   readonly #fail = (error: unknown): void => {
     if (!this.#socket.closed) this.events.broken(describe(error));

@@ -15,6 +15,8 @@ export class ShardbusError extends Error {
   readonly retry: "no" | "same_call" | "after_refresh";
   /** Whether the call may have taken effect. If so, repeat it only with its operation id. */
   readonly mayHaveHappened: boolean;
+  /** With `overloaded`: how long the node advises to wait before the next attempt, if it does. */
+  declare readonly retryAfterMs?: number;
 
   constructor(code: ErrorCode | number, readonly text: string, options?: ErrorOptions) {
     const known = typeof code === "number" ? CODES.get(code) : code;

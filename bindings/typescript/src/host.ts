@@ -5,24 +5,28 @@ import type { Warn } from "./dialer.js";
 import type { EntityType } from "./entity-type.js";
 import { Numbered } from "./numbered.js";
 import { Parts } from "./parts.js";
+import { Reports } from "./reports.js";
 import { type Notice, Sender } from "./sender.js";
 import type { Session } from "./session.js";
-import { Slice } from "./slice.js";
+import { Slot } from "./slot.js";
 import { type Call, Mode, Outcome, type Report, type Request, Turn } from "./turn.js";
 import { type Credit, type Envelope, Kind } from "./wire.js";
 import { Work } from "./work.js";
 
 /** What the node may send ahead, and what may be received and unfinished. */
-export const WINDOW: Credit = [256, 4 << 20];
+export const WINDOW: Credit = [1024, 4 << 20];
 const BACKLOG: Credit = [32_768, 64 << 20];
 
-type TurnHead = [turn: number, activation: number, type: string, id: Buffer];
+type TurnHead = [kind: number, flags: number, correlation: null,
+  turn: number, activation: number, type: string, id: Buffer];
 
 /** The entities of one session. Hands them the node's turns, and grants it credit for more. */
 export class Host {
   readonly answers: Answers;
   readonly parts: Parts;
   readonly sender: Sender;
+  readonly reports: Reports;
+  readonly slot: Slot;
   /** Grows while entities are being handed back. */
   progress = 0;
   /** The first entity that was dropped instead of handed back. A stop clears it when it begins. */
@@ -33,7 +37,6 @@ export class Host {
   testTime?: number;
   readonly #activations = new Map<number, Activation>();
   readonly #unreported = new Numbered<Turn>();
-  readonly #slice = new Slice(() => this.#resume());
   readonly #stalled = new Set<Activation>();
   readonly #received: Credit = [0, 0];
   readonly #unfinished: Credit = [0, 0];
@@ -45,26 +48,28 @@ export class Host {
     this.answers = new Answers(session);
     this.parts = new Parts(session);
     this.sender = new Sender(session, calls);
+    this.reports = new Reports(session);
+    this.slot = new Slot(this.reports);
     if ([...types.values()].some(({ durable }) => durable)) this.#unfollow = Work.follow();
   }
 
-  received([kind, , , ...body]: Envelope, size: number): void {
-    const [first, second, , , a, b, c] = body;
+  received(envelope: Envelope, size: number): void {
+    const { 0: kind, 3: first, 4: second, 7: a, 8: b, 9: c } = envelope;
     switch (kind) {
       case Kind.invoke:
         this.#account(size, 1, 1);
-        return this.#put(body, { kind: "invoke", concurrent: !!a, calls: b as Call[], size });
+        return this.#put(envelope, { kind: "invoke", concurrent: !!a, calls: b as Call[], size });
       case Kind.activate:
-        return this.#put(body, { kind: "activate", mode: Number(b ?? Mode.start),
+        return this.#put(envelope, { kind: "activate", mode: Number(b ?? Mode.start),
           state: this.parts.complete(first as number, a as Uint8Array | null) });
       case Kind.deactivate:
-        return this.#put(body, { kind: "deactivate", reason: a as number, keep: !!c,
+        return this.#put(envelope, { kind: "deactivate", reason: a as number, keep: !!c,
           limit: Number(b ?? 0) || this.session.payloadLimit });
       case Kind.cancel:
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
       case Kind.abort:
-        return this.#unreported.get(first as number)?.cancel();
+        return this.#abort(first as number, second === true);
       case Kind.clock:
         this.testTime = Number(first);
         if (second) this.sender.confirmTells(second);
@@ -101,11 +106,10 @@ export class Host {
     for (const activation of this.#activations.values()) activation.advance();
   }
 
-  mayStart(request: Request): boolean {
+  mayStart(request: Request, now: number): boolean {
     if (request.kind === "deactivate" && request.reason === 0) return true;
-    if (request.kind === "invoke" && !this.#slice.hasTime()) return false;
     // Tells go on regardless: the node may be withholding credit until they are handled.
-    return this.session.leased && !(this.answers.full && request.kind === "invoke"
+    return this.session.isLeased(now) && !(this.answers.full && request.kind === "invoke"
       && request.calls.some(([correlation]) => correlation !== null));
   }
 
@@ -113,9 +117,10 @@ export class Host {
     this.#stalled.add(activation);
   }
 
-  report({ number, request }: Pick<Turn, "number" | "request">, report: Report): void {
+  report(turn: Pick<Turn, "number" | "request">, report: Report, ms = 0): void {
+    const { number, request } = turn;
     this.#unreported.delete(number);
-    this.session.send(Kind.completed, [[number, ...report]]);
+    this.reports.add(turn, report, ms);
     this.progress++;
     if (request.kind === "invoke") this.#account(request.size, 0, -1);
   }
@@ -126,8 +131,16 @@ export class Host {
     }
   }
 
-  #put(body: unknown[], request: Request): void {
-    const [turnNumber, number, name, id] = body as TurnHead;
+  #abort(number: number, isRecall: boolean): void {
+    const turn = this.#unreported.get(number);
+    if (!turn) return;
+    if (isRecall) turn.recalled = true;
+    else turn.cancel();
+    turn.activation.next(performance.now()); // its report need not wait for the slot
+  }
+
+  #put(envelope: Envelope, request: Request): void {
+    const { 3: turnNumber, 4: number, 5: name, 6: id } = envelope as TurnHead;
     let activation = this.#activations.get(number);
     if (!activation) {
       const type = this.types.get(name);
@@ -145,25 +158,23 @@ export class Host {
 
   #resume(): void {
     this.answers.drain();
-    let left = this.#stalled.size; // one that stalls again goes to the end
-    for (const activation of this.#stalled) {
-      if (!left-- || !this.#slice.hasTime()) return;
-      this.#stalled.delete(activation);
-      activation.advance();
-    }
+    for (const activation of this.#stalled) activation.advance();
+    this.#stalled.clear();
   }
 
   /** Credit follows arrival: a suspended handler may be waiting for a message behind its own. */
   #account(size: number, received: number, unfinished: number): void {
-    const allowed = (unit: 0 | 1, amount: number) => {
-      this.#received[unit] += received * amount;
-      this.#unfinished[unit] += unfinished * amount;
-      return this.#received[unit] + Math.min(WINDOW[unit], BACKLOG[unit] - this.#unfinished[unit]);
-    };
-    const credit: Credit = [allowed(0, 1), allowed(1, size)];
-    if (credit[0] - this.#granted[0] >= WINDOW[0] / 4
-        || credit[1] - this.#granted[1] >= WINDOW[1] / 4) {
-      this.session.send(Kind.credit, ...this.#granted = credit);
+    const envelopes = this.#allow(0, received, unfinished);
+    const bytes = this.#allow(1, received * size, unfinished * size);
+    if (envelopes - this.#granted[0] >= WINDOW[0] / 4
+        || bytes - this.#granted[1] >= WINDOW[1] / 4) {
+      this.session.send(Kind.credit, ...this.#granted = [envelopes, bytes]);
     }
+  }
+
+  #allow(unit: 0 | 1, received: number, unfinished: number): number {
+    this.#received[unit] += received;
+    this.#unfinished[unit] += unfinished;
+    return this.#received[unit] + Math.min(WINDOW[unit], BACKLOG[unit] - this.#unfinished[unit]);
   }
 }

@@ -8,6 +8,6 @@ export function describeProcess(addresses: number, maxPauseMs: number): object {
   const host = hostname().replace(/[^!-~]/g, "?").slice(0, 100);
   return {
     id: `${host}:${process.pid}`, language: "typescript", package: VERSION, addresses,
-    max_pause_ms: maxPauseMs,
+    max_pause_ms: maxPauseMs, slots: [1],
   };
 }

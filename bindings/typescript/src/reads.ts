@@ -1,12 +1,13 @@
 import type { Calls, Message } from "./calls.js";
 import type { Dialer } from "./dialer.js";
 import { ClosedError, ShardbusError } from "./errors.js";
+import { advisedPause } from "./retry.js";
 import { within } from "./waiting.js";
 
 const PAUSE_MS = 100;
 const POLL_MS = 30_000;
 
-function isTransient(error: unknown): boolean {
+function isTransient(error: unknown): error is ShardbusError {
   if (!(error instanceof ShardbusError) || error instanceof ClosedError) return false;
   // If a node has stopped, another may be up.
   return error.code === "stopped" || error.retry !== "no" && error.code !== "no_such_type";
@@ -28,9 +29,10 @@ export class Reads {
         if (!isTransient(error)) throw error;
         const { refusal } = this.dialer;
         if (refusal) throw refusal;
-        if (performance.now() + 2 * PAUSE_MS >= deadline) throw error;
+        const pause = Math.max(PAUSE_MS, advisedPause(error, deadline - performance.now()));
+        if (performance.now() + pause + PAUSE_MS >= deadline) throw error;
+        await within(new Promise(() => undefined), pause, signal, () => undefined);
       }
-      await within(new Promise(() => undefined), PAUSE_MS, signal, () => undefined);
     }
   }
 }

@@ -54,9 +54,13 @@ function checked(reason: string, details: unknown): Uint8Array {
 
 export function errorFromBody([code, given, details]: unknown[]): ShardbusError {
   const text = (given as string | undefined) ?? "";
-  return code === CARRIER && details instanceof Uint8Array
-    ? new Rejected(text, new Received(new Uint8Array(details)))
-    : new ShardbusError(code as number, text);
+  if (code === CARRIER && details instanceof Uint8Array) {
+    return new Rejected(text, new Received(new Uint8Array(details)));
+  }
+  const error = new ShardbusError(code as number, text);
+  const advises = error.code === "overloaded" && typeof details === "number"
+    && Number.isInteger(details) && details >= 0 && details <= check.DAY_MS;
+  return advises ? Object.assign(error, { retryAfterMs: details }) : error;
 }
 
 export function bodyOfError(error: ShardbusError): unknown[] {

@@ -29,6 +29,16 @@ export function completePolicy(policy: RetryPolicy): Required<RetryPolicy> {
   };
 }
 
+/**
+ * Returns the pause that the node advises, with a random part so that refused callers do not return
+ * together. That part takes at most half of the time that would remain.
+ */
+export function advisedPause({ retryAfterMs }: ShardbusError, leftMs: number): number {
+  if (!retryAfterMs) return 0;
+  const spread = Math.max(0, Math.min(retryAfterMs, leftMs - retryAfterMs)) / 2;
+  return retryAfterMs + 1 + Math.random() * spread; // a timer may be a millisecond early
+}
+
 /** A repeat is safe only if every node that may have seen the first attempt deduplicates. */
 async function requireDeduplication(attempt: Attempt, type: string, sinceMs: number,
                                     timeoutMs: number): Promise<void> {
@@ -59,8 +69,9 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
       // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
       if (!(error instanceof ShardbusError) || error instanceof Rejected) throw error;
       if (error.mayHaveHappened) uncertain = error;
-      const pause = Math.min(policy.backoffMs * 2 ** (number - 1), policy.maxBackoffMs)
+      const backoff = Math.min(policy.backoffMs * 2 ** (number - 1), policy.maxBackoffMs)
         * (0.5 + Math.random() / 2);
+      const pause = Math.max(backoff, advisedPause(error, timeoutMs - elapsed()));
       // `stopped` from a node is transient, since another may be up.
       const transient = error.retry !== "no" || error.code === "stopped"
         && !(error instanceof ClosedError);

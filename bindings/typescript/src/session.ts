@@ -29,7 +29,7 @@ export class Session {
   readonly ended: Promise<Ending>;
   state: "handshake" | "open" | "ended" = "handshake";
   welcome: Welcome = { session: 0, credit: [0, 0] };
-  readonly #connection: Connection;
+  readonly connection: Connection;
   readonly #began = performance.now();
   readonly #credit: Credit = [0, 0];
   readonly #spent: Credit = [0, 0];
@@ -42,7 +42,7 @@ export class Session {
   constructor(readonly endpoint: string, curve: Curve | undefined, hello: object,
               private readonly events: SessionEvents) {
     this.ended = new Promise((resolve) => this.#resolve = resolve);
-    this.#connection = new Connection(endpoint, curve, {
+    this.connection = new Connection(endpoint, curve, {
       received: (envelope, size) => this.#receive(envelope, size),
       broken: (why, fault) => this.end(this.#unreachable(why), { fault }),
     });
@@ -64,9 +64,9 @@ export class Session {
     return this.welcome.features?.includes("calls") ?? false;
   }
 
-  /** Whether a worker may start a handler. */
-  get leased(): boolean {
-    return performance.now() - this.#leasedAt < (this.welcome.worker_lease_ms || Infinity);
+  /** Whether a worker may start a handler at this time of `performance.now`. */
+  isLeased(now: number): boolean {
+    return now - this.#leasedAt < (this.welcome.worker_lease_ms || Infinity);
   }
 
   get overdrawnBytes(): number {
@@ -75,23 +75,23 @@ export class Session {
 
   /** Sends an envelope that has no correlation and needs no credit. */
   send(kind: number, ...body: unknown[]): void {
-    this.#connection.send(encode([kind, 0, null, ...body]));
+    this.connection.send(encode([kind, 0, null, ...body]));
   }
 
   /** Cancels an ask that was sent, if the node is able to. */
   withdraw(correlation: number, type: string, id: Uint8Array): void {
-    if (this.hasCalls) this.#connection.send(encode([Kind.withdraw, 0, correlation, type, id]));
+    if (this.hasCalls) this.connection.send(encode([Kind.withdraw, 0, correlation, type, id]));
   }
 
   /** Sends the envelope if there is credit for it, or regardless with `overdraw`. */
-  spend(envelope: Uint8Array, overdraw = false): boolean {
+  spend(envelope: Uint8Array, overdraw = false, overtakes = false): boolean {
     const [credit, spent] = [this.#credit, this.#spent];
     if (!overdraw && (spent[0] >= credit[0] || spent[1] + envelope.length > credit[1])) {
       return false;
     }
     spent[0]++;
     spent[1] += envelope.length;
-    this.#connection.send(envelope);
+    this.connection.send(envelope, overtakes);
     return true;
   }
 
@@ -104,7 +104,7 @@ export class Session {
   leave(why: ShardbusError): void {
     const open = this.state === "open";
     if (open) this.send(Kind.goodbye);
-    this.#connection.close(open);
+    this.connection.close(open);
     this.end(why);
   }
 
@@ -113,7 +113,7 @@ export class Session {
     const opened = details.opened ?? this.state === "open";
     this.state = "ended";
     clearInterval(this.#timer);
-    this.#connection.close(false);
+    this.connection.close(false);
     if (opened) this.events.closed(error);
     this.#resolve({ error, opened, ...details });
   }
@@ -155,7 +155,7 @@ export class Session {
     this.state = "open";
     this.welcome = welcome;
     this.#grant(welcome.credit);
-    this.#connection.limitFrames(welcome.limits?.batch, welcome.limits?.frame_bytes);
+    this.connection.limitFrames(welcome.limits?.batch, welcome.limits?.frame_bytes);
     clearInterval(this.#timer);
     this.#keepAlive(welcome.ping_ms ?? 0, welcome.worker_lease_ms ?? 0);
     try {

@@ -46,10 +46,21 @@ export class Turn {
   abandoned = false;
   /** The guard's count of copies when its code last took the state. */
   copyTaken?: number;
+  /** It must not start. This means nothing once it has. */
+  recalled = false;
+  /** The node no longer counts it as holding the slot. */
+  released = false;
+  /** When it got the slot. */
+  began = NaN;
+  /** The same object for all turns of one method, and for all hooks of one type. */
+  readonly code: object;
   readonly #work?: Work;
   #detached?: { state: unknown };
   #checked = false;
   #reindexes = false;
+  #ran = false;
+  #report = DONE;
+  #refusal?: ShardbusError;
   readonly #received = performance.now();
   readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
   readonly #refusedTells: ShardbusError[] = [];
@@ -58,14 +69,16 @@ export class Turn {
     const { durable, handlers, cancellable } = activation.type;
     if (durable) this.changes = new Changes();
     if (durable) this.#work = new Work(this);
-    this.readOnly = request.kind === "invoke"
-      && request.calls.every(([, method]) => handlers.get(method)?.readOnly);
-    this.cancellation = new Cancellation(request.kind === "invoke"
-      && request.calls.every(([, method]) => cancellable.has(method)));
+    const calls = request.kind === "invoke" ? request.calls : undefined;
+    this.code = calls?.[0] && handlers.get(calls[0][1]) || activation.type;
+    this.readOnly = !!calls?.every((call) => handlers.get(call[1])?.readOnly);
+    this.cancellation = new Cancellation(!!calls?.every((call) => cancellable.has(call[1])));
   }
 
-  get expired(): boolean {
-    return this.request.kind === "invoke" && this.request.calls.every((call) => this.#late(call));
+  hasExpired(now: number): boolean {
+    const { request } = this;
+    return this.recalled
+      || request.kind === "invoke" && request.calls.every((call) => this.#late(call, now));
   }
 
   get hasTasks(): boolean {
@@ -95,11 +108,19 @@ export class Turn {
     return this.journal;
   }
 
-  /** Rejects only if the handling of an error fails too. Pass that error to `fail`. */
-  run(): Promise<Report> {
+  /**
+   * Returns a promise only if the turn has to wait, because each has a price while tasks are
+   * followed. It rejects only if the handling of an error fails too. Pass that error to `fail`.
+   */
+  run(): Report | Promise<Report> {
     const { request, activation: { journal } } = this;
     if (journal) this.journal = journal;
-    return journal && request.kind === "invoke" ? this.#invoke(request.calls) : this.#startOrStop();
+    if (!journal || request.kind !== "invoke") return this.#startOrStop();
+    try {
+      return this.#invoke(request.calls, 0, this.began);
+    } catch (error) {
+      return this.fail(error);
+    }
   }
 
   fail(error: unknown): Report {
@@ -205,47 +226,70 @@ export class Turn {
     }
   }
 
-  async #invoke(calls: Call[]): Promise<Report> {
-    const { durable, handlers, definition } = this.activation.type;
-    let report = DONE;
-    let refused: ShardbusError | undefined;
-    let ran = false;
-    for (const call of calls) {
-      const [correlation, method, timeLeftMs, headers] = call;
-      if (method === "$view" && definition.storedView || method === "$save" && durable) {
-        this.#reindexes ||= method === "$view";
-        this.#answer(correlation, write(null));
-        continue;
-      }
-      const argument = this.#admit(call);
+  #invoke(calls: Call[], from = 0, now?: number): Report | Promise<Report> {
+    for (let index = from; index < calls.length; index++) {
+      const call = calls[index]!;
+      const argument = this.#admit(call, now ?? performance.now());
       if (!argument) continue;
       try {
-        ran = true;
-        const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
-        const context = this.#context(headers, deadline, this.cancellation);
-        let result = this.#call(method,
-          () => handlers.get(method)?.run(context, argument.value as never));
-        // Each promise has a price while tasks are followed.
-        if (!durable || Object(result) === result || this.hasTasks) result = await result;
-        if (result instanceof Rejected) throw result;
-        this.#returned(result);
-        if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
+        const { settlements } = Work;
+        const result = this.#handle(call, argument.value);
+        // What the handler has woken runs before the next turn. Only a durable one can tell.
+        const woke = !this.#work || this.hasTasks || Work.settlements !== settlements;
+        if (woke || isThenable(result)) return this.#await(result, argument.value, calls, index);
+        this.#handled(call, result);
       } catch (error) {
-        if (argument.value !== undefined) this.#suggestShape(method, error);
-        const refusal = this.#asRefusal(error);
-        this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
-        this.abandoned = durable;
-        if (refusal) refused ??= refusal;
-        else report = this.#failure(Outcome.failed, method, error);
+        this.#threw(call, argument.value, error);
       }
     }
     // What the handler has only just set off may end by itself, and then needs no new object.
-    if (refused && this.hasTasks) await setImmediate();
-    return this.#conclude(report, refused, ran);
+    if (this.#refusal && this.hasTasks) return setImmediate().then(() => this.#conclude());
+    return this.#conclude();
   }
 
-  #conclude(report: Report, refused: ShardbusError | undefined, ran: boolean): Report {
+  #await(result: unknown, argument: unknown, calls: Call[], index: number): Promise<Report> {
+    const threw = (error: unknown) => {
+      this.#threw(calls[index]!, argument, error);
+      return this.#invoke(calls, index + 1);
+    };
+    return Promise.resolve(result).then((value) => {
+      try {
+        this.#handled(calls[index]!, value);
+      } catch (error) {
+        return threw(error);
+      }
+      return this.#invoke(calls, index + 1);
+    }, threw);
+  }
+
+  #handle({ 1: method, 2: timeLeftMs, 3: headers }: Call, argument: unknown): unknown {
+    const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
+    const context = this.#context(headers, deadline, this.cancellation);
+    const { handlers } = this.activation.type;
+    this.#ran = true;
+    return this.#call(method, () => handlers.get(method)?.run(context, argument as never));
+  }
+
+  #handled({ 0: correlation, 1: method }: Call, result: unknown): void {
+    if (result instanceof Rejected) throw result;
+    this.#returned(result);
+    if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
+  }
+
+  #threw([correlation, method]: Call, argument: unknown, error: unknown): void {
+    if (argument !== undefined) this.#suggestShape(method, error);
+    const refusal = this.#asRefusal(error);
+    this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
+    this.abandoned = this.activation.type.durable;
+    if (refusal) this.#refusal ??= refusal;
+    else this.#report = this.#failure(Outcome.failed, method, error);
+  }
+
+  #conclude(): Report {
     const { activation, readOnly } = this;
+    const ran = this.#ran;
+    let report = this.#report;
+    let refused = this.#refusal;
     if (!readOnly && this.#wouldCreate) refused ??= this.#refusedTells[0];
     try {
       if (this.abandoned && readOnly) activation.guard?.queryFailed(this, this.#checked);
@@ -307,15 +351,22 @@ export class Turn {
     }
   }
 
-  /** Returns the decoded payload, or refuses the call. */
-  #admit(call: Call): { value: unknown } | undefined {
-    const [correlation, method, , , payload] = call;
+  /** Returns the decoded payload, or answers a call that gets no handler. */
+  #admit(call: Call, now: number): { value: unknown } | undefined {
+    const { 0: correlation, 1: method, 4: payload } = call;
     const { type, warn } = this.activation;
+    if (method === "$view" && type.definition.storedView || method === "$save" && type.durable) {
+      this.#reindexes ||= method === "$view";
+      this.#answer(correlation, write(null));
+      return undefined;
+    }
     try {
       if (!type.handlers.has(method)) {
         throw new ShardbusError("no_such_method", `${type.name} has no method "${method}"`);
       }
-      if (this.#late(call)) throw new ShardbusError("expired", "the handler did not start in time");
+      if (this.#late(call, now)) {
+        throw new ShardbusError("expired", "the handler did not start in time");
+      }
       const rules = type.payloads.get(method);
       // Nil becomes undefined, so that a parameter's default applies.
       return { value: rules ? read(payload, rules) : read(payload) ?? undefined };
@@ -387,9 +438,8 @@ export class Turn {
     return [outcome, Buffer.from(describe(error))];
   }
 
-  #late([, , timeLeftMs]: Call): boolean {
-    return this.cancellation.requested
-      || timeLeftMs > 0 && performance.now() - this.#received >= timeLeftMs;
+  #late({ 2: timeLeftMs }: Call, now: number): boolean {
+    return this.cancellation.requested || timeLeftMs > 0 && now - this.#received >= timeLeftMs;
   }
 
   #context(headers?: Headers | null, deadline?: number,
@@ -417,10 +467,14 @@ export class Turn {
       const final = answer instanceof ShardbusError || undoneBy === undefined ? answer
         : new ShardbusError("handler_failed", undoneBy);
       if (!this.activation.discarded) {
-        this.activation.host.session.spend(envelopeOf(correlation, final), true);
+        this.activation.host.session.spend(envelopeOf(correlation, final), true, true);
       }
     }
   }
+}
+
+function isThenable(value: unknown): boolean {
+  return typeof (value as { then?: unknown } | null | undefined)?.then === "function";
 }
 
 function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Uint8Array {

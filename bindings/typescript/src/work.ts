@@ -45,6 +45,8 @@ export function unowned<Result>(run: () => Result): Result {
  * handed to something older, such as a listener of an existing emitter.
  */
 export class Work {
+  /** Changes whenever a promise of the process is settled. */
+  static settlements = 0;
   #promises = 0;
   #resources?: Map<Resource, string>;
   #overflowed = false;
@@ -72,6 +74,7 @@ export class Work {
       stopSettled = promiseHooks.onSettled((promise) => {
         const work = (promise as Resource)[OWNER];
         if (work) work.#promises--;
+        Work.settlements = (Work.settlements + 1) % 2 ** 30;
       }) as () => void;
     }
     return () => {
